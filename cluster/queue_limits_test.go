@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,15 +42,19 @@ func TestPausedQueueIsIdle(t *testing.T) {
 		}
 		began := time.Now()
 		c.update(&fsmpb.UpdateQueue{Paused: proto.Uint32(0)})
-		received := 0
-		for _, poll := range polls {
-			if len((<-poll).GetReceive().GetDeliveries()) == 1 {
-				received++
-				between(c.t, "a long poll gets the message", time.Since(began), 0, 10*time.Millisecond)
-			}
+		var received atomic.Int32
+		var waiting sync.WaitGroup
+		for _, poll := range polls { // any of them can get the message, and the others end later
+			waiting.Go(func() {
+				if len((<-poll).GetReceive().GetDeliveries()) == 1 {
+					received.Add(1)
+					between(c.t, "a long poll gets the message", time.Since(began), 0, 10*time.Millisecond)
+				}
+			})
 		}
-		if received != 1 {
-			c.t.Errorf("%d long polls got the message", received)
+		waiting.Wait()
+		if received.Load() != 1 {
+			c.t.Errorf("%d long polls got the message", received.Load())
 		}
 	})
 }
