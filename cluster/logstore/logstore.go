@@ -100,6 +100,9 @@ func Open(dir string, kind Kind, o Options) (Store, error) {
 	var b backend
 	var slice chunker
 	err = recoverPanics(func() (err error) {
+		if err := syncFiles(dir); err != nil {
+			return err
+		}
 		b, slice, err = openBackend(dir, kind, o)
 		return err
 	})
@@ -152,6 +155,28 @@ func SyncDir(dir string) error {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
+}
+
+// syncFiles makes the contents of the files in dir durable. A killed process can leave entries that
+// it has not synced, and Raft treats every entry that it finds in the log as durable.
+func syncFiles(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !e.Type().IsRegular() {
+			continue
+		}
+		f, err := os.Open(filepath.Join(dir, e.Name()))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // detectKind returns the backend that created the files in dir, or "".

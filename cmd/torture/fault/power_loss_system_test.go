@@ -5,11 +5,17 @@ package fault
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cmd/torture/faultfs"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
@@ -88,5 +94,48 @@ func losePowerAtOnce(ctx context.Context, t *testing.T, binary, store string, lo
 	got, err := n.API().Receive(ctx, "q", client.ReceiveOptions{})
 	if err != nil || len(got) != 1 || got[0].Body != "acknowledged" {
 		t.Errorf("received %+v, %v", got, err)
+	}
+}
+
+// A killed process can leave entries that are written but not synced. The next process reads them and confirms them to the
+// leader, so they must survive a power loss from then on.
+func TestSystemOpenedLogSurvivesPowerLoss(t *testing.T) {
+	// Another process opens the log, because mapping a file of its own FUSE server can block a Go program.
+	if kind, dir, ok := strings.Cut(os.Getenv("OPEN_LOG"), ":"); ok {
+		if _, err := logstore.Open(dir, logstore.Kind(kind), logstore.Options{Fatal: func(err error) { t.Error(err) }}); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	for _, kind := range []logstore.Kind{logstore.Bolt, logstore.WAL} {
+		t.Run(string(kind), func(t *testing.T) {
+			must := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			written := t.TempDir()
+			log, err := logstore.Open(written, kind, logstore.Options{SegmentBytes: 1 << 20, Fatal: func(err error) { t.Error(err) }})
+			must(err)
+			must(log.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("job")}))
+			must(log.Close())
+			disk, err := faultfs.Open(filepath.Join(t.TempDir(), "disk"), faultfs.Options{})
+			must(err)
+			defer func() { must(disk.Close()) }()
+			dir := filepath.Join(disk.Path(), "log")
+			must(os.CopyFS(dir, os.DirFS(written))) // without a sync
+			opener := exec.Command(os.Args[0], "-test.run=^TestSystemOpenedLogSurvivesPowerLoss$")
+			opener.Env = append(os.Environ(), "OPEN_LOG="+string(kind)+":"+dir)
+			if out, err := opener.CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+			disk.PowerOff()
+			lost, err := disk.Crash(faultfs.Loss{})
+			must(err)
+			if lost.Bytes > 0 {
+				t.Errorf("the log lost %d bytes in %d files", lost.Bytes, lost.Files)
+			}
+		})
 	}
 }
