@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -131,9 +132,13 @@ func rejectUnfinishedRestore(dir string) error {
 
 // removeRestored deletes what Restore writes, except restoreDir.
 func removeRestored(dir string) error {
-	var err error
-	for _, name := range []string{directoryFile, stateDir, logDir, "join-token", "admin-password"} {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+	files, err := os.ReadDir(dir)
+	for _, f := range files {
+		for _, name := range []string{directoryFile, stateDir, logDir, "join-token", "admin-password"} {
+			if isTemporary := strings.HasPrefix(f.Name(), "."+name+"-"); isTemporary || f.Name() == name {
+				err = errors.Join(err, os.RemoveAll(filepath.Join(dir, f.Name())))
+			}
+		}
 	}
 	return err
 }

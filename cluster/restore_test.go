@@ -189,3 +189,16 @@ func TestRejectedRestoresChangeNothing(t *testing.T) {
 		t.Errorf("a used directory has changed from\n%s to\n%s", before, after)
 	}
 }
+
+func TestRestoreRemovesTheTemporaryFilesOfACrash(t *testing.T) {
+	dir := t.TempDir()
+	if err := beginRestore(dir); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, ".join-token-123"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := beginRestore(dir); err != nil {
+		t.Error(err)
+	}
+}

@@ -116,7 +116,9 @@ func TestSystemKilledBackupsAndRestores(t *testing.T) {
 		must(t, killed.Start())
 		time.AfterFunc(delay, func() { _ = killed.Process.Kill() })
 		if killed.Wait() != nil {
-			if out, err := restore().CombinedOutput(); err != nil {
+			_, noMarker := os.Stat(filepath.Join(dir, "unfinished-restore"))
+			// A restore that was killed just before its exit has finished, so the next one finds the directory in use.
+			if out, err := restore().CombinedOutput(); err != nil && (noMarker == nil || !strings.Contains(string(out), "is not empty")) {
 				t.Fatalf("killed after %s, the second restore says %s", delay, out)
 			}
 		}
