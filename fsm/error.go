@@ -35,8 +35,9 @@ const (
 	CodeNotInFIFO         = "invalid.fifo"              // priorities and delays of single messages
 	CodeOtherOrder        = "invalid.target_order"      // a message cannot move between a FIFO queue and another one
 	CodeQueueDelayTooLong = "invalid.queue_delay"       // the setting delay is not shorter than retention
-	CodeDelayTooLong      = "invalid.delay"             // of a message, likewise
-	CodeMessageTooLong    = "message_too_long"          // for the setting max_message_bytes
+	CodeFIFOWaitTooLong   = "invalid.fifo_wait_too_long"
+	CodeDelayTooLong      = "invalid.delay"    // of a message, likewise
+	CodeMessageTooLong    = "message_too_long" // for the setting max_message_bytes
 	CodeMessageNotFound   = "message_not_found"
 	CodeKeyNotTaken       = "message_not_found.key"
 	CodeReceiptInvalid    = "message_not_found.receipt" // this cluster did not create the receipt handle

@@ -55,7 +55,7 @@ func (s *state) checkFollowUps(q *queue, m *message, jobs []*fsmpb.QueuedMessage
 		if to == nil {
 			return i, queueNotFound()
 		}
-		if err := to.invalid(f.Message); err != nil {
+		if err := s.unsendable(to, f.Message); err != nil {
 			return i, err
 		}
 		if key := to.keyOf(f.Message); key != "" {

@@ -36,7 +36,7 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage) *fsmpb.
 
 // exception returns why a message is not stored, even if the queue has room. It returns nil for others.
 func (s *state) exception(q *queue, n *fsmpb.NewMessage, key string) *fsmpb.SendException {
-	if err := q.invalid(n); err != nil {
+	if err := s.unsendable(q, n); err != nil {
 		return &fsmpb.SendException{Error: err}
 	}
 	if key == "" {

@@ -2,6 +2,18 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
+// unsendable returns an error if a message is invalid, or if it would expire behind the older messages of a FIFO queue.
+func (s *state) unsendable(q *queue, m *fsmpb.NewMessage) *fsmpb.Error {
+	if err := q.invalid(m); err != nil {
+		return err
+	}
+	err := tooLateFor(q.rec.Settings, uint32(s.fifoWait(q)/1000))
+	if err != nil {
+		err.Code = CodeFIFOWaitTooLong
+	}
+	return err
+}
+
 // invalid returns an error if a queue cannot store a message because of its settings. Nodes check everything else.
 func (q *queue) invalid(m *fsmpb.NewMessage) *fsmpb.Error {
 	switch {

@@ -38,13 +38,10 @@ func (m *model) cannotSend(q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedM
 	added, keys := map[string]int{}, map[string]bool{}
 	for i, f := range jobs {
 		to := m.queues[f.Queue]
-		switch {
-		case to == nil:
+		if to == nil {
 			return i, CodeQueueNotFound
-		case to.settings.Fifo != 0 && (f.Message.Group == "" || f.Message.Priority != 0 || f.Message.DelayS != nil):
-			return i, CodeInvalid
 		}
-		if code := to.invalid(f.Message); code != "" {
+		if code := m.unsendable(to, f.Message); code != "" {
 			return i, code
 		}
 		key := to.keyOf(f.Message)

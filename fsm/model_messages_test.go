@@ -14,12 +14,8 @@ import (
 func (m *model) send(q *modelQueue, messages []*fsmpb.NewMessage) *fsmpb.Result {
 	result := &fsmpb.SendResult{Queue: q.id, First: m.sent + 1}
 	for i, n := range messages {
-		if q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil) {
-			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: &fsmpb.Error{Code: CodeInvalid}})
-			continue
-		}
 		key := q.keyOf(n)
-		if code := q.invalid(n); code != "" {
+		if code := m.unsendable(q, n); code != "" {
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: &fsmpb.Error{Code: code}})
 			continue
 		}

@@ -89,8 +89,15 @@ func (q *modelQueue) inOrder(now, wait int64) (ms int64, late bool) {
 	if q.settings.Fifo == 0 {
 		return wait, false
 	}
-	q.fifoReadyMS = max(q.fifoReadyMS, now+wait)
+	q.fifoReadyMS = now + max(q.waitForOlder(now), wait)
 	return q.fifoReadyMS - now, slices.ContainsFunc(q.messages, func(x *modelMessage) bool { return x.place == "delayed" && x.atMS <= now })
+}
+
+func (q *modelQueue) waitForOlder(now int64) int64 {
+	if q.count("delayed") == 0 {
+		return 0
+	}
+	return q.fifoReadyMS - now
 }
 
 // groupLines formats the groups as wantGroups does.

@@ -25,6 +25,9 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		if m.schedules[r.Name] != nil {
 			return coded(CodeScheduleExists)
 		}
+		if code := m.queues[r.Queue].invalid(r.Message); code != "" && !r.Paused {
+			return coded(code)
+		}
 		r.CreatedMs, r.CreatedBy = m.now, by.name
 		m.schedules[r.Name] = r
 		return showSchedule(r)
@@ -79,6 +82,9 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 		return err
 	case r.Version != to.Version:
 		return coded(CodeScheduleChanged)
+	}
+	if code := m.queues[to.Queue].invalid(to.Message); code != "" && !to.Paused {
+		return coded(code)
 	}
 	next := proto.CloneOf(to)
 	next.Version++

@@ -21,12 +21,22 @@ type modelSwitches struct {
 // invalid returns an error code if the queue does not accept a message.
 func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 	switch {
+	case q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil):
+		return CodeInvalid
 	case q.settings.MaxMessageBytes > 0 && len(n.Content) > int(q.settings.MaxMessageBytes):
 		return CodeMessageTooLong
 	case q.settings.RetentionS > 0 && n.GetDelayS() >= q.settings.RetentionS:
 		return CodeInvalid
 	}
 	return ""
+}
+
+// unsendable also rejects a message that would expire behind older ones.
+func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
+	if code := q.invalid(n); code != "" || q.settings.RetentionS == 0 || q.waitForOlder(m.now) < int64(q.settings.RetentionS)*1000 {
+		return code
+	}
+	return CodeInvalid
 }
 
 // room returns how many messages the next receive can get if they are ready.

@@ -27,7 +27,7 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string) {
 	}
 	readyAt := s.now + delay*1000
 	if q.isFIFO() { // a changed delay must not change the order
-		readyAt = max(readyAt, q.rec.FifoReadyMs)
+		readyAt = max(readyAt, s.now+s.fifoWait(q))
 		q.rec.FifoReadyMs = readyAt
 	}
 	if readyAt > s.now || q.isFIFO() && s.isLate(q) {
@@ -36,6 +36,14 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string) {
 		s.enter(q, &m, ready, 0)
 	}
 	s.expect(q, m.number, s.now)
+}
+
+// fifoWait returns how many milliseconds a new message has to wait for older, delayed ones. It is 0 unless q is a FIFO queue.
+func (s *state) fifoWait(q *queue) int64 {
+	if q.rec.Delayed == 0 {
+		return 0
+	}
+	return max(0, q.rec.FifoReadyMs-s.now)
 }
 
 // isLate reports whether the delay of a message has expired, but the message has to wait for the next entry (see advance).

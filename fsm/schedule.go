@@ -27,8 +27,19 @@ func (s *state) applyCreateSchedule(by *caller, c *fsmpb.CreateSchedule) *fsmpb.
 	if len(s.schedules) >= MaxSchedules {
 		return limitReached(CodeTooManySchedules, len(s.schedules), MaxSchedules)
 	}
+	if err := s.invalidScheduled(r); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
 	r.CreatedMs, r.CreatedBy = s.now, by.name
 	return s.saveSchedule(r)
+}
+
+// invalidScheduled returns an error if the queue would reject the message of a schedule that is not paused.
+func (s *state) invalidScheduled(r *fsmpb.Schedule) *fsmpb.Error {
+	if r.Paused {
+		return nil
+	}
+	return s.queues[r.Queue].invalid(r.Message)
 }
 
 // lacksScheduled returns an error if the caller may not have a schedule for this queue, or if there is no such queue.
@@ -52,6 +63,9 @@ func (s *state) applyUpdateSchedule(by *caller, c *fsmpb.UpdateSchedule) *fsmpb.
 	}
 	if r.Version != next.Version {
 		return rejected(CodeScheduleChanged)
+	}
+	if err := s.invalidScheduled(next); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	if r.Paused || r.Cron != next.Cron || r.TimeZone != next.TimeZone {
 		r.NextMs = next.NextMs
