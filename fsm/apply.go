@@ -24,8 +24,9 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 	s.moved = 0
 	s.advance(entry.NowMs)
 	results := make([]*fsmpb.Result, len(entry.Commands))
+	command := &fsmpb.Command{}
 	for i, data := range entry.Commands {
-		command := &fsmpb.Command{}
+		*command = fsmpb.Command{}
 		if err := decode(data, command); err != nil {
 			s.corrupt(fmt.Errorf("command %d of log entry %d: %w", i, index, err))
 		}
@@ -148,7 +149,7 @@ func (s *state) applyOfAdmin(by *caller, c *fsmpb.Command) *fsmpb.Result {
 // returns the encoded results.
 func (s *state) addToHash(index uint64, results []*fsmpb.Result) [][]byte {
 	h := fnv.New64a()
-	var b []byte
+	b := make([]byte, 0, 24+32*len(results)) // enough for single messages
 	b = binary.BigEndian.AppendUint64(b, s.hash)
 	b = binary.BigEndian.AppendUint64(b, index)
 	b = binary.BigEndian.AppendUint64(b, uint64(s.now))

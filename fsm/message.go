@@ -6,6 +6,9 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
+// noError is the result for one message of a command that succeeded. Results share it, so do not change it.
+var noError = &fsmpb.Error{}
+
 // send stores messages until the queue reaches max_length. The remaining ones get an error, except for
 // duplicates and messages that are invalid in this queue.
 func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage) *fsmpb.Result {
@@ -63,7 +66,15 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	if c.VisibilityTimeoutS != nil {
 		visibility = int64(*c.VisibilityTimeoutS)
 	}
-	result := &fsmpb.ReceiveResult{Queue: q.rec.Id}
+	all := &struct { // one allocation instead of four
+		result  fsmpb.Result
+		value   fsmpb.Result_Receive
+		receive fsmpb.ReceiveResult
+		first   [1]*fsmpb.Delivery
+	}{}
+	result := &all.receive
+	result.Queue, result.Deliveries = q.rec.Id, all.first[:0]
+	all.value.Receive, all.result.Value = result, &all.value
 	for _, r := range c.Delete {
 		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r))
 	}
@@ -93,7 +104,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 		s.leaveGroup(q, &m)
 		s.expire(q, &m, nil)
 	}
-	return &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: result}}
+	return &all.result
 }
 
 // deliver begins an attempt.
@@ -137,7 +148,7 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
 		return err
 	}
 	s.delete(q, &m)
-	return &fsmpb.Error{}
+	return noError
 }
 
 // named finds a message by its receipt or its ID, in any state.
@@ -235,7 +246,7 @@ func (s *state) changeVisibility(q *queue, c *fsmpb.VisibilityChange) *fsmpb.Err
 	} else {
 		s.enter(q, &m, leased, s.now+int64(c.VisibilityTimeoutS)*1000)
 	}
-	return &fsmpb.Error{}
+	return noError
 }
 
 // expire ends the lease of a message that has left its old state. If the message has to move and this
