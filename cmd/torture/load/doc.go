@@ -9,6 +9,7 @@
 //	fifo        do the same as in short; each group is strictly in order
 //	unique      send, receive and cancel unique jobs through all nodes at the same time
 //	limited-*   send and receive while another worker pauses and limits the queue
+//	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
 //	expiring    send messages that nobody receives before the end
 //	scheduled   do nothing; schedules send a message each minute
 //	handoff-*   send through one node and immediately receive through another; one worker for each queue

@@ -155,6 +155,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Keys, func(w *worker) func(context.Context) { return w.revokeKey }},
 		{l.o.Jobs, func(w *worker) func(context.Context) { return w.runUniqueJob }},
 		{l.o.Limits, func(w *worker) func(context.Context) { return w.limit }},
+		{l.o.Limits, func(w *worker) func(context.Context) { return w.flood }},
 	}
 	for _, r := range roles {
 		for range r.n {
