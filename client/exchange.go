@@ -145,6 +145,7 @@ func (c *Client) tryNodes(ctx context.Context, r *call, body []byte, authorizati
 				failed = append(failed, e)
 				continue
 			}
+			leaving = leaving || e.Status == 0 // the node may hang, so the next call begins with another one
 		}
 		if leaving {
 			node = (node + 1) % len(c.bases)

@@ -126,3 +126,31 @@ func TestIgnoredFieldsAreReported(t *testing.T) {
 		t.Errorf("reported %q, want %q", reported, want)
 	}
 }
+
+// Calls with short deadlines end before their attempt does, so they never try a second node.
+func TestNextCallAvoidsAHangingNode(t *testing.T) {
+	ctx, giveUp := context.WithCancel(t.Context())
+	hanging := newFakeNode(t, func(_ http.ResponseWriter, r *http.Request) {
+		giveUp()
+		<-r.Context().Done()
+	})
+	c, err := New(Config{URLs: []string{hanging.URL, newFakeNode(t, says(200, `{}`)).URL}, Ordered: true, APIKey: "key"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Queue(ctx, "q"); err == nil {
+		t.Fatal("the hanging node responded")
+	}
+	if _, err := c.Queue(t.Context(), "q"); err != nil || hanging.requests.Load() != 1 {
+		t.Errorf("the hanging node got %d requests, %v", hanging.requests.Load(), err)
+	}
+}
+
+func TestWorkersOutliveThe404PageOfAProxy(t *testing.T) {
+	for body, want := range map[string]bool{"404 page not found": false, `{"code":"queue_not_found"}`: true} {
+		if got := isFinal(decode(&http.Response{StatusCode: http.StatusNotFound}, []byte(body), nil)); got != want {
+			t.Errorf("%s ends a worker: %t", body, got)
+		}
+	}
+}
