@@ -2,45 +2,78 @@ package auth
 
 import (
 	"context"
+	"crypto/hmac"
+	"encoding/base32"
 	"encoding/base64"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// accessKeyPrefix begins the access key ID of an API key. AWS clients expect 16 to 128 letters and digits.
-const accessKeyPrefix = "FQ"
+// An access key ID has a prefix, the ID of its API key, and letters that nobody can guess. A signature can only be checked after
+// the body has arrived, so without these letters anybody could use up the memory of a key for bodies.
+const (
+	accessKeyPrefix  = "FQ"
+	accessKeyLetters = 10
+)
 
-// AccessKey returns the access key ID and the secret with which SQS clients use an API key. The secret follows from the hash of the
-// key, so every node knows it.
+// AccessKey returns the access key ID and the secret with which SQS clients use an API key. Both follow from the hash of the
+// key, so every node knows them.
 func AccessKey(id uint64, hash []byte) (accessKeyID, secret string) {
-	return fmt.Sprintf("%s%018d", accessKeyPrefix, id), base64.RawURLEncoding.EncodeToString(hmacOf(hash, "fastqueue sqs v1"))
+	letters := base32.StdEncoding.EncodeToString(hmacOf(hash, "fastqueue sqs id"))[:accessKeyLetters]
+	return fmt.Sprintf("%s%08d%s", accessKeyPrefix, id, letters), base64.RawURLEncoding.EncodeToString(hmacOf(hash, "fastqueue sqs v1"))
 }
 
-// accessKeys stores the hashes of API keys by their IDs, because an access key ID contains only the ID.
-type accessKeys struct {
-	mu     sync.Mutex
-	hashes map[uint64][]byte
+// accessKey is an API key that an SQS client has used.
+type accessKey struct {
+	hash   []byte
+	secret string
+	latest atomic.Pointer[scopedKey]
 }
 
-func (k *accessKeys) get(id uint64) []byte {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.hashes[id]
+// scopedKey signs the requests of one day and region.
+type scopedKey struct {
+	scope string
+	key   []byte
 }
 
-func (k *accessKeys) put(id uint64, hash []byte) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.hashes == nil || len(k.hashes) >= maxCachedAPIKeys {
-		k.hashes = map[uint64][]byte{}
+func (k *accessKey) forScope(scope string) []byte {
+	if latest := k.latest.Load(); latest != nil && latest.scope == scope {
+		return latest.key
 	}
-	k.hashes[id] = hash
+	key := []byte("AWS4" + k.secret)
+	for part := range strings.SplitSeq(scope, "/") {
+		key = hmacOf(key, part)
+	}
+	k.latest.Store(&scopedKey{scope, key})
+	return key
+}
+
+// accessKeys caches keys by their access key IDs.
+type accessKeys struct {
+	mu   sync.Mutex
+	byID map[string]*accessKey
+}
+
+func (k *accessKeys) get(id string) *accessKey {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.byID[id]
+}
+
+func (k *accessKeys) put(id string, key *accessKey) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.byID == nil || len(k.byID) >= maxCachedAPIKeys {
+		k.byID = map[string]*accessKey{}
+	}
+	k.byID[id] = key
 }
 
 // IdentifySigned returns who seems to have signed a request. Check the signature when the body has arrived.
@@ -53,26 +86,38 @@ func (a *Authenticator) IdentifySigned(ctx context.Context, r *http.Request) (Ca
 	if err != nil {
 		return c, nil, err
 	}
-	digits, ok := strings.CutPrefix(s.accessKey, accessKeyPrefix)
-	id, err := strconv.ParseUint(digits, 10, 64)
-	if !ok || err != nil {
-		return c, nil, accessKeyUnknown()
-	}
 	c.Method = ByAPIKey
-	hash := a.accessKeys.get(id)
-	if hash == nil {
-		if hash, err = a.findAPIKey(ctx, id); err != nil {
-			return c, nil, err
-		}
-		a.accessKeys.put(id, hash)
+	if s.key, err = a.accessKey(ctx, s.accessKey); err != nil {
+		return c, nil, err
 	}
-	c.principal = &fsmpb.Principal{ApiKey: hash}
+	c.principal = &fsmpb.Principal{ApiKey: s.key.hash}
 	if c.ID, err = a.idOfKey(ctx, c.principal); err != nil {
 		return c, nil, err
 	}
-	_, secret := AccessKey(id, hash)
-	s.secret = []byte(secret)
 	return c, s, nil
+}
+
+// accessKey returns the key with an access key ID.
+func (a *Authenticator) accessKey(ctx context.Context, given string) (*accessKey, error) {
+	if key := a.accessKeys.get(given); key != nil {
+		return key, nil
+	}
+	digits := strings.TrimPrefix(given[:max(0, len(given)-accessKeyLetters)], accessKeyPrefix)
+	id, err := strconv.ParseUint(digits, 10, 64)
+	if err != nil {
+		return nil, accessKeyUnknown()
+	}
+	hash, err := a.findAPIKey(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	wanted, secret := AccessKey(id, hash)
+	if !hmac.Equal([]byte(given), []byte(wanted)) {
+		return nil, accessKeyUnknown()
+	}
+	key := &accessKey{hash: hash, secret: secret}
+	a.accessKeys.put(wanted, key)
+	return key, nil
 }
 
 func accessKeyUnknown() error {

@@ -46,7 +46,7 @@ type Signature struct {
 	value     []byte
 	signed    time.Time
 	life      time.Duration // of a signed URL; 0: the signature is in the header
-	secret    []byte        // set when the key is known
+	key       *accessKey    // set when the key is known
 }
 
 func signatureError(code, format string, args ...any) error {
@@ -95,6 +95,9 @@ func parseSignature(r *http.Request) (*Signature, error) {
 	if len(s.headers) > maxSignedHeaders || !slices.Contains(s.headers, "host") || inHeader && r.Header.Get("X-Amz-Date") != "" && !slices.Contains(s.headers, "x-amz-date") {
 		return nil, signatureError(CodeSignatureIncomplete, "SignedHeaders must contain host and x-amz-date.")
 	}
+	if r.Header.Get("X-Amz-Target") != "" && !slices.Contains(s.headers, "x-amz-target") { // it would replace the action of a signed URL
+		return nil, signatureError(CodeSignatureIncomplete, "SignedHeaders must contain x-amz-target.")
+	}
 	return s, nil
 }
 
@@ -125,10 +128,7 @@ func (s *Signature) Check(r *http.Request, body []byte, now time.Time) error {
 // sign returns the signature that a request must have. payload is the hash of its body.
 func (s *Signature) sign(r *http.Request, payload string) string {
 	canonical := sha256.Sum256([]byte(s.canonicalRequest(r, payload)))
-	key := append([]byte("AWS4"), s.secret...)
-	for part := range strings.SplitSeq(s.scope, "/") {
-		key = hmacOf(key, part)
-	}
+	key := s.key.forScope(s.scope)
 	return hex.EncodeToString(hmacOf(key, signatureAlgorithm+"\n"+s.signed.Format(amzTime)+"\n"+s.scope+"\n"+hex.EncodeToString(canonical[:])))
 }
 
@@ -141,6 +141,7 @@ func hmacOf(key []byte, text string) []byte {
 // canonicalRequest returns the text that the client has signed.
 func (s *Signature) canonicalRequest(r *http.Request, payload string) string {
 	var b strings.Builder
+	b.Grow(512)
 	b.WriteString(r.Method + "\n" + escape(cmp.Or(r.URL.EscapedPath(), "/"), true) + "\n" + canonicalQuery(r.URL.Query()) + "\n")
 	for _, name := range s.headers {
 		b.WriteString(name + ":" + headerValue(r, name) + "\n")
@@ -158,6 +159,9 @@ func headerValue(r *http.Request, name string) string {
 	if len(values) == 0 && name == "content-length" {
 		return strconv.FormatInt(r.ContentLength, 10)
 	}
+	if len(values) == 1 && !strings.ContainsAny(values[0], " \t") {
+		return values[0]
+	}
 	trimmed := make([]string, len(values))
 	for i, v := range values {
 		trimmed[i] = strings.Join(strings.Fields(v), " ")
@@ -172,11 +176,11 @@ func canonicalQuery(values url.Values) string {
 			continue
 		}
 		for _, v := range all {
-			pairs = append(pairs, escape(name, false)+"="+escape(v, false))
+			pairs = append(pairs, escape(name, false)+" "+escape(v, false)) // unlike "=", a space sorts A.1 before A.10
 		}
 	}
 	slices.Sort(pairs)
-	return strings.Join(pairs, "&")
+	return strings.ReplaceAll(strings.Join(pairs, "&"), " ", "=")
 }
 
 // escape encodes all bytes but letters, digits and -._~ for a URL.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // The request, the keys and the signature are those of the test suite "get-vanilla" for AWS Signature Version 4.
@@ -63,7 +64,7 @@ func TestSignature(t *testing.T) {
 			r.Header.Set("X-Amz-Date", date)
 			s, err := parseSignature(r)
 			if err == nil {
-				s.secret = []byte(vanillaSecret)
+				s.key = &accessKey{secret: vanillaSecret}
 				err = s.Check(r, []byte(c.body), signed.Add(c.late))
 			}
 			if code := codeOf(err); code != c.code {
@@ -89,7 +90,7 @@ func TestSignedURL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	unsigned.secret = []byte("secret")
+	unsigned.key = &accessKey{secret: "secret"}
 	sign := func(address string) string {
 		r := httptest.NewRequest("GET", address, nil)
 		return address + unsigned.sign(r, emptyHash)
@@ -100,7 +101,7 @@ func TestSignedURL(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.secret = unsigned.secret
+		s.key = unsigned.key
 		return codeOf(s.Check(r, nil, at))
 	}
 	signed := sign(address)
@@ -131,9 +132,46 @@ func FuzzSignature(f *testing.F) {
 		if err != nil {
 			return
 		}
-		s.secret = []byte("another secret")
+		s.key = &accessKey{secret: "another secret"}
 		if s.Check(r, nil, s.signed) == nil {
 			t.Errorf("%q %q %q is valid", header, target, date)
 		}
 	})
+}
+
+func TestQueriesAreSortedByName(t *testing.T) {
+	if got := canonicalQuery(url.Values{"A.10": {"x"}, "A.1": {"y z"}}); got != "A.1=y%20z&A.10=x" {
+		t.Error(got)
+	}
+}
+
+// The holder of a signed URL must not choose another action.
+func TestTargetMustBeSigned(t *testing.T) {
+	r := httptest.NewRequest("GET", "/?Action=ListQueues&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=A/20260101/r/sqs/aws4_request"+
+		"&X-Amz-Date=20260101T000000Z&X-Amz-Expires=60&X-Amz-SignedHeaders=host&X-Amz-Signature="+strings.Repeat("0", 64), nil)
+	if _, err := parseSignature(r); err != nil {
+		t.Fatal(err)
+	}
+	r.Header.Set("X-Amz-Target", "AmazonSQS.DeleteQueue")
+	if _, err := parseSignature(r); codeOf(err) != CodeSignatureIncomplete {
+		t.Errorf("an unsigned target gives %v", err)
+	}
+}
+
+// oneKey is a cluster that has an API key with every ID.
+type oneKey struct{ Cluster }
+
+func (oneKey) ReadStale(*fsmpb.Query) (*fsmpb.QueryResult, error) {
+	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKey{ApiKey: &fsmpb.APIKey{Hash: []byte("hash")}}}, nil
+}
+
+func TestAccessKeyIDsCannotBeGuessed(t *testing.T) {
+	a := New(Config{}, oneKey{})
+	right, _ := AccessKey(7, []byte("hash"))
+	guessed, _ := AccessKey(7, nil)
+	for id, want := range map[string]bool{right: true, guessed: false, "FQ00000007": false, "": false} {
+		if _, err := a.accessKey(t.Context(), id); (err == nil) != want {
+			t.Errorf("%q gives %v", id, err)
+		}
+	}
 }

@@ -347,7 +347,7 @@ paths:
                 expires: '2027-02-20T22:10:17Z'
                 last_used: null
                 expired: false
-                access_key_id: FQ000000000000000012
+                access_key_id: FQ00000012K7M2XQ4WTB
                 secret_access_key: wiz58_nfcCsCGjXn2ihlthU7s5kLfTDEfCKrGN9e9I4
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}

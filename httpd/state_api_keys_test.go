@@ -25,7 +25,7 @@ func TestAPIKeyIsShownOnce(t *testing.T) {
 	r := a.must("POST", "/v1/auth/api-keys", `{"name":"ci é","expires_in_days":30}`)
 	id, key := r.text("id"), r.text("key")
 	entry := fmt.Sprintf(`"id":%q,"name":"ci é","can":["manage *"],"hint":%q,"created":"2027-01-15T08:00:00Z","created_by":"admin","expires":"2027-02-14T08:00:00Z","last_used":`, id, key[:8])
-	want := fmt.Sprintf(`{"key":%q,%snull,"expired":false,"access_key_id":"FQ%018s","secret_access_key":%q}`, key, entry, id, r.text("secret_access_key"))
+	want := fmt.Sprintf(`{"key":%q,%snull,"expired":false,"access_key_id":"FQ%08s%s","secret_access_key":%q}`, key, entry, id, r.text("access_key_id")[10:20], r.text("secret_access_key"))
 	if r.status != 201 || r.body != want || len(key) != 47 {
 		t.Errorf("created: %d %s\nwant %s", r.status, r.body, want)
 	}
