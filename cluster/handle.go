@@ -123,7 +123,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	}
 	x := &replica.Receive{
 		Queue: receive.GetQueue(), Max: int64(max(1, receive.GetMax())), Command: op.Command, Principal: c.GetPrincipal(),
-		Until: time.Now().Add(wait), Deadline: deadline(stream, req), Certain: deletes || op.Repeated,
+		Until: time.Now().Add(wait), Deadline: deadline(stream, req), Certain: deletes || op.Repeated || receive.GetAttemptId() != "",
 	}
 	key, held := receiveKey{stream, req.Id}, &heldReceive{leadership: l, receive: x}
 	forget := func() bool { return true }

@@ -36,6 +36,7 @@ const (
 	CodeOtherOrder        = "invalid.target_order"      // a message cannot move between a FIFO queue and another one
 	CodeQueueDelayTooLong = "invalid.queue_delay"       // the setting delay is not shorter than retention
 	CodeFIFOWaitTooLong   = "invalid.fifo_wait_too_long"
+	CodeKeyMissing        = "invalid.key_missing"
 	CodeDelayTooLong      = "invalid.delay"    // of a message, likewise
 	CodeMessageTooLong    = "message_too_long" // for the setting max_message_bytes
 	CodeMessageNotFound   = "message_not_found"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -18,6 +19,10 @@ func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 	q, err := s.queueFor(by, fsmpb.Verb_SEND, c.Queue)
 	if err != nil {
 		return &fsmpb.Result{Error: err}
+	}
+	lacksKey := func(m *fsmpb.NewMessage) bool { return m.GetKey() == "" }
+	if c.NeedsKeys && q.rec.Settings.GetDeduplicateContent() == 0 && slices.ContainsFunc(c.Messages, lacksKey) {
+		return rejected(CodeKeyMissing)
 	}
 	if c.IdempotencyKey == nil {
 		return s.send(by, q, c.Messages)
@@ -43,6 +48,33 @@ func (s *state) once(by *caller, q *queue, k *fsmpb.IdempotencyKey, apply func()
 		s.storeSend(by.id, &fsmpb.StoredResult{Name: name, RequestHash: k.RequestHash, Result: s.encode(result)})
 	}
 	return result
+}
+
+// attemptName returns the name under which the result of a receive is stored. Idempotency keys contain no NUL.
+func attemptName(q *queue, id string) []byte {
+	return append(binary.BigEndian.AppendUint64(nil, q.rec.Id), "\x00"+id...)
+}
+
+// receiveAgain returns the deliveries of an earlier receive with the same attempt ID, and renews their leases. It returns nil if
+// there was none, or if one of its leases has ended.
+func (s *state) receiveAgain(by *caller, q *queue, id string, until int64) []*fsmpb.Delivery {
+	first := s.storedSend(by.id, attemptName(q, id))
+	if first == nil {
+		return nil
+	}
+	deliveries := s.recall(answer{encoded: first.Result}, fsmpb.Replayed_BY_IDEMPOTENCY_KEY).GetReceive().GetDeliveries()
+	for _, d := range deliveries {
+		if m, ok := s.stored(q, d.Number); !ok || m.state != leased || m.deliveries != d.Delivery {
+			return nil
+		}
+	}
+	for _, d := range deliveries {
+		m := s.listed(q, d.Number)
+		d.DeadlineMs = max(until, m.at)
+		s.leave(q, &m)
+		s.enter(q, &m, leased, d.DeadlineMs)
+	}
+	return deliveries
 }
 
 // storedSend returns the stored result of a request, or nil.

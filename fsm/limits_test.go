@@ -45,7 +45,7 @@ func TestLimits(t *testing.T) {
 			for i := range n {
 				state.schedules[i] = &fsmpb.Schedule{Name: fmt.Sprintf("%05d", i)}
 			}
-		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{Name: "one-more", Queue: "q"}}}}},
+		}, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{Name: "one-more", Queue: "q", Message: &fsmpb.NewMessage{}}}}}},
 	} {
 		test.op.Principal = s.admin
 		test.set(test.limit)

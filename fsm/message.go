@@ -78,6 +78,21 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	for _, r := range c.Delete {
 		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r))
 	}
+	if result.Repeatable = c.AttemptId != ""; result.Repeatable {
+		if again := s.receiveAgain(by, q, c.AttemptId, s.now+visibility*1000); again != nil {
+			result.Deliveries = again
+			return &all.result
+		}
+	}
+	s.lease(q, c, visibility, result)
+	if result.Repeatable && len(result.Deliveries) > 0 {
+		s.storeSend(by.id, &fsmpb.StoredResult{Name: attemptName(q, c.AttemptId), Result: s.encode(&all.result)})
+	}
+	return &all.result
+}
+
+// lease adds the next messages of a queue to the result of a receive. visibility is in seconds.
+func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, result *fsmpb.ReceiveResult) {
 	var expired []message // received with a visibility timeout of 0. Their leases expire after this receive
 	var g *group
 	bytes, room := 0, q.room(s.now)
@@ -104,7 +119,6 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 		s.leaveGroup(q, &m)
 		s.expire(q, &m, nil)
 	}
-	return &all.result
 }
 
 // deliver begins an attempt.

@@ -82,10 +82,13 @@ func MessageID(number uint64) string {
 }
 
 // Undelivered returns the command for messages whose response did not reach the client. They are ready again, and the receive
-// does not count as an attempt.
+// does not count as an attempt. Messages of a receive with an attempt ID stay leased for its retry.
 func Undelivered(r *fsmpb.ReceiveResult) *fsmpb.Command {
 	c := &fsmpb.ReturnMessage{}
 	for _, d := range r.GetDeliveries() {
+		if r.Repeatable {
+			break
+		}
 		c.Returns = append(c.Returns, &fsmpb.MessageReturn{
 			Receipt: &fsmpb.Receipt{Queue: r.Queue, Number: d.Number, Delivery: d.Delivery},
 		})

@@ -53,6 +53,7 @@ var explanations = map[string]explanation{
 	codeMessageTooLong:        {http.StatusBadRequest, "The message has {count} bytes, and max_message_bytes of the queue is {limit}. Send a shorter message, or raise max_message_bytes."},
 	fsm.CodeQueueDelayTooLong: {http.StatusBadRequest, "delay must be shorter than retention. The queue would have a delay of {count} and a retention of {limit} seconds."},
 	fsm.CodeFIFOWaitTooLong:   {http.StatusBadRequest, "The message would wait {count} seconds for older ones, but the retention of the queue is {limit}. Raise the retention, or retry later."},
+	fsm.CodeKeyMissing:        {http.StatusBadRequest, "Each message needs a MessageDeduplicationId."},
 	fsm.CodeDelayTooLong:      {http.StatusBadRequest, "DelaySeconds must be less than {limit}, the retention of the queue; this is {count}. The message would expire before it is ready."},
 	codeInvalidJSON:           {http.StatusBadRequest, "The body must be one valid JSON object."},
 	codeBodyUnreadable:        {http.StatusBadRequest, "The body did not arrive completely. Send the request again."},

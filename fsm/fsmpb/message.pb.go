@@ -280,6 +280,7 @@ type SendMessage struct {
 	Queue          string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Messages       []*NewMessage          `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // absent: the client does not retry the request
+	NeedsKeys      bool                   `protobuf:"varint,4,opt,name=needs_keys,json=needsKeys,proto3" json:"needs_keys,omitempty"`               // rejects the command if a message would have no deduplication key
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -333,6 +334,13 @@ func (x *SendMessage) GetIdempotencyKey() *IdempotencyKey {
 		return x.IdempotencyKey
 	}
 	return nil
+}
+
+func (x *SendMessage) GetNeedsKeys() bool {
+	if x != nil {
+		return x.NeedsKeys
+	}
+	return false
 }
 
 // IdempotencyKey identifies a request of a client. A retry has the same key.
@@ -524,6 +532,7 @@ type ReceiveMessage struct {
 	VisibilityTimeoutS *uint32                `protobuf:"varint,3,opt,name=visibility_timeout_s,json=visibilityTimeoutS,proto3,oneof" json:"visibility_timeout_s,omitempty"` // absent: that of the queue
 	Delete             []*Receipt             `protobuf:"bytes,4,rep,name=delete,proto3" json:"delete,omitempty"`                                                            // these messages are deleted first
 	Worker             string                 `protobuf:"bytes,5,opt,name=worker,proto3" json:"worker,omitempty"`                                                            // holder of the leases. Empty: unknown
+	AttemptId          string                 `protobuf:"bytes,6,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`                                     // a retry with the same ID gets the same messages. Empty: none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -589,6 +598,13 @@ func (x *ReceiveMessage) GetDelete() []*Receipt {
 func (x *ReceiveMessage) GetWorker() string {
 	if x != nil {
 		return x.Worker
+	}
+	return ""
+}
+
+func (x *ReceiveMessage) GetAttemptId() string {
+	if x != nil {
+		return x.AttemptId
 	}
 	return ""
 }
@@ -1204,6 +1220,7 @@ type ReceiveResult struct {
 	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Deliveries    []*Delivery            `protobuf:"bytes,2,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
 	DeleteErrors  []*Error               `protobuf:"bytes,3,rep,name=delete_errors,json=deleteErrors,proto3" json:"delete_errors,omitempty"` // one for each receipt of ReceiveMessage.delete. An empty code means deleted
+	Repeatable    bool                   `protobuf:"varint,4,opt,name=repeatable,proto3" json:"repeatable,omitempty"`                        // the receive had an attempt_id, so a retry may have got these messages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1257,6 +1274,13 @@ func (x *ReceiveResult) GetDeleteErrors() []*Error {
 		return x.DeleteErrors
 	}
 	return nil
+}
+
+func (x *ReceiveResult) GetRepeatable() bool {
+	if x != nil {
+		return x.Repeatable
+	}
+	return false
 }
 
 // Delivery is one received message. The content is added after the commit, outside the state
@@ -2707,11 +2731,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"signingKey\"J\n" +
 	"\x05Right\x12'\n" +
 	"\x04verb\x18\x01 \x01(\x0e2\x13.fastqueue.fsm.VerbR\x04verb\x12\x18\n" +
-	"\apattern\x18\x02 \x01(\tR\apattern\"\xa2\x01\n" +
+	"\apattern\x18\x02 \x01(\tR\apattern\"\xc1\x01\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x125\n" +
 	"\bmessages\x18\x02 \x03(\v2\x19.fastqueue.fsm.NewMessageR\bmessages\x12F\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"E\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x1d\n" +
+	"\n" +
+	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
 	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\x94\x01\n" +
@@ -2726,13 +2752,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\b_delay_s\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
-	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xd0\x01\n" +
+	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xef\x01\n" +
 	"\x0eReceiveMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03max\x18\x02 \x01(\rR\x03max\x125\n" +
 	"\x14visibility_timeout_s\x18\x03 \x01(\rH\x00R\x12visibilityTimeoutS\x88\x01\x01\x12.\n" +
 	"\x06delete\x18\x04 \x03(\v2\x16.fastqueue.fsm.ReceiptR\x06delete\x12\x16\n" +
-	"\x06worker\x18\x05 \x01(\tR\x06workerB\x17\n" +
+	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x1d\n" +
+	"\n" +
+	"attempt_id\x18\x06 \x01(\tR\tattemptIdB\x17\n" +
 	"\x15_visibility_timeout_s\"\xd3\x01\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
@@ -2781,13 +2809,16 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x99\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\xb9\x01\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
 	"deliveries\x18\x02 \x03(\v2\x17.fastqueue.fsm.DeliveryR\n" +
 	"deliveries\x129\n" +
-	"\rdelete_errors\x18\x03 \x03(\v2\x14.fastqueue.fsm.ErrorR\fdeleteErrors\"\xe9\x01\n" +
+	"\rdelete_errors\x18\x03 \x03(\v2\x14.fastqueue.fsm.ErrorR\fdeleteErrors\x12\x1e\n" +
+	"\n" +
+	"repeatable\x18\x04 \x01(\bR\n" +
+	"repeatable\"\xe9\x01\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +

@@ -88,11 +88,6 @@ func invalidValue(value, parameter, reason string) *Error {
 	return invalidParameter("Value %s for parameter %s is invalid. Reason: %s", value, parameter, reason)
 }
 
-// notForThisQueue rejects a parameter that only the other type of queues has.
-func notForThisQueue(parameter string) *Error {
-	return invalidParameter("The parameter %s is invalid. Reason: The request includes a parameter that is not valid for this queue type.", parameter)
-}
-
 func missingParameter(name string) *Error {
 	return &Error{Type: "MissingRequiredParameterException", Code: "MissingParameter", Message: "The request must contain the parameter " + name + "."}
 }
@@ -144,11 +139,14 @@ func translate(e *fsm.Error, c *call) *Error {
 		return &Error{Type: "SignatureDoesNotMatch", Status: http.StatusForbidden, Message: e.Detail}
 	case fsm.CodeGroupMissing:
 		return missingParameter("MessageGroupId")
-	case fsm.CodeNotInFIFO:
-		return notForThisQueue("DelaySeconds")
+	case fsm.CodeKeyMissing:
+		return invalidParameter("The queue should either have ContentBasedDeduplication enabled or MessageDeduplicationId provided explicitly")
 	case fsm.CodeLeaseExpired:
 		return invalidParameter("The receipt handle has expired.")
 	case fsm.CodeMessageTooLong:
+		if c.Action == "SendMessageBatch" {
+			return invalidParameter("One or more parameters cannot be validated. Reason: Message must be shorter than %d bytes.", e.Limit)
+		}
 		return tooLong(int(e.Limit))
 	case fsm.CodeMessageNotFound, fsm.CodeReceiptInvalid, fsm.CodeReceiptSuperseded:
 		return &Error{Type: "ReceiptHandleIsInvalid", Status: http.StatusNotFound, Message: "The receipt handle is not valid for this queue."}

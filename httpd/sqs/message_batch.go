@@ -86,7 +86,7 @@ func sendMessageBatch(ctx context.Context, c *call, in *sendBatchInput) (any, er
 	var messages []*fsmpb.NewMessage
 	var entries []*sendEntry // of messages
 	for i := range in.Entries {
-		m, err := in.Entries[i].encode(c.queue)
+		m, err := in.Entries[i].encode(c)
 		if err != nil {
 			out.Failed = append(out.Failed, failed(ids[i], errorOf(err, c)))
 			continue

@@ -55,6 +55,11 @@ func receiveMessage(ctx context.Context, c *call, in *receiveInput) (any, error)
 	if in.Visibility.given {
 		receive.VisibilityTimeoutS = proto.Uint32(uint32(visibility))
 	}
+	if isFIFO(c.queue) {
+		if receive.AttemptId, err = label("ReceiveRequestAttemptId", in.AttemptID); err != nil {
+			return nil, err
+		}
+	}
 	received, err := c.Caller.Receive(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: receive}}, time.Duration(wait)*time.Second)
 	if err != nil {
 		return nil, err
@@ -109,6 +114,7 @@ func (c *call) systemAttributes(d *fsmpb.Delivery, trace string, names []string)
 		}
 	}
 	m := d.GetMessage()
+	add("SenderId", strconv.FormatUint(m.GetSender(), 10))
 	add("SentTimestamp", strconv.FormatInt(m.GetSentMs(), 10))
 	add("ApproximateReceiveCount", strconv.FormatUint(uint64(d.GetCount()), 10))
 	add("ApproximateFirstReceiveTimestamp", strconv.FormatInt(d.GetFirstReceiveMs(), 10))

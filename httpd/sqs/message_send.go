@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -30,7 +31,7 @@ type newMessage struct {
 }
 
 // encode validates a message. The state machine checks what depends on the settings of the queue.
-func (m *newMessage) encode(queue string) (*fsmpb.NewMessage, error) {
+func (m *newMessage) encode(c *call) (*fsmpb.NewMessage, error) {
 	if m.Body == "" {
 		return nil, missingParameter("MessageBody")
 	}
@@ -42,19 +43,27 @@ func (m *newMessage) encode(queue string) (*fsmpb.NewMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.Delay.given {
+	switch fifo := isFIFO(c.queue); {
+	case fifo && delay > 0: // the grammar is that of SQS
+		return nil, invalidValue(m.Delay.text, "DelaySeconds", "The request include parameter that is not valid for this queue type.")
+	case fifo && m.Group == nil:
+		return nil, missingParameter("MessageGroupId")
+	case !fifo && m.Key != nil:
+		return nil, invalidValue(*m.Key, "MessageDeduplicationId", "The request includes a parameter that is not valid for this queue type.")
+	case !fifo && m.Delay.given:
 		out.DelayS = new(uint32(delay))
 	}
 	if out.Group, err = label("MessageGroupId", m.Group); err != nil {
 		return nil, err
 	}
-	if m.Key != nil && !isFIFO(queue) {
-		return nil, notForThisQueue("MessageDeduplicationId")
-	}
 	if out.Key, err = label("MessageDeduplicationId", m.Key); err != nil {
 		return nil, err
 	}
-	attributes, err := attributesOf(m.Attributes, m.System)
+	system := m.System
+	if trace := c.HTTP.Header.Get("X-Amzn-Trace-Id"); trace != "" && len(system) == 0 {
+		system = map[string]attribute{traceHeader: {DataType: "String", StringValue: &trace}}
+	}
+	attributes, err := attributesOf(m.Attributes, system)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +107,7 @@ func isValidText(text string) bool {
 			return false
 		}
 	}
-	return true
+	return utf8.ValidString(text)
 }
 
 func invalidContents() *Error {
@@ -140,7 +149,7 @@ func sendMessage(ctx context.Context, c *call, in *sendMessageInput) (any, error
 	if in.size() > fsm.MaxMessageBytes {
 		return nil, tooLong(fsm.MaxMessageBytes)
 	}
-	m, err := in.encode(c.queue)
+	m, err := in.encode(c)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +175,8 @@ type sendResult struct {
 
 // send proposes messages as one command and returns a result for each.
 func (c *call) send(ctx context.Context, messages []*fsmpb.NewMessage) ([]sendResult, error) {
-	result, err := c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: c.queue, Messages: messages}}})
+	send := &fsmpb.SendMessage{Queue: c.queue, Messages: messages, NeedsKeys: isFIFO(c.queue)}
+	result, err := c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: send}})
 	if err != nil {
 		return nil, err
 	}

@@ -53,11 +53,14 @@ type form struct {
 	parts map[string]*form
 }
 
+// maxNameParts limits the memory for one parameter. The longest name of the API has six parts.
+const maxNameParts = 7
+
 func newForm(values url.Values) *form {
 	root := &form{}
 	for name, v := range values {
 		at := root
-		for part := range strings.SplitSeq(name, ".") {
+		for _, part := range strings.SplitN(name, ".", maxNameParts) {
 			if at.parts == nil {
 				at.parts = map[string]*form{}
 			}

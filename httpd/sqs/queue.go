@@ -79,11 +79,11 @@ func createQueue(ctx context.Context, c *call, in *createQueueInput) (any, error
 	if !queueName.MatchString(base) || len(in.Name) > fsm.MaxQueueNameBytes {
 		return nil, invalidParameter("Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length")
 	}
-	if isFIFO(in.Name) != (fifo == "true") {
-		if fifo == "" || fifo == "true" {
-			return nil, invalidParameter("The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length")
-		}
+	if fifo != "" && fifo != "true" {
 		return nil, unknownAttribute("FifoQueue")
+	}
+	if isFIFO(in.Name) != (fifo == "true") {
+		return nil, invalidParameter("The name of a FIFO queue can only include alphanumeric characters, hyphens, or underscores, must end with .fifo suffix and be 1 to 80 in length")
 	}
 	settings, err := c.newSettings(ctx, in)
 	if err != nil {
@@ -91,7 +91,7 @@ func createQueue(ctx context.Context, c *call, in *createQueueInput) (any, error
 	}
 	_, err = c.Caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: in.Name, Settings: settings}}})
 	if fsm.HasCode(err, fsm.CodeQueueExists) {
-		err = c.compareAttributes(ctx, in)
+		err = c.compareAttributes(ctx, in, settings)
 	}
 	if err != nil {
 		return nil, err
@@ -100,14 +100,14 @@ func createQueue(ctx context.Context, c *call, in *createQueueInput) (any, error
 }
 
 // compareAttributes rejects attributes that an existing queue does not have.
-func (c *call) compareAttributes(ctx context.Context, in *createQueueInput) error {
+func (c *call) compareAttributes(ctx context.Context, in *createQueueInput, wanted *fsmpb.QueueSettings) error {
 	q, err := c.read(ctx, in.Name)
 	if err != nil {
 		return err
 	}
-	has := c.attributes(q)
-	for name, value := range in.Attributes {
-		if !sameAttribute(has[name], value) {
+	has, wants := c.attributes(q), c.attributes(&fsmpb.QueueInfo{Name: in.Name, Settings: wanted})
+	for name := range in.Attributes {
+		if !sameAttribute(has[name], wants[name]) {
 			return &Error{Type: "QueueNameExists", Code: "QueueAlreadyExists",
 				Message: "A queue already exists with the same name and a different value for attribute " + name}
 		}

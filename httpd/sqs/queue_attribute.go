@@ -117,6 +117,10 @@ func (c *call) newSettings(ctx context.Context, in *createQueueInput) (*fsmpb.Qu
 
 // update returns the command for changed attributes. isNew skips those that newSettings has.
 func (c *call) update(ctx context.Context, queue string, attributes map[string]string, isNew bool) (*fsmpb.UpdateQueue, error) {
+	if attributes["KmsMasterKeyId"] != "" && attributes["SqsManagedSseEnabled"] == "true" {
+		return nil, &Error{Type: "InvalidAttributeName", Message: "You can use one type of server-side encryption (SSE) at one time. " +
+			"You can either enable KMS SSE or SQS SSE."}
+	}
 	update := &fsmpb.UpdateQueue{Name: queue}
 	for _, name := range slices.Sorted(maps.Keys(attributes)) {
 		value := attributes[name]
@@ -217,7 +221,7 @@ func (c *call) attributes(q *fsmpb.QueueInfo) map[string]string {
 		"CreatedTimestamp":                      strconv.FormatInt(q.GetCreatedMs()/1000, 10),
 		"LastModifiedTimestamp":                 strconv.FormatInt(q.GetModifiedMs()/1000, 10),
 		"QueueArn":                              c.arn(q.GetName()),
-		"SqsManagedSseEnabled":                  "true",
+		"SqsManagedSseEnabled":                  strconv.FormatBool(textOf(s.GetSqsAttributes(), "KmsMasterKeyId") == ""),
 	}
 	for _, a := range settingAttributes {
 		if !a.fifo || isFIFO(q.GetName()) {

@@ -103,7 +103,8 @@ func Serve(ctx context.Context, r *Request) Response {
 		return p.fail(c, &Error{Type: "UnknownOperationException", Status: http.StatusNotFound})
 	}
 	h, ok := actions[r.Action]
-	if !ok {
+	_, isQuery := p.(*queryProtocol)
+	if !ok || isQuery && r.HTTP.URL.Path != "/" && (r.Action == "CreateQueue" || r.Action == "ListQueues") {
 		return p.fail(c, invalidAction(r.Action))
 	}
 	output, err := h(ctx, c, p.decode)

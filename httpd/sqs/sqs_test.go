@@ -122,7 +122,7 @@ func TestErrors(t *testing.T) {
 		{"GetQueueUrl", `{"QueueName":"missing"}`, 400, `AWS.SimpleQueueService.NonExistentQueue;Sender {"__type":"com.amazonaws.sqs#QueueDoesNotExist","message":"The specified queue does not exist."}`},
 		{"CreateQueue", `{"QueueName":"a b"}`, 400, "Can only include alphanumeric characters, hyphens, or underscores. 1 to 80 in length"},
 		{"CreateQueue", `{"QueueName":"q","Attributes":{"VisibilityTimeout":"31"}}`, 400, "QueueAlreadyExists;Sender"},
-		{"CreateQueue", `{"QueueName":"r","Attributes":{"FifoQueue":"false"}}`, 400, "You can specify the FifoQueue only when FifoQueue is set to true."},
+		{"CreateQueue", `{"QueueName":"r","Attributes":{"FifoQueue":"false"}}`, 400, "Unknown Attribute FifoQueue."},
 		{"CreateQueue", `{"QueueName":"r","Attributes":{"Unknown":"1"}}`, 400, "Unknown Attribute Unknown."},
 		{"SetQueueAttributes", q + `,"Attributes":{"DelaySeconds":"901"}}`, 400, "Must be an integer from 0 to 900."},
 		{"SetQueueAttributes", q + `,"Attributes":{"RedrivePolicy":"{\"deadLetterTargetArn\":\"a:missing\",\"maxReceiveCount\":1}"}}`, 400, "Dead letter target does not exist."},
