@@ -18,7 +18,7 @@ export FASTQUEUE_JOIN_TOKEN FASTQUEUE_ADMIN_PASSWORD
 
 start_node() { # log store, number
   "$work/fastqueue" serve --node-name "node$2" --data-dir "$work/$1-$2" --http-addr "127.0.0.1:19${2}80" --cluster-addr "127.0.0.1:19${2}81" \
-    --peers 127.0.0.1:19481,127.0.0.1:19581,127.0.0.1:19681 --log-store "$1" --log-level error --drain-time 0s >/dev/null 2>>"$work/log" &
+    --peers 127.0.0.1:19481,127.0.0.1:19581,127.0.0.1:19681 --log-store "$1" --log-level error --drain-time "${drain_time:-0s}" >/dev/null 2>>"$work/log" &
 }
 
 start_nodes() { # log store

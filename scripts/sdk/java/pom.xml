@@ -7,12 +7,8 @@
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-    <exec.mainClass>Client</exec.mainClass>
     <exec.cleanupDaemonThreads>false</exec.cleanupDaemonThreads>
   </properties>
-  <build>
-    <directory>${project.build.directory}</directory>
-  </build>
   <dependencies>
     <dependency>
       <groupId>software.amazon.awssdk</groupId>

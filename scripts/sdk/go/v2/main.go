@@ -9,8 +9,7 @@ import (
 	"strconv"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
-	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
@@ -18,11 +17,7 @@ import (
 var (
 	ctx    = context.Background()
 	prefix = os.Getenv("QUEUE_PREFIX")
-	client = sqs.New(sqs.Options{
-		BaseEndpoint: aws.String(os.Getenv("SQS_ENDPOINT")), Region: os.Getenv("AWS_REGION"),
-		Credentials: credentials.NewStaticCredentialsProvider(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), ""),
-		Retryer:     retry.NewStandard(func(o *retry.StandardOptions) { o.MaxAttempts = 10 }),
-	})
+	client = sqs.NewFromConfig(must(config.LoadDefaultConfig(ctx, config.WithBaseEndpoint(os.Getenv("SQS_ENDPOINT")), config.WithRetryMaxAttempts(10))))
 )
 
 // must returns the output of an action.
