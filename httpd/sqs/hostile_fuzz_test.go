@@ -18,6 +18,8 @@ func FuzzRequests(f *testing.F) {
 	names := Actions()
 	slices.Sort(names)
 	for i := range names {
+		f.Add(uint8(i), false, "QueueUrl=%eb&QueueName=%eb")
+		f.Add(uint8(i), true, `{"QueueUrl":"%eb"}`)
 		f.Add(uint8(i), true, `{"QueueUrl":"http://h/000000000000/q","MessageBody":"x","Entries":[{"Id":"a","MessageBody":"y"}],"Attributes":{"Policy":"{}"}}`)
 		f.Add(uint8(i), false, "QueueUrl=q&MessageBody=x&SendMessageBatchRequestEntry.1.Id=a&Attribute.1.Name=Policy&Attribute.1.Value=1&Tag.2.Key=k&TagKey.1=k")
 	}

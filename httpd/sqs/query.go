@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // queryProtocol has requests as forms and responses as XML.
@@ -32,6 +33,11 @@ func newQueryProtocol(r *Request) protocol {
 		}
 		for name, v := range body {
 			values[name] = v
+		}
+	}
+	for name, v := range values {
+		if !utf8.ValidString(name) || !utf8.ValidString(v[0]) {
+			p.err = invalidContents()
 		}
 	}
 	p.form = newForm(values)

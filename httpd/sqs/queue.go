@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -52,8 +53,8 @@ func queueIn(queueURL, path string) (string, error) {
 		queueURL = path
 	}
 	u, err := url.Parse(queueURL)
-	if err != nil {
-		return "", &Error{Type: "InvalidAddress", Status: 404, Message: "The address " + queueURL + " is not valid for this endpoint."}
+	if err != nil || !utf8.ValidString(u.Path) {
+		return "", &Error{Type: "InvalidAddress", Status: 404, Message: "The address " + strings.ToValidUTF8(queueURL, "?") + " is not valid for this endpoint."}
 	}
 	path = strings.TrimRight(u.Path, "/")
 	return path[strings.LastIndexByte(path, '/')+1:], nil
