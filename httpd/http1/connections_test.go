@@ -87,6 +87,7 @@ func TestLongestWaitingConnectionCloses(t *testing.T) {
 	body = newClient(t, address)
 	body.send(t, post+"Content-Length: 10\r\n\r\nabc")
 	<-uploading
+	untilWaiting(t, s, &s.regular, 4)
 	if status := idle.get(t); status != http.StatusOK { // now it has waited for the shortest time
 		t.Fatalf("status %d", status)
 	}
