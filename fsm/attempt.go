@@ -59,6 +59,9 @@ func (s *state) stateAfter(died, moves bool, delay int64) (next fsmpb.MessageSta
 
 // place adds a returned message to the list of its new state, in the queue where it continues.
 func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageState, at int64) {
+	if died {
+		q.countDeath()
+	}
 	if to != q || next == dead {
 		s.freeUnique(q, m)
 	}
@@ -85,6 +88,7 @@ func (s *state) uncount(q *queue, m *message) {
 
 // recordFailure adds the current attempt to the history of a message.
 func (s *state) recordFailure(q *queue, m *message, reason string, next fsmpb.MessageState, at int64) {
+	s.countEnd(q, m, &q.activity.Failed)
 	failures := s.earlierFailures(q, m)
 	if n := len(failures); n > 0 {
 		failures[n-1].Error = shorten(failures[n-1].Error, maxOlderErrorBytes)

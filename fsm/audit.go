@@ -199,13 +199,21 @@ func (s *state) dropAuditRecord() {
 func (v *View) listAudit(c *fsmpb.ListAudit) *fsmpb.QueryResult {
 	out := &fsmpb.AuditList{}
 	lower, upper := store.AuditAfter(c.After)
-	v.scan(lower, upper, func(key, value []byte) bool {
+	scan, left := v.scan, MaxAuditRecords
+	if v.freeze(); c.Newest && !v.closed {
+		scan, left = v.r.ScanBack, maxNewestAudit
+		if lower, _ = store.AuditAfter(0); c.After > 0 {
+			upper, _ = store.AuditAfter(c.After - 1)
+		}
+	}
+	scan(lower, upper, func(key, value []byte) bool {
+		left--
 		r := &fsmpb.AuditRecord{}
 		if err := decode(value, r); err != nil {
 			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
 		}
 		if c.By != "" && r.By != c.By || c.Queue != "" && (!r.OfQueue || r.Target != c.Queue) {
-			return true
+			return left >= 0
 		}
 		if out.More = len(out.Records) == int(c.Limit); !out.More {
 			out.Records = append(out.Records, r)

@@ -25,7 +25,7 @@ func keyCaller(k *fsmpb.APIKey) caller { return caller{id: k.Id, name: k.Name, c
 
 // lacks returns an error that names the right if the caller does not have it.
 func (c *caller) lacks(verb fsmpb.Verb, name string) *fsmpb.Error {
-	if allows(c.can, verb, name) {
+	if Allows(c.can, verb, name) {
 		return nil
 	}
 	return &fsmpb.Error{Code: CodeForbidden, Missing: &fsmpb.Right{Verb: verb, Pattern: name}}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -57,13 +58,15 @@ type FSM struct {
 	hashes  hashes
 	keys    atomic.Pointer[fsmpb.Keys]
 	level   atomic.Uint32
+	history atomic.Pointer[history.History]
 
 	started, finished atomic.Uint64 // calls of ApplyBatch
 
 	views  sync.RWMutex // each open View holds a read lock
 	closed bool         // protected by views
 
-	peeks sync.Mutex // held by a query that reads many messages, so that there is only one at a time
+	peeks   sync.Mutex      // held by a query that reads many messages, so that there is only one at a time
+	peekers [256]sync.Mutex // taken before peeks, by a hash of the caller, so that callers take turns
 }
 
 // Open opens the state machine in a directory. The state is that of the last flush, and Raft
@@ -111,8 +114,10 @@ func (f *FSM) load() error {
 	s.batch = f.store.NewBatch()
 	f.state = s
 	f.hashes.reset(f.store.Position().Index)
+	f.history.Store(&history.History{})
 	names := &sync.Map{}
 	for name, q := range s.queues {
+		f.record(q)
 		q.publish(s.deliverable(q))
 		q.forgetGroups() // windows are counted after the next change of the queue
 		names.Store(name, q.published)
@@ -181,6 +186,7 @@ func (f *FSM) publishQueues(touched []*queue) {
 	for _, q := range touched {
 		name := q.rec.Name
 		if f.state.byID[q.rec.Id] != q {
+			f.History().Forget(name)
 			if f.state.queues[name] == nil {
 				names.Delete(name)
 				woken = append(woken, name)
@@ -188,6 +194,7 @@ func (f *FSM) publishQueues(touched []*queue) {
 			continue
 		}
 		q.publish(q.deliverable)
+		f.record(q)
 		names.Store(name, q.published)
 		if q.deliverable > 0 {
 			woken = append(woken, name)

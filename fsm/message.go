@@ -103,6 +103,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		}
 		g = from
 		bytes += int(m.size)
+		s.countWait(q, &m)
 		s.serve(q, g)
 		s.leave(q, &m)
 		until := s.now + visibility*1000
@@ -162,6 +163,7 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
 		return err
 	}
 	s.delete(q, &m)
+	s.countEnd(q, &m, &q.activity.Deleted)
 	return noError
 }
 

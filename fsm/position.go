@@ -36,6 +36,7 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string) {
 		s.enter(q, &m, ready, 0)
 	}
 	s.expect(q, m.number, s.now)
+	s.countSend(q, &m)
 }
 
 // fifoWait returns how many milliseconds a new message has to wait for older, delayed ones. It is 0 unless q is a FIFO queue.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -27,6 +28,7 @@ type queue struct {
 	turns         map[int8]*window[store.Turn] // groups that can deliver, by priority
 
 	published *published
+	activity  history.Activity // of the current batch
 }
 
 // published is what any goroutine may read of a queue.

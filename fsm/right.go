@@ -49,7 +49,7 @@ func areRights(can []*fsmpb.Right, ofKey bool) bool {
 	return len(can) <= MaxRights && !slices.ContainsFunc(can, isWrong)
 }
 
-func isAdmin(can []*fsmpb.Right) bool { return allows(can, fsmpb.Verb_ADMIN, "") }
+func isAdmin(can []*fsmpb.Right) bool { return Allows(can, fsmpb.Verb_ADMIN, "") }
 
 func isPattern(p string) bool {
 	isOther := func(c rune) bool {
@@ -59,9 +59,9 @@ func isPattern(p string) bool {
 	return p != "" && len(start) <= MaxQueueNameBytes && !strings.ContainsFunc(start, isOther)
 }
 
-// allows reports whether a list includes a right. name is the name of a queue, AnyQueue for a right on all queues, or empty for
+// Allows reports whether a list includes a right. name is the name of a queue, AnyQueue for a right on all queues, or empty for
 // BACKUP and ADMIN. Every command calls it, so it only compares strings.
-func allows(can []*fsmpb.Right, verb fsmpb.Verb, name string) bool {
+func Allows(can []*fsmpb.Right, verb fsmpb.Verb, name string) bool {
 	for _, r := range can {
 		if Includes(r, verb, name) {
 			return true

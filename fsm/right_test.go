@@ -64,7 +64,7 @@ func TestAllows(t *testing.T) {
 			t.Errorf("%q allows %q: %v", c.have, c.want, got)
 		}
 	}
-	if allows(nil, fsmpb.Verb_LOOK, "q") {
+	if Allows(nil, fsmpb.Verb_LOOK, "q") {
 		t.Error("an empty list allows something")
 	}
 }
@@ -75,7 +75,7 @@ func allowsText(t *testing.T, have, want string) bool {
 	if !ok || !valid {
 		t.Fatalf("%q or %q is no right", have, want)
 	}
-	return allows([]*fsmpb.Right{h}, w.Verb, w.Pattern)
+	return Allows([]*fsmpb.Right{h}, w.Verb, w.Pattern)
 }
 
 func TestRightsHaveALimit(t *testing.T) {

@@ -149,7 +149,7 @@ func sendError(r *fsmpb.SendResult) *fsmpb.Error {
 // exists.
 func (s *state) scheduleFor(by *caller, name string) (*fsmpb.Schedule, *fsmpb.Error) {
 	r := s.storedSchedule(name)
-	if r == nil || !allows(by.can, fsmpb.Verb_LOOK, r.Queue) {
+	if r == nil || !Allows(by.can, fsmpb.Verb_LOOK, r.Queue) {
 		return nil, reject(CodeScheduleNotFound)
 	}
 	return r, by.lacks(fsmpb.Verb_MANAGE, r.Queue)
@@ -259,7 +259,7 @@ func (v *View) listSchedules(by *caller, c *fsmpb.ListSchedules) *fsmpb.QueryRes
 		if err := decode(value, r); err != nil {
 			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
 		}
-		if !allows(by.can, fsmpb.Verb_LOOK, r.Queue) {
+		if !Allows(by.can, fsmpb.Verb_LOOK, r.Queue) {
 			return true
 		}
 		if out.More = len(out.Schedules) == int(c.Limit); !out.More {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -54,6 +55,7 @@ type state struct {
 	dirtyScopes []*scope // the same for scopes
 	windowMax   int      // maximum length of one window
 	windowItems int      // capacity of all windows, updated by tidyWindows
+	sendTimes   history.SendTimes
 	corrupt     func(error)
 }
 

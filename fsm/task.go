@@ -155,7 +155,7 @@ func (s *state) applyUpdateTask(by *caller, c *fsmpb.UpdateTask) *fsmpb.Result {
 // taskFor returns a task that the caller wants to change. Callers who may not look at its queue do not learn that it exists.
 func (s *state) taskFor(by *caller, id uint64) (*fsmpb.Task, *fsmpb.Error) {
 	t := s.task(id)
-	if t == nil || !allows(by.can, fsmpb.Verb_LOOK, t.Create.Queue) {
+	if t == nil || !Allows(by.can, fsmpb.Verb_LOOK, t.Create.Queue) {
 		return nil, reject(CodeTaskNotFound)
 	}
 	return t, by.lacks(fsmpb.Verb_MANAGE, t.Create.Queue)
@@ -278,7 +278,7 @@ func (v *View) listTasks(by *caller, c *fsmpb.ListTasks) *fsmpb.QueryResult {
 	out := &fsmpb.TaskList{}
 	lower, upper := store.TasksAfter(c.After)
 	for _, t := range list(v, lower, upper, func() *fsmpb.Task { return &fsmpb.Task{} }, -1) {
-		if c.Queue != "" && t.Create.Queue != c.Queue || !allows(by.can, fsmpb.Verb_LOOK, t.Create.Queue) {
+		if c.Queue != "" && t.Create.Queue != c.Queue || !Allows(by.can, fsmpb.Verb_LOOK, t.Create.Queue) {
 			continue
 		}
 		if out.More = len(out.Tasks) == int(c.Limit); out.More {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -132,7 +133,7 @@ func (v *View) listQueues(by *caller, c *fsmpb.ListQueues) (queues []*fsmpb.Queu
 		if !strings.HasPrefix(store.QueueName(key), c.Prefix) {
 			return false
 		}
-		if !allows(by.can, fsmpb.Verb_LOOK, store.QueueName(key)) {
+		if !Allows(by.can, fsmpb.Verb_LOOK, store.QueueName(key)) {
 			return true
 		}
 		rec := &fsmpb.Queue{}
@@ -174,6 +175,9 @@ func ReadsMuch(q *fsmpb.Query) bool {
 // queries read single records and do not freeze the view.
 func (f *FSM) Query(q *fsmpb.Query) *fsmpb.QueryResult {
 	if ReadsMuch(q) {
+		own := &f.peekers[byte(q.Principal.GetUser())+byte(crc32.ChecksumIEEE(q.Principal.GetApiKey()))]
+		own.Lock()
+		defer own.Unlock()
 		f.peeks.Lock()
 		defer f.peeks.Unlock()
 	}

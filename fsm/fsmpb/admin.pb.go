@@ -3240,8 +3240,9 @@ type ListAudit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
 	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`       // AuditRecord.by. Empty: all records
-	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"` // only records about this queue. Empty: all records
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`          // AuditRecord.by. Empty: all records
+	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`    // only records about this queue. Empty: all records
+	Newest        bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // from newest to oldest. after then means older, and only 1,000 records are examined
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3302,6 +3303,13 @@ func (x *ListAudit) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *ListAudit) GetNewest() bool {
+	if x != nil {
+		return x.Newest
+	}
+	return false
 }
 
 // PeekMessages reads messages of a queue without receiving them.
@@ -5987,12 +5995,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05queue\x18\x03 \x01(\tR\x05queue\"\x1c\n" +
 	"\n" +
 	"FindAPIKey\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\"]\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\"u\n" +
 	"\tListAudit\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xef\x01\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xef\x01\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
