@@ -53,6 +53,9 @@ type Member struct {
 	ClockDifferenceMs int64   `json:"clock_difference_ms"`
 	Draining          bool    `json:"draining"`   // about to stop
 	PlainHTTP         bool    `json:"plain_http"` // it serves other machines without HTTPS
+
+	Started        *time.Time `json:"started"`           // of its process; nil: it has never responded
+	DiskWriteP99Ms float64    `json:"disk_write_p99_ms"` // of its last 500 writes to the Raft log
 }
 
 // Cluster returns the cluster as one node sees it. It needs no leader, but the data may be old.

@@ -40,6 +40,7 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 		WallMs: n.config.Wall().UnixMilli(), Draining: n.Draining(),
 		UptimeMs: time.Since(n.started).Milliseconds(), PlainHttp: n.config.PlainHTTP, Membership: n.membership(r),
 	}
+	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
 	d := n.disk.Load()
 	s.DiskFree, s.DiskReserve, s.DiskLow = d.free, d.reserve, d.low
 	for _, h := range r.FSM().Hashes() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm/history"
 
 	"github.com/fastqueue/fastqueue/fsm"
 )
@@ -55,6 +56,9 @@ type MemberView struct {
 	ClockDifferenceMs int64   `json:"clock_difference_ms"` // how far its clock is ahead of the responding node's clock
 	Draining          bool    `json:"draining"`            // it is stopping
 	PlainHTTP         bool    `json:"plain_http"`          // it serves other machines without HTTPS
+
+	Started        *time.Time `json:"started"`           // of its process; nil: it has never responded
+	DiskWriteP99Ms float64    `json:"disk_write_p99_ms"` // of its last 500 writes to the Raft log
 }
 
 // Cluster returns the cluster as this node sees it.
@@ -157,6 +161,7 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	m.LagSeconds = n.progress.behind(seen, s.AppliedIndex).Round(time.Millisecond).Seconds()
 	m.DiskFree, m.DiskLow, m.Draining = s.DiskFree, s.DiskLow, s.Draining && recent // an old status says nothing
 	m.ClockDifferenceMs, m.PlainHTTP = s.clockMS, s.PlainHttp
+	m.Started, m.DiskWriteP99Ms = new(time.Unix((s.WallMs-s.UptimeMs)/1000, 0).UTC()), float64(s.DiskWriteP99Us)/1000
 }
 
 // lastIndex returns the highest log index that this node knows of.
@@ -176,6 +181,14 @@ func (n *Node) WaitTime(queue string) time.Duration {
 		return f.WaitTime(queue)
 	}
 	return 0
+}
+
+// History returns the samples that this node has taken of all queues.
+func (n *Node) History() *history.History {
+	if f := n.FSM(); f != nil {
+		return f.History()
+	}
+	return &history.History{}
 }
 
 // Now returns the time for expiry checks, for example of tokens. One wrong clock in the cluster

@@ -71,23 +71,24 @@ func (x *Status) GetSender() *fsmpb.Member {
 }
 
 type StatusResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Member        *fsmpb.Member          `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
-	LeaderId      string                 `protobuf:"bytes,2,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"` // empty: no known leader
-	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	AppliedIndex  uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	LastIndex     uint64                 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	WallMs        int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
-	Hashes        []*ReplicaHash         `protobuf:"bytes,7,rep,name=hashes,proto3" json:"hashes,omitempty"`
-	Draining      bool                   `protobuf:"varint,8,opt,name=draining,proto3" json:"draining,omitempty"`
-	DiskFree      uint64                 `protobuf:"varint,9,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`           // bytes that this member can still use in its data directory
-	DiskReserve   uint64                 `protobuf:"varint,10,opt,name=disk_reserve,json=diskReserve,proto3" json:"disk_reserve,omitempty"` // bytes that should stay free
-	DiskLow       bool                   `protobuf:"varint,11,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`             // less than the reserve is free
-	UptimeMs      int64                  `protobuf:"varint,12,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`          // since the start of this process
-	PlainHttp     bool                   `protobuf:"varint,13,opt,name=plain_http,json=plainHttp,proto3" json:"plain_http,omitempty"`       // this member serves other machines without HTTPS
-	Membership    *Membership            `protobuf:"bytes,14,opt,name=membership,proto3" json:"membership,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Member         *fsmpb.Member          `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	LeaderId       string                 `protobuf:"bytes,2,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"` // empty: no known leader
+	Term           uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	AppliedIndex   uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	LastIndex      uint64                 `protobuf:"varint,5,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	WallMs         int64                  `protobuf:"varint,6,opt,name=wall_ms,json=wallMs,proto3" json:"wall_ms,omitempty"`
+	Hashes         []*ReplicaHash         `protobuf:"bytes,7,rep,name=hashes,proto3" json:"hashes,omitempty"`
+	Draining       bool                   `protobuf:"varint,8,opt,name=draining,proto3" json:"draining,omitempty"`
+	DiskFree       uint64                 `protobuf:"varint,9,opt,name=disk_free,json=diskFree,proto3" json:"disk_free,omitempty"`           // bytes that this member can still use in its data directory
+	DiskReserve    uint64                 `protobuf:"varint,10,opt,name=disk_reserve,json=diskReserve,proto3" json:"disk_reserve,omitempty"` // bytes that should stay free
+	DiskLow        bool                   `protobuf:"varint,11,opt,name=disk_low,json=diskLow,proto3" json:"disk_low,omitempty"`             // less than the reserve is free
+	UptimeMs       int64                  `protobuf:"varint,12,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`          // since the start of this process
+	PlainHttp      bool                   `protobuf:"varint,13,opt,name=plain_http,json=plainHttp,proto3" json:"plain_http,omitempty"`       // this member serves other machines without HTTPS
+	Membership     *Membership            `protobuf:"bytes,14,opt,name=membership,proto3" json:"membership,omitempty"`
+	DiskWriteP99Us int64                  `protobuf:"varint,15,opt,name=disk_write_p99_us,json=diskWriteP99Us,proto3" json:"disk_write_p99_us,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResult) Reset() {
@@ -216,6 +217,13 @@ func (x *StatusResult) GetMembership() *Membership {
 		return x.Membership
 	}
 	return nil
+}
+
+func (x *StatusResult) GetDiskWriteP99Us() int64 {
+	if x != nil {
+		return x.DiskWriteP99Us
+	}
+	return 0
 }
 
 // Membership is a Raft configuration with the addresses of its members.
@@ -716,7 +724,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\"=\n" +
 	"\x06Status\x123\n" +
-	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\x87\x04\n" +
+	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xb2\x04\n" +
 	"\fStatusResult\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12\x1b\n" +
 	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12\x12\n" +
@@ -736,7 +744,8 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"plain_http\x18\r \x01(\bR\tplainHttp\x12C\n" +
 	"\n" +
 	"membership\x18\x0e \x01(\v2#.fastqueue.cluster.admin.MembershipR\n" +
-	"membership\"Y\n" +
+	"membership\x12)\n" +
+	"\x11disk_write_p99_us\x18\x0f \x01(\x03R\x0ediskWriteP99Us\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +

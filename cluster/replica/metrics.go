@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -23,6 +25,9 @@ type Metrics struct {
 	snapshotAt      prometheus.Gauge
 
 	taskReturned, taskDeleted prometheus.Counter
+
+	writes     atomic.Uint64
+	lastWrites [500]atomic.Int64 // durations, as a ring
 }
 
 // NewMetrics registers the metrics of one replica. registry may be nil.
@@ -73,9 +78,20 @@ func slowBuckets() []float64 { return []float64{.001, .005, .01, .05, .1, .25, .
 // wrote records a write of the log store.
 func (m *Metrics) wrote(_ string, d time.Duration, entries, bytes int) {
 	m.syncSeconds.Observe(d.Seconds())
+	m.lastWrites[(m.writes.Add(1)-1)%uint64(len(m.lastWrites))].Store(int64(d))
 	if entries > 0 {
 		m.appendedBytes.Add(float64(bytes))
 	}
+}
+
+// WriteP99 returns the 99th percentile of the last writes to the log, or 0 before the first one.
+func (m *Metrics) WriteP99() time.Duration {
+	last := make([]int64, max(1, min(m.writes.Load(), uint64(len(m.lastWrites)))))
+	for i := range last {
+		last[i] = m.lastWrites[i].Load()
+	}
+	slices.Sort(last)
+	return time.Duration(last[len(last)*99/100])
 }
 
 func (m *Metrics) flushed(d time.Duration) { m.flushSeconds.Observe(d.Seconds()) }
