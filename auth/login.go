@@ -76,7 +76,20 @@ func hashError(err error) error {
 
 // Login creates tokens for a user whose password VerifyPassword has checked.
 func (a *Authenticator) Login(ctx context.Context, user *fsmpb.Principal) (Tokens, error) {
-	return a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}})
+	return a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, fsm.AccessTokenLife)
+}
+
+// LoginBrowser returns the access token for a login cookie. It lasts as long as its login, because a refresh would need a leader,
+// and people need the console most when there is none.
+func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal) (string, error) {
+	tokens, err := a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, fsm.RefreshTokenLife)
+	return tokens.Access, err
+}
+
+// Logout revokes the login of the caller's access token.
+func (c *Caller) Logout(ctx context.Context) error {
+	_, err := c.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_Logout{Logout: &fsmpb.Logout{User: c.principal.GetUser(), Family: c.principal.GetFamily()}}})
+	return err
 }
 
 // Refresh replaces the tokens of a login. A retry within a few seconds returns the same ones.
@@ -87,7 +100,7 @@ func (a *Authenticator) Refresh(ctx context.Context, refreshToken string) (Token
 	}
 	return a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_RefreshToken{
 		RefreshToken: &fsmpb.RefreshToken{User: c.User, Family: c.Family, Generation: c.Generation},
-	}})
+	}}, fsm.AccessTokenLife)
 }
 
 // Logout revokes the login that a refresh token belongs to, with all of its tokens. Any refresh
@@ -107,7 +120,7 @@ func (a *Authenticator) Logout(ctx context.Context, refreshToken string) error {
 
 // createTokens proposes a login or a refresh and signs its tokens. They depend only on the result
 // and the key, so every node returns the same tokens for a retried refresh.
-func (a *Authenticator) createTokens(ctx context.Context, command *fsmpb.Command) (Tokens, error) {
+func (a *Authenticator) createTokens(ctx context.Context, command *fsmpb.Command, accessLife time.Duration) (Tokens, error) {
 	keys, err := a.Keys(ctx) // before the command, which would be useless without a key
 	if err != nil {
 		return Tokens{}, err
@@ -124,7 +137,7 @@ func (a *Authenticator) createTokens(ctx context.Context, command *fsmpb.Command
 	f := result.GetFamily()
 	c := Claims{Name: f.GetUserName(), User: f.GetUser(), Version: f.GetUserVersion(),
 		Family: f.GetId(), Generation: f.GetGeneration()}
-	access, err := SignAccess(key, c, f.GetRotatedMs(), fsm.AccessTokenLife)
+	access, err := SignAccess(key, c, f.GetRotatedMs(), accessLife)
 	if err != nil {
 		return Tokens{}, err
 	}

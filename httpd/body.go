@@ -42,7 +42,7 @@ func maxBodyOf(rt *route, r *request) int64 {
 	switch {
 	case r.caller.ID == 0:
 		return maxPublicBodyBytes
-	case rt.path == messagePath, rt.path == sqsPath:
+	case rt.path == messagePath, rt.path == sqsPath, rt.access == browser:
 		return maxBodyBytes
 	}
 	return maxSmallBodyBytes

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
 // fakeNode is a node with a small model of the state. It fails on demand: err is the error of the
@@ -412,3 +413,5 @@ func (f *fakeQueue) delete(c *fsmpb.DeleteMessage) *fsmpb.Result {
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: out}}
 }
+
+func (n *fakeNode) History() *history.History { return &history.History{} }

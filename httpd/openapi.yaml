@@ -629,6 +629,36 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/history:
+    get:
+      operationId: showHistory
+      tags: [Queues]
+      summary: Show the last 24 hours
+      description: >-
+        Returns one sample for each minute, from oldest to newest. The last minute is incomplete. Each node keeps the samples in
+        its memory, so they start again after a restart and reach back less far with many busy queues.
+      parameters:
+        - name: queue
+          in: query
+          description: Only this queue. The default is the sum of all queues that you may look at, with the times of the slowest one.
+          schema: {type: string}
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        '200':
+          description: The samples.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/History'}
+              example:
+                samples:
+                  - {time: '2026-12-17T03:24:00Z', delayed: 44, ready: 3, leased: 8, dead: 214, sent: 372, deleted: 366, failed: 31, died: 4,
+                    wait_p50_ms: 22, wait_p99_ms: 208, run_p50_ms: 208, run_p99_ms: 9216}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/tasks:
     get:
       operationId: listTasks
@@ -1175,6 +1205,8 @@ paths:
                     clock_difference_ms: 0
                     draining: false
                     plain_http: false
+                    started: '2026-12-17T02:44:00Z'
+                    disk_write_p99_ms: 2.1
                 state_hashes:
                   - {index: 118, hash: 3fa1c0de5b7702e9}
         '400': {$ref: '#/components/responses/InvalidRequest'}
@@ -2019,6 +2051,28 @@ components:
         Attributes that have an effect only for clients of Amazon SQS: `Policy`, `RedriveAllowPolicy`, `FifoThroughputLimit`,
         `KmsMasterKeyId`, `KmsDataKeyReusePeriodSeconds` and `SqsManagedSseEnabled`. An empty value removes an attribute.
       additionalProperties: {type: string}
+    History:
+      type: object
+      required: [samples]
+      properties:
+        samples: {type: array, description: The minutes from oldest to newest., items: {$ref: '#/components/schemas/Sample'}}
+    Sample:
+      type: object
+      required: [time, delayed, ready, leased, dead, sent, deleted, failed, died, wait_p50_ms, wait_p99_ms, run_p50_ms, run_p99_ms]
+      properties:
+        time: {type: string, format: date-time, description: The start of the minute.}
+        delayed: {type: integer, description: Delayed messages at the end of the minute.}
+        ready: {type: integer, description: Ready messages at the end of the minute.}
+        leased: {type: integer, description: Leased messages at the end of the minute.}
+        dead: {type: integer, description: Dead messages at the end of the minute.}
+        sent: {type: integer, description: New messages.}
+        deleted: {type: integer, description: Deleted messages. Purges and tasks do not count.}
+        failed: {type: integer, description: Failed attempts.}
+        died: {type: integer, description: Messages that died.}
+        wait_p50_ms: {type: integer, description: Median of the time that received messages were ready.}
+        wait_p99_ms: {type: integer, description: 99th percentile of the time that received messages were ready.}
+        run_p50_ms: {type: integer, description: Median of the time that attempts took.}
+        run_p99_ms: {type: integer, description: 99th percentile of the time that attempts took.}
     Groups:
       type: object
       required: [groups]
@@ -2629,7 +2683,7 @@ components:
     Member:
       type: object
       required: [name, id, voter, leader, http, cluster, lag, version, last_contact_ms, up, ready, lag_seconds, applied_index,
-        disk_free, disk_low, clock_difference_ms, draining, plain_http]
+        disk_free, disk_low, clock_difference_ms, draining, plain_http, started, disk_write_p99_ms]
       properties:
         name: {type: string}
         id: {type: string, description: 'The node ID, which is new for each data directory.'}
@@ -2652,6 +2706,8 @@ components:
         clock_difference_ms: {type: integer, format: int64, description: Milliseconds that the clock is ahead of this node.}
         draining: {type: boolean, description: Whether the node is stopping.}
         plain_http: {type: boolean, description: Whether the node serves other machines without HTTPS.}
+        started: {type: [string, 'null'], format: date-time, description: When the process started. `null` if the node has never responded.}
+        disk_write_p99_ms: {type: number, description: The 99th percentile of the node's last 500 writes to the Raft log.}
     StateHash:
       type: object
       required: [index, hash]

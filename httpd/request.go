@@ -120,6 +120,8 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 		var by auth.Caller
 		by, r.signature, err = s.auth.IdentifySigned(r.ctx, r.http)
 		err = r.identified(by, err)
+	case rt.access == browser:
+		s.identifyBrowser(r)
 	case rt.access == userHere:
 		err = r.identified(s.auth.IdentifyWithoutLeader(r.ctx, r.http, nil))
 	default:

@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/console"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
 
@@ -105,6 +106,9 @@ func (s *Server) reply(w http.ResponseWriter, rt *route, r *request, value any, 
 	}
 	if foreign, ok := value.(sqs.Response); ok {
 		return s.replySQS(w, r, foreign)
+	}
+	if out, ok := value.(*console.Response); ok && err == nil {
+		return s.replyConsole(w, r, out)
 	}
 	b := s.buffers.get()
 	defer s.buffers.put(b)

@@ -24,6 +24,7 @@ const (
 	admin               // with the right admin, which the state machine checks
 	adminOrLocal        // or with the local secret of this node
 	signed              // with the signature of an API key, as SQS clients send it
+	browser             // with the login cookie of the console, or without a credential
 )
 
 // kind reports whether a request can change anything. Errors of writes have an outcome.
@@ -76,6 +77,7 @@ func routes() []route {
 		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
 		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, (*Server).purgeQueue},
 		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, (*Server).listGroups},
+		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
 
 		{http.MethodGet, "/v1/tasks", user, read, http.StatusOK, (*Server).listTasks},
 		{http.MethodPatch, "/v1/tasks/:id", user, write, http.StatusOK, (*Server).updateTask},
@@ -128,11 +130,14 @@ func (s *Server) engine(table []route, other handler) *gin.Engine {
 			e.Handle(http.MethodHead, rt.path, s.serve(rt))
 		}
 	}
-	unknown, queues := s.serve(&route{handler: other}), s.serve(sqsRoute())
+	unknown, queues, pages := s.serve(&route{handler: other}), s.serve(sqsRoute()), s.serve(consoleRoute())
 	e.NoRoute(func(c *gin.Context) {
-		if isSQS(c.Request) {
+		switch {
+		case isSQS(c.Request):
 			queues(c)
-		} else {
+		case isConsole(c.Request):
+			pages(c)
+		default:
 			unknown(c)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/httpd/http1"
 )
 
@@ -44,8 +45,9 @@ type Server struct {
 	responses *responseBudget
 	polls     *quota // long polls, and reads of users
 
-	longLists *quota // for one list of more than one page at a time
-	actions   map[string]handler
+	longLists    *quota // for one list of more than one page at a time
+	consolePages *quota // that are being rendered
+	actions      map[string]handler
 
 	registration Registration
 	crossOrigin  http.CrossOriginProtection // rejects writes by web pages of other origins
@@ -81,6 +83,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
 	s.bodies, s.polls = newQuota(s.limits.BodyBytes), newQuota(int64(s.limits.Connections))
 	s.longLists, s.scraping = newQuota(turns), newQuota(turns)
+	s.consolePages = newQuota(maxConsolePages)
 	s.responses = newResponseBudget(s.limits.ResponseBytes)
 	if s.metrics == nil {
 		s.metrics = NewMetrics(prometheus.NewRegistry())
@@ -159,6 +162,8 @@ type Node interface {
 	WaitTime(queue string) time.Duration
 	// Now returns the time of this node. It is never behind the clock of the node's state.
 	Now() time.Time
+	// History returns the samples that this node has taken of all queues.
+	History() *history.History
 	// Cluster returns what this node knows about the cluster. It works without a leader.
 	Cluster() cluster.View
 	// ClusterNow is Cluster after asking all members.

@@ -56,14 +56,20 @@ func (s *Server) serveSQS(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) sqsRequest(r *request) *sqs.Request {
-	scheme := "http"
-	if r.http.TLS != nil || strings.EqualFold(r.http.Header.Get("X-Forwarded-Proto"), "https") {
-		scheme = "https"
+	return &sqs.Request{HTTP: r.http, ID: r.id, Address: addressOf(r.http), Explain: statusAndText}
+}
+
+// addressOf returns the scheme and the host under which the client sees this node.
+func addressOf(r *http.Request) string {
+	if r.TLS != nil || strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https") {
+		return "https://" + r.Host
 	}
-	return &sqs.Request{HTTP: r.http, ID: r.id, Address: scheme + "://" + r.http.Host, Explain: func(e *fsm.Error) (int, string) {
-		status, _, text := explain(e)
-		return status, text
-	}}
+	return "http://" + r.Host
+}
+
+func statusAndText(e *fsm.Error) (int, string) {
+	status, _, text := explain(e)
+	return status, text
 }
 
 func (s *Server) replySQS(w http.ResponseWriter, r *request, out sqs.Response) (response, error) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
 )
 
 // stateNode is a node with the real state machine in memory and virtual time.
@@ -219,3 +220,5 @@ func TestOneRequestDeletesAndReceives(t *testing.T) {
 			`{"ReceiptHandle":"made up","Deleted":false,"Code":"message_not_found","Message":"This cluster has not created this ReceiptHandle. Use the one from the response to ReceiveMessage, which has 38 characters."}]}`, next, h))
 	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","DeleteReceiptHandles":["","","","","","","","","","",""]}`), 400, fsm.CodeInvalid)
 }
+
+func (n *stateNode) History() *history.History { return n.fsm.History() }

@@ -1,22 +1,24 @@
 #!/usr/bin/env bash
 # Runs all CI checks, or only the named steps.
 #
-#   scripts/check.sh              about 15 minutes on two CPUs
+#   scripts/check.sh              about 25 minutes on two CPUs
 #   scripts/check.sh vet race     only these two steps
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-steps=(gofmt vet staticcheck imports layout levels determinism generated test race system release seeded_bugs)
+steps=(gofmt vet staticcheck imports layout levels determinism generated test race system console sdk release seeded_bugs)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # The race detector needs a C compiler. The system tests run curl, git, the workers in
-# docs/workers.md and the programs that read the files in deploy/.
+# docs/workers.md and the programs that read the files in deploy/. The console needs a browser.
 install_missing() {
   local wanted missing=() service sudo=()
   for wanted in gcc:gcc git:git curl:curl haproxy:haproxy promtool:prometheus systemd-analyze:systemd protoc:protobuf-compiler \
-    python3:python3 node:nodejs; do # program:package
+    python3:python3 node:nodejs npm:npm; do # program:package
     command -v "${wanted%:*}" >/dev/null || missing+=("${wanted#*:}")
   done
+  command -v chromium >/dev/null || command -v google-chrome >/dev/null || missing+=(chromium)
+  python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
   ((${#missing[@]} > 0)) || return 0
   ((EUID == 0)) || sudo=(sudo)
   "${sudo[@]}" apt-get update
@@ -43,6 +45,7 @@ step_vet() {
   go vet ./...
   go vet -tags system ./...
   go vet -tags faultclock ./cmd/fastqueue
+  go vet scripts/screenshots.go
   go -C scripts/compare vet ./...
 }
 
@@ -120,12 +123,18 @@ step_race() {
 # Tests that are slow, or that need root or other programs, have the build tag "system" and names that begin with TestSystem.
 step_system() {
   local out
-  out=$(go test -tags system -run '^TestSystem' -timeout 15m -v ./... 2>&1) || { echo "$out"; return 1; }
+  out=$(go test -tags system -run '^TestSystem' -skip '^TestSystemJourneys$' -timeout 15m -v ./... 2>&1) || { echo "$out"; return 1; }
   if ! grep -E '^--- PASS: TestSystem' <<<"$out"; then
     echo "no system test ran" >&2
     return 1
   fi
 }
+
+# The browser runs alone, because it would take the CPUs from the clusters of other tests.
+step_console() { go test -tags system -run '^TestSystemJourneys$' ./httpd/console; }
+
+# scripts/sdk/test.sh without arguments also runs the clients that need Java or more time.
+step_sdk() { scripts/sdk/test.sh python python_query node go go_v1 cli; }
 
 # Builds a release for this platform. The test of the container image has compiled the packages with the same flags.
 step_release() {

@@ -1,0 +1,210 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// expiresSoon is how early the page warns about an API key.
+const expiresSoon = 14 * day
+
+// record is an entry of the audit trail in words.
+type record struct {
+	*fsmpb.AuditRecord
+	What, Where string
+}
+
+var auditWords = map[string]string{
+	"create_queue": "created the queue", "update_queue": "changed the queue", "delete_queue": "deleted the queue", "purge": "purged the queue",
+	"delete_messages": "deleted messages", "return_messages": "returned messages",
+	"delete_by_filter": "deleted messages by a filter", "return_by_filter": "returned messages by a filter",
+	"update_task": "changed a task", "cancel_task": "cancelled a task",
+	"create_schedule": "created a schedule", "update_schedule": "changed a schedule", "delete_schedule": "deleted a schedule", "run_schedule": "ran a schedule",
+	"create_user": "created a user", "delete_user": "deleted a user", "set_rights": "changed rights", "reset_password": "reset a password",
+	"create_api_key": "created a key", "update_api_key": "changed a key", "delete_api_key": "revoked a key",
+	"create_cluster": "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
+	"remove_member": "asked to remove a node", "transfer_leadership": "asked for another leader", "raise_level": "enabled the features of a new level",
+	"create_join_token": "created a join token", "revoke_join_token": "revoked a join token", "rotate_keys": "rotated the keys", "backup": "made a backup",
+}
+
+// audit returns the newest records. Users who are not admins get none.
+func (p *page) audit(query *fsmpb.ListAudit) (records []record, err error) {
+	if p.Lacks("admin", "") != "" {
+		return nil, nil
+	}
+	query.Newest = true
+	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListAudit{ListAudit: query}})
+	for _, r := range found.GetAudit().GetRecords() {
+		one := record{r, cmp.Or(auditWords[r.Action], strings.ReplaceAll(r.Action, "_", " ")), r.Target}
+		for _, m := range p.Cluster.Members {
+			if m.ID == r.Target {
+				one.Where = m.Name
+			}
+		}
+		records = append(records, one)
+	}
+	return records, err
+}
+
+func (p *page) usersAndKeys() (users []*fsmpb.User, keys []*fsmpb.APIKey, err error) {
+	users, err = collect(func(last *fsmpb.User) ([]*fsmpb.User, bool, error) {
+		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListUsers{ListUsers: &fsmpb.ListUsers{After: last.GetName(), Limit: queryItems}}})
+		return found.GetUsers().GetUsers(), found.GetUsers().GetMore(), err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	keys, err = collect(func(last *fsmpb.APIKey) ([]*fsmpb.APIKey, bool, error) {
+		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: last.GetId(), Limit: queryItems}}})
+		return found.GetApiKeys().GetApiKeys(), found.GetApiKeys().GetMore(), err
+	})
+	return users, keys, err
+}
+
+func access(p *page) (any, error) {
+	users, keys, err := p.usersAndKeys()
+	if err != nil {
+		return nil, err
+	}
+	verb, queue := cmp.Or(p.Query.Get("right"), "manage"), cmp.Or(p.Query.Get("on"), fsm.AnyQueue)
+	var ableUsers, ableKeys, expiring []string
+	for _, u := range users {
+		if fsm.Allows(u.Can, verbOf(verb), queue) {
+			ableUsers = append(ableUsers, u.Name)
+		}
+	}
+	for _, k := range keys {
+		if k.ExpiresMs != 0 && p.Until(k.ExpiresMs) <= 0 {
+			continue
+		}
+		if fsm.Allows(k.Can, verbOf(verb), queue) {
+			ableKeys = append(ableKeys, k.Name)
+		}
+		if k.ExpiresMs != 0 && p.Until(k.ExpiresMs) < expiresSoon {
+			expiring = append(expiring, k.Name+" expires in "+span(p.Until(k.ExpiresMs)))
+		}
+	}
+	var trail table[record]
+	if trail.Rows, err = p.audit(&fsmpb.ListAudit{After: whole(p.Query.Get("before")), Limit: pageRows}); len(trail.Rows) == pageRows {
+		trail.Next = p.With("before", fmt.Sprint(trail.Rows[pageRows-1].Id))
+	}
+	if p.Query.Has("before") {
+		trail.Previous = p.With("before", "")
+	}
+	return map[string]any{
+		"Users": paged(p, "users", users), "Keys": paged(p, "keys", keys), "Trail": trail, "Expiring": expiring,
+		"Verb": verb, "On": queue, "AbleUsers": ableUsers, "AbleKeys": ableKeys,
+	}, err
+}
+
+// Rights returns a list of rights as the dialogs read it.
+func (p *page) Rights(can []*fsmpb.Right) string {
+	var texts []string
+	for _, r := range can {
+		texts = append(texts, fsm.RightText(r))
+	}
+	return strings.Join(texts, ", ")
+}
+
+// askRights returns an error for an empty field, because the API would then grant its default rights.
+func (a *action) askRights() (can []string, err error) {
+	text := a.ask(field{Name: "can", Label: "Can", Hint: "For example: send orders.*, receive emails. The verbs are look, send, receive and manage."})
+	for right := range strings.SplitSeq(text, ",") {
+		if right = strings.TrimSpace(right); right != "" {
+			can = append(can, right)
+		}
+	}
+	if len(can) == 0 {
+		return nil, invalid("Enter at least one right, such as: look *")
+	}
+	return can, nil
+}
+
+func (a *action) askDays() string {
+	return a.ask(field{Name: "days", Label: "Expires after days", Type: "number", Value: "90", Hint: "0 means never."})
+}
+
+func createKey(a *action) error {
+	a.Title, a.Text, a.Button = "New key", "An API key is the credential of a program.", "Create the key"
+	name := a.ask(field{Name: "name", Label: "Name"})
+	can, err := a.askRights()
+	body, command := object{"name": name, "can": can}, append([]string{"auth", "api-key", "create", name}, each("--can", can)...)
+	if days := a.askDays(); days != "0" {
+		body["expires_in_days"], command = integer(days), append(command, "--expires-in-days", days)
+	}
+	a.sends(http.MethodPost, "/v1/auth/api-keys", body, command...)
+	a.finished = func(got *reply) {
+		a.Title, a.Text = "The key "+name, "Copy it now, because nobody can show it again. The last two lines are for SQS clients."
+		a.Secret = "FASTQUEUE_API_KEY=" + got.Key + "\nAWS_ACCESS_KEY_ID=" + got.AccessKeyID + "\nAWS_SECRET_ACCESS_KEY=" + got.SecretKey
+	}
+	return err
+}
+
+func renewKey(a *action) error {
+	id, name, days := a.in.Get("key"), a.in.Get("name"), a.askDays()
+	a.Title, a.Text, a.Button, a.done.Text = "Renew the key "+name+"?", "The key stays the same, and the days count from now.", "Renew "+name, name+" is renewed"
+	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"expires_in_days": integer(days)}, "auth", "api-key", "update", id, "--expires-in-days", days)
+	return nil
+}
+
+func (a *action) askNewRights() ([]string, error) {
+	name := a.in.Get("name")
+	a.Title, a.Text = "What can "+name+" do?", "The new rights apply at once on all nodes."
+	a.Button, a.done.Text = "Save the rights", "The rights of "+name+" are changed"
+	return a.askRights()
+}
+
+func setKeyRights(a *action) error {
+	can, err := a.askNewRights()
+	id := a.in.Get("key")
+	a.sends(http.MethodPatch, apiPath("auth/api-keys", id), object{"can": can}, append([]string{"auth", "api-key", "update", id}, each("--can", can)...)...)
+	return err
+}
+
+func revokeKey(a *action) error {
+	id, name := a.in.Get("key"), a.in.Get("name")
+	a.Title, a.Text = "Revoke the key "+name+"?", "Programs that use it stop working at once."
+	a.Button, a.Cancel, a.Danger, a.done.Text = "Revoke "+name, "Keep it", true, name+" is revoked"
+	a.sends(http.MethodDelete, apiPath("auth/api-keys", id), nil, "auth", "api-key", "delete", id)
+	return nil
+}
+
+func (a *action) askPassword() string {
+	return a.ask(field{Name: "password", Label: "Password", Type: "password", Hint: "At least 8 characters."})
+}
+
+func createUser(a *action) error {
+	name, password := a.ask(field{Name: "name", Label: "Name"}), a.askPassword()
+	can, err := a.askRights()
+	a.Title, a.Text, a.Button, a.done.Text = "New user", "A user is a person. The right \"admin\" allows everything.", "Create the user", name+" is created"
+	a.sends(http.MethodPost, "/v1/auth/register", object{"username": name, "password": password, "can": can},
+		append([]string{"auth", "create", name}, each("--can", can)...)...)
+	return err
+}
+
+func setUserRights(a *action) error {
+	can, err := a.askNewRights()
+	name := a.in.Get("name")
+	a.sends(http.MethodPatch, apiPath("auth/users", name), object{"can": can}, append([]string{"auth", "rights", name}, can...)...)
+	return err
+}
+
+func resetPassword(a *action) error {
+	name := a.in.Get("name")
+	a.Title, a.Text, a.Button, a.done.Text = "Reset the password of "+name+"?", "This ends all logins of the user.", "Reset the password", name+" has a new password"
+	a.sends(http.MethodPost, "/v1/auth/reset-password", object{"username": name, "new_password": a.askPassword()}, "auth", "reset-password", name)
+	return nil
+}
+
+func deleteUser(a *action) error {
+	name := a.in.Get("name")
+	a.Title, a.Text = "Delete the user "+name+"?", "This ends all logins of the user. API keys stay valid."
+	a.Button, a.Cancel, a.Danger, a.done.Text = "Delete "+name, "Keep the user", true, name+" is deleted"
+	a.sends(http.MethodDelete, apiPath("auth/users", name), nil, "auth", "delete", name)
+	return nil
+}

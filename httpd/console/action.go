@@ -1,0 +1,214 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"html/template"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// actionKind is what a button can do. The right only disables the button, because the API checks each request.
+type actionKind struct {
+	right    string
+	describe func(*action) error
+}
+
+var actionKinds = map[string]actionKind{
+	"create-queue":    {"manage", createQueue},
+	"update-queue":    {"manage", updateQueue},
+	"pause":           {"manage", pauseQueues},
+	"resume":          {"manage", pauseQueues},
+	"purge":           {"manage", purgeQueue},
+	"delete-queue":    {"manage", deleteQueue},
+	"send":            {"send", sendMessages},
+	"retry":           {"manage", changeMessages},
+	"move":            {"manage", changeMessages},
+	"delete":          {"manage", changeMessages},
+	"change-task":     {"manage", changeTask},
+	"create-schedule": {"manage", createSchedule},
+	"edit-schedule":   {"manage", editSchedule},
+	"change-schedule": {"manage", changeSchedule},
+	"create-key":      {"admin", createKey},
+	"renew-key":       {"admin", renewKey},
+	"key-rights":      {"admin", setKeyRights},
+	"revoke-key":      {"admin", revokeKey},
+	"create-user":     {"admin", createUser},
+	"user-rights":     {"admin", setUserRights},
+	"reset-password":  {"admin", resetPassword},
+	"delete-user":     {"admin", deleteUser},
+	"add-node":        {"admin", addNode},
+	"transfer":        {"admin", transferLeadership},
+	"remove-node":     {"admin", removeNode},
+}
+
+// action is a dialog or form with the requests that it sends when the user confirms it.
+type action struct {
+	page *page
+	Kind string
+	in   url.Values // the values of the button and the form
+
+	Title, Text    string // without a title, the form is part of its page
+	Cancel, Button string
+	Danger         bool
+	Fields         []field
+	Confirm        string // what the user must type; empty: nothing
+
+	calls    []call
+	done     toast
+	next     string       // the page after it; empty: the same one
+	finished func(*reply) // may change done, next and Secret
+
+	Secret   string // is shown once
+	Problem  string
+	Request  string // ID of the request with the problem
+	Unsure   bool   // the outcome is unknown
+	Checking bool   // the script sends the form again to find out the outcome
+}
+
+// field is an input of a dialog.
+type field struct {
+	Name, Label, Hint, Value string
+	Type                     string // of the input, or textarea
+	Choices                  []pair // of radio buttons: value and label
+}
+
+// ask adds a field and returns what the user has entered, or the field's default.
+func (a *action) ask(f field) string {
+	if a.in.Has(f.Name) {
+		f.Value = a.text(f.Name)
+	}
+	a.Fields = append(a.Fields, f)
+	return f.Value
+}
+
+// text returns a value of the form. Browsers send each line break as CR LF.
+func (a *action) text(name string) string { return strings.ReplaceAll(a.in.Get(name), "\r\n", "\n") }
+
+// Hidden returns the values that a dialog passes on without showing them.
+func (a *action) Hidden() url.Values {
+	hidden := maps.Clone(a.in)
+	maps.DeleteFunc(hidden, func(name string, _ []string) bool {
+		return name == "confirmed" || name == "typed" || slices.ContainsFunc(a.Fields, func(f field) bool { return f.Name == name })
+	})
+	return hidden
+}
+
+// Do returns the attributes of a button that starts an action. More names and values can follow the queue.
+func (p *page) Do(kind, queue string, pairs ...string) template.HTMLAttr {
+	value := withQuery(kind, valuesOf(append(pairs, "queue", queue)))
+	return template.HTMLAttr(markup(`form="act" name="do" value="%s" `, value)) + p.Needs(actionKinds[kind].right, queue)
+}
+
+// DoAll is Do for all messages that match some conditions.
+func (p *page) DoAll(kind, queue string, conditions []string) template.HTMLAttr {
+	return p.Do(kind, queue, append(each("q", conditions), "all", "yes")...)
+}
+
+// Needs returns the attributes that disable a button if the user lacks a right or the cluster has no leader.
+func (p *page) Needs(verb, queue string) template.HTMLAttr {
+	why := p.Lacks(verb, queue)
+	if why == "" && p.Stale {
+		why = "The cluster has no leader, so it accepts no changes."
+	}
+	if why == "" {
+		return ""
+	}
+	p.Refusal = cmp.Or(p.Refusal, why)
+	return template.HTMLAttr(markup(`disabled title="%s"`, why))
+}
+
+// act shows the dialog of an action or carries it out. It returns the next page if the action has succeeded.
+func (p *page) act() (next string) {
+	name, arguments, _ := strings.Cut(p.Form.Get("do"), "?")
+	if name == "logout" {
+		return p.logout()
+	}
+	a := &action{page: p, Kind: name, in: maps.Clone(p.Form), Cancel: "Not now"}
+	p.Action = a
+	values, err := url.ParseQuery(arguments)
+	maps.Copy(a.in, values)
+	a.in.Set("do", name)
+	if kind, ok := actionKinds[name]; !ok || err != nil {
+		err = invalid("This node does not know the action. Load the page again.")
+	} else {
+		err = kind.describe(a)
+	}
+	switch confirmed := a.in.Has("confirmed"); {
+	case err != nil && a.Button == "":
+		a.Title, a.Cancel = "This is not possible", "Close"
+		fallthrough
+	case err != nil && confirmed:
+		p.response.Status, a.Problem = p.explain(err)
+	case !confirmed:
+	case strings.ReplaceAll(a.in.Get("typed"), ",", "") != a.Confirm:
+		p.response.Status, a.Problem = http.StatusBadRequest, "Type "+a.Confirm+" to confirm."
+	case a.carryOut() && a.Secret == "":
+		p.setCookie("toast", valuesOf([]string{"text", clip(300, a.done.Text), "link", a.done.Link}).Encode(), time.Minute)
+		return cmp.Or(a.next, p.With())
+	}
+	return ""
+}
+
+// Attempt returns the idempotency key of a request whose outcome is unknown, or an empty text.
+func (a *action) Attempt() string { return a.in.Get("attempt") }
+
+// carryOut sends the requests and reports whether all have succeeded.
+func (a *action) carryOut() bool {
+	isRetry, attempt := a.Attempt() != "", cmp.Or(a.Attempt(), rand.Text())
+	a.in.Del("attempt")
+	for i, c := range a.calls {
+		if a.Kind == "send" {
+			c.idempotencyKey = attempt
+		}
+		got := a.page.call(c)
+		if got.status < 300 && (len(got.Failed) == 0 || len(got.Successful) > 0) || isRetry && c.method == http.MethodDelete && got.status == http.StatusNotFound {
+			if a.finished != nil {
+				a.finished(got)
+			}
+			continue
+		}
+		a.page.response.Status, a.Problem, a.Request = max(got.status, http.StatusBadRequest), got.problem(), got.RequestID
+		a.Unsure = got.Outcome == "unknown" || isRetry && got.status >= http.StatusInternalServerError
+		switch {
+		case a.Unsure && (c.method != http.MethodPost || c.idempotencyKey != ""):
+			a.Checking = true
+			a.in.Set("attempt", attempt)
+		case a.Unsure:
+			a.Problem += " Close this dialog and look at the page before you try again."
+		case i > 0:
+			a.Problem += " Before that, " + count(i, "request") + " succeeded."
+		case !isRetry:
+			a.Problem += " Nothing was changed."
+		}
+		return false
+	}
+	return true
+}
+
+// toast says what an action has done.
+type toast struct{ Text, Link string }
+
+// takeToast shows the result of the last action once.
+func (p *page) takeToast() {
+	if values, err := url.ParseQuery(p.cookie("toast")); err == nil && len(values) > 0 && !p.isUpdate() && p.Form == nil {
+		p.Toast = toast{values.Get("text"), localPath(values.Get("link"))}
+		p.setCookie("toast", "", -time.Second)
+	}
+}
+
+// logout ends the login on all nodes. Without a leader, only this browser forgets it.
+func (p *page) logout() (next string) {
+	ctx, cancel := context.WithTimeout(p.ctx, 2*leaderWait)
+	defer cancel()
+	p.setCookie(CookieName(p.Cluster.ClusterID), "", -time.Second)
+	if p.Caller.Logout(ctx) != nil {
+		return link("/login", "logout", "local")
+	}
+	return link("/login")
+}

@@ -1,0 +1,55 @@
+package console
+
+import (
+	"bytes"
+	"compress/gzip"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"testing"
+)
+
+func TestFilesAreSmall(t *testing.T) {
+	for name, limit := range map[string]int{"/console.js": 20_000, "/style.css": 15_000} {
+		var zipped bytes.Buffer
+		z := gzip.NewWriter(&zipped)
+		if _, err := z.Write(files()[name].content); err != nil || z.Close() != nil || zipped.Len() > limit {
+			t.Errorf("%s has %d bytes with gzip, %v", name, zipped.Len(), err)
+		}
+	}
+}
+
+func TestEveryPageHasATemplate(t *testing.T) {
+	for path, rt := range routes {
+		if rt.template != "" && templates().Lookup(rt.template+".html") == nil {
+			t.Errorf("%s has no template", path)
+		}
+	}
+}
+
+func TestLoginsLeadOnlyToTheConsole(t *testing.T) {
+	for link, want := range map[string]string{
+		"/console/queue?name=a": "/console/queue?name=a", "//evil.example/console": "/console", "/console/../..//evil.example": "",
+		"javascript:alert(1)": "", "/console/backup": "", `/\evil.example`: "",
+	} {
+		if got := localPath(link); got != want {
+			t.Errorf("%s leads to %q", link, got)
+		}
+	}
+}
+
+// After an unknown outcome, the console repeats only requests that cannot take effect twice.
+func TestUnknownOutcomes(t *testing.T) {
+	for kind, repeats := range map[string]bool{"send": true, "pause": true, "purge": false} {
+		var key string
+		api := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			key = r.Header.Get("Idempotency-Key")
+			http.Error(w, `{"outcome":"unknown"}`, http.StatusServiceUnavailable)
+		})
+		p := &page{Request: &Request{HTTP: httptest.NewRequest("POST", Path, nil), API: api}, ctx: t.Context(), response: &Response{},
+			Form: url.Values{"do": {kind}, "queue": {"q"}, "count": {"1"}, "confirmed": {"yes"}}}
+		if next := p.act(); next != "" || !p.Action.Unsure || p.Action.Checking != repeats || kind == "send" && (key == "" || p.Action.Attempt() != key) {
+			t.Errorf("%s: %+v", kind, p.Action)
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package console
+
+import (
+	"maps"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A filter is a list of conditions in the parameter q. For messages, a condition is NAME:VALUE, a state, ATTRIBUTE=VALUE or a part
+// of the body. For other lists, it is a part of a row.
+
+var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "queue"}
+
+func parseCondition(text string) (name, value string) {
+	name, value, _ = strings.Cut(text, ":")
+	_, isState := fsmpb.MessageState_value[strings.ToUpper(text)]
+	switch {
+	case slices.Contains(conditionNames, name) && strings.TrimSpace(value) != "":
+		return name, value
+	case isState:
+		return "state", text
+	case strings.Index(text, "=") > 0:
+		return "attribute", text
+	}
+	return "text", text
+}
+
+// Conditions returns the conditions of the page's filter.
+func (p *page) Conditions() []string {
+	return slices.DeleteFunc(slices.Clone(p.Query["q"]), func(text string) bool { return text == "" })
+}
+
+// matches reports whether the words of a row contain all conditions.
+func (p *page) matches(words string) bool {
+	return !slices.ContainsFunc(p.Query["q"], func(text string) bool {
+		return !strings.Contains(strings.ToLower(words), strings.ToLower(strings.TrimSpace(text)))
+	})
+}
+
+// filterField is the field of a filter with its tokens.
+type filterField struct {
+	Label, Hint string
+	Kept        url.Values
+	Tokens      []token
+}
+
+type token struct{ Name, Value, Without string }
+
+// Filter returns the field for the page's filter.
+func (p *page) Filter(label, hint string) filterField {
+	f := filterField{Label: label, Hint: hint, Kept: url.Values{"q": p.Conditions()}}
+	for _, name := range []string{"name", "view", "sort"} {
+		f.Kept[name] = p.Query[name]
+	}
+	for i, text := range first(20, p.Conditions()) {
+		others := maps.Clone(f.Kept)
+		others["q"] = slices.Delete(p.Conditions(), i, i+1)
+		t := token{Value: text, Without: withQuery(Path+p.Route, others)}
+		if p.Route == "/queue" || p.Route == "/dead-letters" {
+			t.Name, t.Value = parseCondition(text)
+		}
+		f.Tokens = append(f.Tokens, t)
+	}
+	return f
+}
+
+// filter selects messages, in the three forms that queries, the v1 API and the command line need.
+type filter struct {
+	query *fsmpb.MessageFilter
+	json  object
+	flags []string
+	queue string // empty: any
+}
+
+// filterOf reads conditions. A later one replaces an earlier one with the same name.
+func filterOf(conditions []string, now time.Time) (*filter, error) {
+	f := &filter{query: &fsmpb.MessageFilter{}, json: object{"State": "any"}}
+	attributes := map[string]string{}
+	for _, text := range conditions {
+		name, value := parseCondition(text)
+		switch name {
+		case "queue":
+			f.queue = value
+			continue
+		case "state":
+			value = strings.ToLower(strings.TrimSpace(value))
+			state, ok := fsmpb.MessageState_value[strings.ToUpper(value)]
+			if !ok {
+				return nil, invalid("A state is delayed, ready, leased or dead. Press Enter after each condition.")
+			}
+			f.query.State, f.json["State"] = fsmpb.MessageState(state).Enum(), value
+		case "group":
+			f.query.Group, f.json["MessageGroupId"] = value, value
+		case "worker":
+			f.query.Worker, f.json["Worker"] = value, value
+		case "error":
+			f.query.Error, f.json["Error"] = value, value
+		case "text":
+			f.query.Text, f.json["Text"] = value, value
+		case "attribute":
+			attribute, wanted, _ := strings.Cut(value, "=")
+			attributes[attribute], f.json["Attributes"] = wanted, attributes
+		case "attempts":
+			n := whole(strings.TrimSpace(value))
+			if n == 0 || n > math.MaxInt32 {
+				return nil, invalid("Write the smallest number of attempts like this: attempts:2")
+			}
+			name, f.query.MinAttempts, f.json["MinAttempts"] = "min-attempts", uint32(n), n
+		case "age":
+			age, ok := parseSpan(value)
+			if !ok {
+				return nil, invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
+			}
+			before := now.Add(-age).Truncate(time.Second).UTC()
+			name, value = "sent-before", before.Format(time.RFC3339)
+			f.query.SentBeforeMs, f.json["SentBefore"] = max(1, before.UnixMilli()), value
+		}
+		f.flags = append(f.flags, "--"+name, value)
+	}
+	for name, value := range attributes {
+		f.query.Attributes = append(f.query.Attributes, &fsmpb.Attribute{Name: name, Value: &fsmpb.Attribute_StringValue{StringValue: value}})
+	}
+	if f.query.State == nil {
+		f.flags = append(f.flags, "--state", "any")
+	}
+	return f, nil
+}
+
+// parseSpan reads a duration such as 90, 90s, 15m, 2h or 7d.
+func parseSpan(text string) (time.Duration, bool) {
+	text = strings.NewReplacer(" ", "", "min", "m").Replace(text)
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second, true
+	}
+	if days, err := strconv.ParseUint(strings.TrimSuffix(text, "d"), 10, 16); err == nil {
+		return time.Duration(days) * day, true
+	}
+	d, err := time.ParseDuration(text)
+	return d, err == nil && d >= 0
+}
+
+// matching counts the messages that a filter selects. If it has to read more than limit, the number is only a lower bound.
+func (q *queue) matching(f *filter, limit int) (n uint64, exact bool, err error) {
+	switch {
+	case len(f.json) > 1:
+		found, next, err := q.peek(f.query, nil, limit)
+		return uint64(len(found)), next == nil, err
+	case f.query.State == nil:
+		return q.Length(), true, nil
+	}
+	return [...]uint64{q.Ready, q.Delayed, q.Leased, q.Dead}[*f.query.State], true, nil
+}

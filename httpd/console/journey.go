@@ -1,0 +1,160 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// lanes shows periods of time, with a lane for each state of a message or for each node.
+type lanes struct {
+	Lanes []lane
+	Joins []join
+	Axis  []tick
+
+	from, to time.Time
+}
+
+type lane struct {
+	Name string
+	Bars []bar
+}
+
+type bar struct {
+	Class, Label string
+	Left, Width  float64 // percent
+}
+
+// join connects two lanes.
+type join struct {
+	Left         float64
+	Upper, Lower int
+}
+
+func newLanes(from, to time.Time, names ...string) *lanes {
+	l := &lanes{from: from, to: to, Axis: timeAxis(from, to)}
+	for _, name := range names {
+		l.Lanes = append(l.Lanes, lane{Name: name})
+	}
+	return l
+}
+
+func (l *lanes) at(ms int64) float64 { return position(time.UnixMilli(ms), l.from, l.to) }
+
+func (l *lanes) add(lane int, class, label string, fromMS, toMS int64) {
+	if toMS < l.from.UnixMilli() {
+		return
+	}
+	b := bar{class, label, l.at(fromMS), max(0, l.at(toMS)-l.at(fromMS))}
+	if b.Width < 2 {
+		b.Label = ""
+	}
+	l.Lanes[lane].Bars = append(l.Lanes[lane].Bars, b)
+}
+
+// step is a moment in the life of a message.
+type step struct {
+	Ms                 int64
+	Class, Icon, Title string // without a title, only the lanes show the step
+	Error, Text, Who   string
+
+	state, attempt string // from this step on
+}
+
+// steps returns what is known about the past of a message: its last failures and its current state.
+func (m *message) steps(sender string) []step {
+	steps := []step{{Ms: m.Message.SentMs, Class: "sent", Icon: "sent", Title: "Sent", Text: "by", Who: sender, state: "ready"}}
+	known := len(m.Failures)
+	if m.State == fsmpb.MessageState_LEASED {
+		known++
+	}
+	attempt := max(0, int(m.Attempts)-known)
+	received := func(ms int64, worker string) {
+		attempt++
+		if worker == "" {
+			worker = "a worker without a name"
+		}
+		steps = append(steps, step{Ms: ms, Class: "leased", Icon: "leased", Title: fmt.Sprint("Attempt ", attempt), Text: "received by", Who: worker,
+			state: "leased", attempt: fmt.Sprint(attempt)})
+	}
+	for i, f := range m.Failures {
+		received(f.ReceivedMs, f.Worker)
+		s := step{Ms: f.FailedMs, Class: "failed", Icon: "failed", Title: "Failed", Error: reasonOf(f.Error).Kind, state: "ready"}
+		next := m.SinceMs
+		if i+1 < len(m.Failures) {
+			next = m.Failures[i+1].ReceivedMs
+		}
+		switch {
+		case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
+			s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
+		case f.Error == fsm.LeaseExpired:
+			s.Class, s.Icon, s.Error, s.Text = "warn", "silent", "", "the lease expired"
+		case f.UntilMs != 0:
+			s.Text, s.state = "ready again after "+span(time.Duration(f.UntilMs-f.FailedMs)*time.Millisecond), "delayed"
+		}
+		if steps = append(steps, s); f.UntilMs != 0 && f.UntilMs < next {
+			steps = append(steps, step{Ms: f.UntilMs, state: "ready"})
+		}
+	}
+	switch last, state := steps[len(steps)-1], m.StateName(); {
+	case m.State == fsmpb.MessageState_LEASED:
+		received(m.SinceMs, m.Worker)
+	case last.state != state || last.Ms != m.SinceMs:
+		steps = append(steps, step{Ms: m.SinceMs, Class: state, Icon: state, Title: capital(state), state: state})
+	}
+	return steps
+}
+
+func journey(p *page) (any, error) {
+	if err := p.openQueue(); err != nil {
+		return nil, err
+	}
+	m, err := p.Queue.message(p.Query.Get("id"))
+	if m == nil {
+		return nil, err
+	}
+	sender, err := p.senderOf(m.Message.Sender)
+	steps, end := m.steps(sender), p.Now.UnixMilli()
+	if m.State == fsmpb.MessageState_DEAD { // the time since then would squeeze the attempts
+		end = m.SinceMs + max(1, (m.SinceMs-m.Message.SentMs)/18)
+	}
+	states := []string{"delayed", "ready", "leased", "dead"}
+	l := newLanes(p.Time(m.Message.SentMs), p.Time(end), states...)
+	for i, s := range steps {
+		lane, class, until := slices.Index(states, s.state), "", end
+		if i+1 < len(steps) {
+			next := slices.Index(states, steps[i+1].state)
+			until = steps[i+1].Ms
+			l.Joins = append(l.Joins, join{l.at(until), min(lane, next), max(lane, next)})
+		}
+		if s.state == "leased" {
+			class = "works"
+		}
+		l.add(lane, class, s.attempt, s.Ms, until)
+	}
+	return map[string]any{"Message": m, "Steps": steps, "Lanes": l}, err
+}
+
+// senderOf names who sent a message. Only admins may know the names of others.
+func (p *page) senderOf(id uint64) (string, error) {
+	unknown := fmt.Sprint("user or key ", id)
+	switch {
+	case id == 0:
+		return "a schedule", nil
+	case id == p.User.Id:
+		return p.User.Name, nil
+	case p.Lacks("admin", "") != "":
+		return unknown, nil
+	}
+	users, keys, err := p.usersAndKeys()
+	if i := slices.IndexFunc(keys, func(k *fsmpb.APIKey) bool { return k.Id == id }); i >= 0 {
+		return "key " + keys[i].Name, err
+	}
+	if i := slices.IndexFunc(users, func(u *fsmpb.User) bool { return u.Id == id }); i >= 0 {
+		return users[i].Name, err
+	}
+	return unknown, err
+}

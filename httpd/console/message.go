@@ -1,0 +1,270 @@
+package console
+
+import (
+	"encoding/base64"
+	"fmt"
+	"html/template"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const (
+	maxShownBytes  = 64 << 10 // of a body
+	maxExportBytes = 16 << 20
+	maxIndented    = 500 // objects and arrays in a body. Indenting deeper ones would take much memory
+)
+
+// message is a message with its decoded content.
+type message struct {
+	*fsmpb.PeekedMessage
+	Content fsmpb.Content
+	Queue   *queue
+}
+
+func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *fsmpb.PeekPosition, err error) {
+	query.Queue = q.Name
+	found, err := q.page.read(&fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: query}})
+	for _, peeked := range found.GetPeek().GetMessages() {
+		m := &message{PeekedMessage: peeked, Queue: q}
+		if err := m.Content.UnmarshalVT(peeked.Message.GetContent()); err != nil {
+			return nil, nil, fmt.Errorf("decode message %s: %w", m.ID(), err)
+		}
+		all = append(all, m)
+	}
+	return all, found.GetPeek().GetNext(), err
+}
+
+// peek returns up to limit messages. It gives up after a few queries, and next then says where to continue.
+func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit int) (all []*message, next *fsmpb.PeekPosition, err error) {
+	next = after
+	for range 1 + limit/queryItems {
+		var some []*message
+		some, next, err = q.readMessages(&fsmpb.PeekMessages{Filter: f, After: next, Limit: uint32(min(queryItems, limit-len(all)))})
+		if all = append(all, some...); next == nil || len(all) == limit {
+			break
+		}
+	}
+	return all, next, err
+}
+
+// message returns nil if the queue has no message with this ID.
+func (q *queue) message(id string) (*message, error) {
+	number, ok := fsm.ParseMessageID(id)
+	if !ok || number == 0 {
+		return nil, nil
+	}
+	found, _, err := q.readMessages(&fsmpb.PeekMessages{Number: number})
+	if fsm.HasCode(err, fsm.CodeMessageNotFound) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return found[0], nil
+}
+
+// ID returns the message ID without leading zeros.
+func (m *message) ID() string { return strconv.FormatUint(m.Number, 16) }
+
+// Link returns the address of the message's journey.
+func (m *message) Link() string { return m.Queue.Link("/message", "id", m.ID()) }
+
+// StateName returns delayed, ready, leased or dead.
+func (m *message) StateName() string { return strings.ToLower(m.State.String()) }
+
+// reason is the error of a failed attempt.
+type reason struct {
+	Kind, Details string // before and after the first colon
+	Prefix        string // for a filter
+}
+
+func reasonOf(text string) reason {
+	kind, details, _ := strings.Cut(text, ":")
+	return reason{kind, strings.TrimSpace(details), text[:len(text)-len(details)]}
+}
+
+// Reason returns the newest error. It is empty if no attempt has failed.
+func (m *message) Reason() reason {
+	if len(m.Failures) == 0 {
+		return reason{}
+	}
+	return reasonOf(m.Failures[len(m.Failures)-1].Error)
+}
+
+// pair is a name with its value.
+type pair struct{ Name, Value string }
+
+// Attributes returns the attributes as text.
+func (m *message) Attributes() (all []pair) {
+	for _, a := range m.Content.Attributes {
+		all = append(all, pair{a.Name, a.GetStringValue() + base64.StdEncoding.EncodeToString(a.GetBinaryValue())})
+	}
+	return all
+}
+
+// Summary returns the first fields of a JSON object, or the start of another body.
+func (m *message) Summary() (fields []pair) {
+	d := jsontext.NewDecoder(strings.NewReader(clip(1_000, m.Content.Body)))
+	if start, err := d.ReadToken(); err == nil && start.Kind() == '{' {
+		for len(fields) < 3 && d.PeekKind() == '"' {
+			name, err := d.ReadValue()
+			field := pair{Name: strings.Trim(string(name), `"`)}
+			value, valueErr := d.ReadValue()
+			if err != nil || valueErr != nil {
+				break
+			}
+			field.Value = clip(40, strings.Trim(string(value), `"`))
+			fields = append(fields, field)
+		}
+	}
+	if len(fields) == 0 {
+		return []pair{{Value: clip(120, m.Content.Body)}}
+	}
+	return fields
+}
+
+// indented formats JSON without changing its numbers or strings. Other texts stay as they are.
+func indented(text string) (out string, isJSON bool) {
+	v := jsontext.Value(text)
+	if !v.IsValid() {
+		return text, false
+	}
+	if len(v) > maxShownBytes || strings.Count(text, "[")+strings.Count(text, "{") > maxIndented || v.Indent(jsontext.WithIndent("  ")) != nil {
+		return text, true
+	}
+	return string(v), true
+}
+
+var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|[-\w.+]+`)
+
+// IsJSON reports whether the body is valid JSON.
+func (m *message) IsJSON() bool { return jsontext.Value(m.Content.Body).IsValid() }
+
+// IsLong reports whether Pretty shows only the start of the body.
+func (m *message) IsLong() bool { return len(m.Content.Body) > maxShownBytes }
+
+// Pretty returns the body as escaped text, with colours if it is JSON.
+func (m *message) Pretty() template.HTML {
+	text, isJSON := indented(clip(maxShownBytes, m.Content.Body))
+	if !isJSON {
+		return markup("%s", text)
+	}
+	var out strings.Builder
+	done := 0
+	for _, at := range jsonToken.FindAllStringIndex(text, -1) {
+		class := "d"
+		switch text[at[1]-1] {
+		case ':':
+			class = "k"
+		case '"':
+			class = "s"
+		}
+		out.WriteString(string(markup(`%s<span class="%s">%s</span>`, text[done:at[0]], class, text[at[0]:at[1]])))
+		done = at[1]
+	}
+	return template.HTML(out.String()) + markup("%s", text[done:])
+}
+
+// messagesPage is the data of the first page of a queue.
+type messagesPage struct {
+	table[*message]
+	Note     note
+	Matching uint64
+	Exact    bool
+	Selected *message
+	Problem  string // why there is no list
+}
+
+func messageList(p *page) (data any, err error) {
+	if err := p.openQueue(); err != nil {
+		return nil, err
+	}
+	d := &messagesPage{}
+	if d.Note, err = p.Queue.note(); err != nil {
+		return nil, err
+	}
+	if err := d.read(p); err != nil {
+		_, d.Problem = p.explain(err)
+	}
+	return d, nil
+}
+
+func (d *messagesPage) read(p *page) error {
+	f, err := filterOf(p.Conditions(), p.Now)
+	if err != nil {
+		return err
+	}
+	var at *fsmpb.PeekPosition
+	if p.Query.Has("after") {
+		at, d.Previous = &fsmpb.PeekPosition{}, p.With("after", "")
+		if b, err := base64.RawURLEncoding.DecodeString(p.Query.Get("after")); err != nil || proto.Unmarshal(b, at) != nil {
+			return invalid("This link is incomplete. Open the queue again.")
+		}
+	}
+	if d.Rows, at, err = p.Queue.peek(f.query, at, pageRows); err != nil {
+		return err
+	}
+	if at != nil {
+		b, err := proto.Marshal(at)
+		if err != nil {
+			return err
+		}
+		d.Next = p.With("after", base64.RawURLEncoding.EncodeToString(b))
+	}
+	if d.Selected, err = p.Queue.message(p.Query.Get("id")); err != nil {
+		return err
+	}
+	d.Matching, d.Exact, err = p.Queue.matching(f, queryItems)
+	return err
+}
+
+func downloadBody(p *page) (any, error) {
+	if err := p.openQueue(); err != nil {
+		return nil, err
+	}
+	m, err := p.Queue.message(p.Query.Get("id"))
+	if err != nil {
+		return nil, err
+	} else if m == nil {
+		return nil, &fsm.Error{Code: fsm.CodeMessageNotFound}
+	}
+	p.download(m.ID()+".txt", []byte(m.Content.Body))
+	return nil, nil
+}
+
+// export downloads the messages of one queue, or the dead letters of all, as PeekMessage returns them.
+func export(p *page) (any, error) {
+	queues, state := p.queuesWithDead(""), "dead"
+	if p.Query.Has("name") {
+		if err := p.openQueue(); err != nil {
+			return nil, err
+		}
+		queues, state = []*queue{p.Queue}, "any"
+	}
+	all, size := map[string][]jsontext.Value{}, 0
+	for _, q := range queues {
+		for after, more := "", true; more; more = after != "" {
+			got := p.call(messageCall(q.Name, object{"Action": "PeekMessage", "Filter": object{"State": state}, "MaxNumberOfMessages": queryItems, "After": after}))
+			if got.status != http.StatusOK {
+				return nil, invalid(got.Detail)
+			}
+			if size += got.body.Len(); size > maxExportBytes {
+				return nil, invalid("The console exports up to 16 MiB. Use the command \"fastqueue peek\" for more.")
+			}
+			all[q.Name], after = append(all[q.Name], got.Messages...), got.Next
+		}
+	}
+	text, err := json.Marshal(all, json.Deterministic(true))
+	if err == nil {
+		p.download("messages.json", text)
+	}
+	return nil, err
+}

@@ -1,0 +1,164 @@
+package console
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const (
+	// confirmFrom is the number of deleted messages from which the user has to type it.
+	confirmFrom = 100
+	// trialSize is the number of messages that a retry offers to return first.
+	trialSize = 5
+)
+
+// change is what happens to some messages.
+type change struct {
+	apiAction string
+	fields    object   // of the request
+	command   []string // without the messages
+	place     string   // such as "from orders"
+	result    string   // such as "deleted"
+}
+
+// changeMessages retries, moves or deletes the selected messages, or all that match a filter.
+func changeMessages(a *action) error {
+	q, err := a.page.queueNamed(a.in.Get("queue"))
+	if err != nil {
+		return err
+	}
+	c := change{"ReturnMessage", object{}, []string{"return", q.Name}, "in " + q.Name, "ready again"}
+	a.Text = "Each message becomes ready again, and its attempts start at 0."
+	switch a.Kind {
+	case "move":
+		to := a.ask(field{Name: "to", Label: "To the queue"})
+		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
+		a.Text = "Each message becomes ready in the other queue and keeps its ID."
+	case "delete":
+		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
+		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
+	}
+	if a.in.Has("all") && !a.in.Has("only") { // the button of a single message ignores the selection
+		err = c.ofFilter(a, q)
+	} else {
+		err = c.ofSelection(a, q)
+	}
+	if err == nil && c.fields["Queue"] == "" {
+		return invalid("Enter the name of the other queue.")
+	}
+	return err
+}
+
+func (c change) ask(a *action, messages string) {
+	a.Button = capital(a.Kind) + " " + messages
+	a.Title = a.Button + " " + c.place + "?"
+}
+
+func (c change) ofSelection(a *action, q *queue) error {
+	ids := first(pageRows, a.in["id"])
+	if len(ids) == 0 {
+		return invalid("Select at least one message.")
+	}
+	var entries []object
+	for i, id := range ids {
+		entry := object{"Id": strconv.Itoa(i), "MessageId": id}
+		maps.Copy(entry, c.fields)
+		entries = append(entries, entry)
+	}
+	if c.ask(a, count(len(ids), "message")); len(ids) == 1 && a.Danger {
+		a.Cancel = "Keep it"
+	}
+	a.calls = []call{messageCall(q.Name, object{"Action": c.apiAction + "Batch", "Entries": entries}, slices.Insert(c.command, 2, ids...)...)}
+	a.finished = func(got *reply) {
+		a.done.Text = plural(len(got.Successful), "message is ", "messages are ") + c.result + got.rest()
+	}
+	return nil
+}
+
+// ofFilter starts a task. The dialog counts the messages once, and the task handles no more than it has said.
+func (c change) ofFilter(a *action, q *queue) error {
+	conditions := a.in["q"]
+	f, err := filterOf(conditions, a.page.Now)
+	if err != nil {
+		return err
+	}
+	if !a.in.Has("count") {
+		n, exact, err := q.matching(f, maxItems)
+		if err != nil {
+			return err
+		}
+		if a.in.Set("count", fmt.Sprint(n)); !exact {
+			a.in.Set("count", "all")
+		}
+	}
+	n, messages := whole(a.in.Get("count")), "all matching messages"
+	if n > 0 {
+		messages = count(n, "message")
+	} else if a.in.Get("count") != "all" {
+		return invalid("No message matches any more.")
+	}
+	if c.ask(a, messages); len(conditions) > 0 {
+		a.Text = "Only those with " + inWords(conditions) + ". " + a.Text
+	}
+	if a.Danger && (n == 0 || n >= confirmFrom) {
+		a.Confirm = a.in.Get("count")
+	}
+	if a.Kind == "retry" && (n == 0 || n > trialSize) {
+		choices := []pair{{"trial", fmt.Sprintf("Retry %d first, and see whether they succeed", trialSize)}, {"all", "Retry " + messages}}
+		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: "trial", Choices: choices}) == "trial" {
+			n, a.Button = trialSize, fmt.Sprintf("Retry %d of %s", trialSize, messages)
+		}
+		perSecond := a.ask(field{Name: "rate", Label: "Messages per second", Type: "number", Value: "10"})
+		c.fields["PerSecond"], c.command = integer(perSecond), append(c.command, "--per-second", perSecond)
+	}
+	if n > 0 {
+		c.fields["MaxNumberOfMessages"], c.command = n, append(c.command, "--max", fmt.Sprint(n))
+	}
+	c.fields["Action"], c.fields["Filter"] = c.apiAction, f.json
+	a.calls = []call{messageCall(q.Name, c.fields, append(c.command, f.flags...)...)}
+	a.done = toast{"Started: " + a.Button + " " + c.place, q.Link("")}
+	return nil
+}
+
+func inWords(conditions []string) string {
+	var words []string
+	for _, text := range conditions {
+		name, value := parseCondition(text)
+		words = append(words, "the "+name+" "+clip(80, strings.TrimSuffix(value, ":")))
+	}
+	return list(words, "and")
+}
+
+func changeTask(a *action) error {
+	id, how := a.in.Get("task"), a.in.Get("how")
+	switch how {
+	case "pause", "resume":
+		a.sends(http.MethodPatch, apiPath("tasks", id), object{"paused": how == "pause"}, "task", how, id)
+		a.done.Text = "The task is " + how + "d"
+	case "cancel":
+		a.sends(http.MethodDelete, apiPath("tasks", id), nil, "task", how, id)
+		a.done.Text = "The task is cancelled"
+	default:
+		return invalid("A task can be paused, resumed or cancelled.")
+	}
+	a.Button = capital(how) + " the task"
+	a.Title, a.Text = a.Button+" in "+a.in.Get("queue")+"?", "Messages that it has handled stay as they are now."
+	return nil
+}
+
+// Progress returns the tasks that this page shows: the newest one of each queue.
+func (p *page) Progress() (tasks []*fsmpb.Task) {
+	seen := map[string]bool{}
+	for _, t := range slices.Backward(p.Tasks) {
+		if name := t.Create.Queue; !seen[name] && (p.Queue == nil || p.Queue.Name == name) {
+			seen[name], tasks = true, append(tasks, t)
+		}
+	}
+	return first(5, tasks)
+}

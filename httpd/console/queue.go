@@ -1,0 +1,226 @@
+package console
+
+import (
+	"cmp"
+	"html/template"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
+)
+
+// queue is a queue with what happened in it lately, or the sum of several queues.
+type queue struct {
+	*fsmpb.QueueInfo
+	page  *page
+	names []string
+
+	In, Out      float64 // messages per second
+	Failed, Died float64 // in the last minute
+	Wait         time.Duration
+	Idle         uint32 // long polls
+	Flag         flag
+}
+
+// flag is the worst problem of a queue, or a property worth knowing.
+type flag struct {
+	Text, Class string
+	rank        int // higher is worse
+}
+
+var (
+	isFull      = flag{"Full", "bad", 8}
+	isFailing   = flag{"Failing", "bad", 7}
+	isBehind    = flag{"Behind", "warn", 6}
+	hasNoWorker = flag{"No workers", "warn", 5}
+	hasDead     = flag{"Dead letters", "warn", 4}
+	isRetrying  = flag{"Retrying", "info", 3}
+	isPaused    = flag{"Paused", "off", 2}
+	isFIFO      = flag{"FIFO", "off", 0}
+)
+
+// A queue gets a flag if a message has waited this long.
+const (
+	behindAfter   = time.Minute
+	noWorkerAfter = 10 * time.Second
+)
+
+// loadQueues asks the leader even for live updates, because only it knows the long polls.
+func (p *page) loadQueues() error {
+	all, err := collect(func(last *fsmpb.QueueInfo) ([]*fsmpb.QueueInfo, bool, error) {
+		found, err := p.askLeader(&fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: &fsmpb.ListQueues{After: last.GetName(), Limit: queryItems, Details: true}}})
+		return found.GetQueues().GetQueues(), found.GetQueues().GetMore(), err
+	})
+	for _, info := range all {
+		q := p.newQueue(info)
+		p.Queues = append(p.Queues, q)
+		p.Total.add(q)
+	}
+	slices.SortStableFunc(p.Queues, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
+	return err
+}
+
+func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
+	q := &queue{QueueInfo: info, page: p, names: []string{info.Name}, Idle: info.GetLongPolls()}
+	recent := q.samples(5)
+	in, seconds := recent.lastMinute(sent)
+	out, _ := recent.lastMinute(deleted)
+	q.In, q.Out = in/seconds, out/seconds
+	q.Failed, _ = recent.lastMinute(failed)
+	q.Died, _ = recent.lastMinute(died)
+	if q.OldestMs != 0 {
+		q.Wait = p.Since(q.OldestMs)
+	}
+	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
+	switch {
+	case q.Length() >= q.Settings.GetMaxLength():
+		q.Flag = isFull
+	case q.Settings.GetPaused() != 0:
+		q.Flag = isPaused
+	case slices.ContainsFunc(p.Tasks, retries):
+		q.Flag = isRetrying
+	case q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
+		q.Flag = isFailing
+	case q.Wait > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale:
+		q.Flag = hasNoWorker
+	case q.Wait > behindAfter:
+		q.Flag = isBehind
+	case q.Dead > 0:
+		q.Flag = hasDead
+	case q.Settings.GetFifo() != 0:
+		q.Flag = isFIFO
+	}
+	return q
+}
+
+func (q *queue) add(other *queue) {
+	q.names = append(q.names, other.Name)
+	q.Delayed, q.Ready, q.Leased, q.Dead = q.Delayed+other.Delayed, q.Ready+other.Ready, q.Leased+other.Leased, q.Dead+other.Dead
+	q.In, q.Out, q.Failed, q.Died = q.In+other.In, q.Out+other.Out, q.Failed+other.Failed, q.Died+other.Died
+	q.Idle, q.Wait = q.Idle+other.Idle, max(q.Wait, other.Wait)
+}
+
+// Find returns a queue that the page has loaded, or nil.
+func (p *page) Find(name string) *queue {
+	if i := slices.IndexFunc(p.Queues, func(q *queue) bool { return q.Name == name }); i >= 0 {
+		return p.Queues[i]
+	}
+	return nil
+}
+
+// queueNamed also finds queues beyond maxItems, and says why there is none.
+func (p *page) queueNamed(name string) (*queue, error) {
+	if q := p.Find(name); q != nil {
+		return q, nil
+	}
+	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
+	if err != nil {
+		return nil, err
+	}
+	return p.newQueue(found.GetQueue()), nil
+}
+
+func (p *page) openQueue() (err error) {
+	p.Queue, err = p.queueNamed(p.Query.Get("name"))
+	return err
+}
+
+func (p *page) queuesWith(wanted func(*queue) bool) []*queue {
+	return slices.DeleteFunc(slices.Clone(p.Queues), func(q *queue) bool { return !wanted(q) })
+}
+
+// Troubled returns the queues that need attention.
+func (p *page) Troubled() []*queue { return p.queuesWith((*queue).isTroubled) }
+
+// Pinned returns the queues that this browser shows in the side bar.
+func (p *page) Pinned() []*queue {
+	names := strings.Split(p.cookie("pinned"), "|")
+	return p.queuesWith(func(q *queue) bool { return slices.Contains(names, q.Name) })
+}
+
+// IsPinned reports whether the queue is in the side bar.
+func (q *queue) IsPinned() bool { return slices.Contains(q.page.Pinned(), q) }
+
+func (q *queue) isTroubled() bool { return q.Flag.rank >= hasDead.rank }
+
+func (q *queue) samples(minutes int) samples {
+	return q.page.Node.History().Samples(q.page.Now, minutes, q.names...)
+}
+
+// Length returns the number of messages in all states.
+func (q *queue) Length() uint64 { return q.Delayed + q.Ready + q.Leased + q.Dead }
+
+// IsLate reports whether a message has waited for long.
+func (q *queue) IsLate() bool { return q.Wait > behindAfter }
+
+// Link returns the address of a page about the queue.
+func (q *queue) Link(tab string, pairs ...string) string {
+	return link("/queue"+tab, append([]string{"name", q.Name}, pairs...)...)
+}
+
+// Spark draws the ready messages of the last hour.
+func (q *queue) Spark() template.HTML {
+	if q.Flag == isBehind || q.Flag == hasNoWorker {
+		return spark(q.samples(60).values(ready), "warn")
+	}
+	return spark(q.samples(60).values(ready), "ink-3")
+}
+
+// Problem says in a few words what the flag means.
+func (q *queue) Problem() string {
+	switch {
+	case q.Flag == isFull:
+		return "is full"
+	case q.Flag == isPaused:
+		return "is paused"
+	case q.Flag == isBehind:
+		return "is " + span(q.Wait) + " behind"
+	case q.Flag == hasNoWorker:
+		return "has no workers"
+	case q.Dead > 0:
+		return "has " + count(q.Dead, "dead letter")
+	}
+	return "has failing jobs"
+}
+
+// stage is a part of the life line.
+type stage struct{ Name, Number, Unit, Note, Tone, Link string }
+
+// Life returns the life line. Its links filter the messages of a queue, or sort the list of all queues.
+func (q *queue) Life() []stage {
+	all := q.samples(history.MaxMinutes)
+	during := " in " + span(q.page.Now.Sub(all[0].Start).Truncate(time.Minute)+time.Minute)
+	life := []stage{
+		{Name: "sent", Number: rate(q.In), Unit: "/s", Note: short(all.sum(sent)) + during},
+		{Name: "delayed", Number: number(q.Delayed), Note: "for a retry or for later"},
+		{Name: "ready", Number: number(q.Ready), Note: "nothing waits"},
+		{Name: "leased", Number: number(q.Leased), Note: plural(q.Idle, "worker is idle", "workers are idle")},
+		{Name: "done", Number: rate(q.Out), Unit: "/s", Note: short(all.sum(deleted)) + during},
+		{Name: "dead", Number: number(q.Dead), Note: number(q.Died) + " in the last minute"},
+	}
+	if q.Ready > 0 {
+		life[2].Note = "oldest waits " + span(q.Wait)
+	}
+	if q.IsLate() {
+		life[2].Tone = "warn"
+	}
+	if median := cmp.Or(all[max(0, len(all)-2)].RunP50, all[len(all)-1].RunP50); q.Name != "" && median > 0 {
+		life[4].Note = "median " + milliseconds(float64(median))
+	}
+	if q.Died >= 0.5 {
+		life[5].Tone = "bad"
+	}
+	for i, s := range life {
+		switch {
+		case q.Name == "":
+			life[i].Link = link("/queues", "sort", s.Name)
+		case s.Unit != "":
+			life[i].Link = q.Link("/metrics")
+		default:
+			life[i].Link = q.Link("", "q", "state:"+s.Name)
+		}
+	}
+	return life
+}

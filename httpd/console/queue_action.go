@@ -1,0 +1,77 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+)
+
+func createQueue(a *action) error {
+	a.Title, a.Text, a.Button = "New queue", "A queue holds messages until a worker has finished them.", "Create the queue"
+	name := a.ask(field{Name: "name", Label: "Name", Hint: "Letters, digits, dots, hyphens and underscores."})
+	attempts := a.ask(field{Name: "attempts", Label: "Attempts", Type: "number", Value: "5", Hint: "After the last failed attempt, a message is dead. 0 means no limit."})
+	order := a.ask(field{Name: "order", Label: "Order", Type: "radio", Value: "fair",
+		Choices: []pair{{"fair", "Standard: by priority, and groups take turns"}, {"fifo", "FIFO: each group strictly in order"}}})
+	command := []string{"queue", "create", name, "--max-attempts", attempts}
+	if order == "fifo" {
+		command = append(command, "--fifo")
+	}
+	a.sends(http.MethodPost, "/v1/queues", object{"name": name, "max_attempts": integer(attempts), "fifo": order == "fifo"}, command...)
+	a.done.Text, a.next = name+" is created", link("/queue", "name", name)
+	return nil
+}
+
+// pauseQueues pauses or resumes one queue, or the selected ones.
+func pauseQueues(a *action) error {
+	names := first(pageRows, a.in["queue"])
+	if len(names) == 0 {
+		return invalid("Select at least one queue.")
+	}
+	for _, name := range names {
+		a.sends(http.MethodPatch, apiPath("queues", name), object{"paused": a.Kind == "pause"}, "queue", a.Kind, name)
+	}
+	target := names[0]
+	if len(names) > 1 {
+		target = count(len(names), "queue")
+	}
+	a.Button, a.done.Text = capital(a.Kind)+" "+target, capital(a.Kind)+"d "+target
+	a.Title, a.Text = a.Button+"?", "While a queue is paused, workers receive nothing. Sends and running jobs continue."
+	return nil
+}
+
+// destroys prepares an action that deletes all messages of a queue. Their number stays the one that the dialog showed first.
+func (a *action) destroys() (queue, messages string, err error) {
+	if !a.in.Has("count") {
+		q, err := a.page.queueNamed(a.in.Get("queue"))
+		if err != nil {
+			return "", "", err
+		}
+		a.in.Set("count", fmt.Sprint(q.Length()))
+	}
+	n := whole(a.in.Get("count"))
+	if n >= confirmFrom {
+		a.Confirm = fmt.Sprint(n)
+	}
+	a.Text, a.Danger = "This deletes the messages in all states, and those that arrive until you confirm. Nobody can bring them back.", true
+	return a.in.Get("queue"), count(n, "message"), nil
+}
+
+func purgeQueue(a *action) error {
+	queue, messages, err := a.destroys()
+	if err != nil {
+		return err
+	}
+	a.Title, a.Button, a.Cancel, a.done.Text = "Purge "+messages+" from "+queue+"?", "Purge "+messages, "Keep them", queue+" is purged"
+	a.sends(http.MethodPost, apiPath("queues", queue)+"/purge", nil, "queue", "purge", queue)
+	return nil
+}
+
+func deleteQueue(a *action) error {
+	queue, messages, err := a.destroys()
+	if err != nil {
+		return err
+	}
+	a.Title, a.Button, a.Cancel = "Delete "+queue+" with "+messages+"?", "Delete "+queue, "Keep it"
+	a.sends(http.MethodDelete, apiPath("queues", queue), nil, "queue", "delete", queue)
+	a.done.Text, a.next = queue+" is deleted", link("/queues")
+	return nil
+}

@@ -1,0 +1,115 @@
+package console
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// setting is a row of the settings page.
+type setting struct {
+	Section, Name, Label, Unit, Help string // a section begins at its first row
+
+	Value, Was string
+	Allowed    string // the range, if the value is outside of it
+}
+
+const deadLetterQueue = "dead_letter_queue" // the only setting that is a text
+
+var settingRows = []setting{
+	{Section: "Attempts", Name: "visibility_timeout", Label: "Visibility timeout", Unit: "seconds", Help: "How long a lease lasts if the worker does not renew it."},
+	{Name: "max_attempts", Label: "Attempts", Help: "After the last failed attempt, a message is dead. 0 means no limit."},
+	{Name: "retry_delay", Label: "Retry delay", Unit: "seconds", Help: "After the first failed attempt. It doubles with each further one."},
+	{Name: "max_retry_delay", Label: "Longest retry delay", Unit: "seconds", Help: "The delay stops doubling here."},
+	{Section: "Limits", Name: "max_per_second", Label: "Deliveries per second", Help: "0 means no limit."},
+	{Name: "max_leased", Label: "Leased messages", Unit: "messages", Help: "How many jobs can run at the same time."},
+	{Name: "max_leased_per_group", Label: "Leased in each group", Unit: "messages", Help: "0 means no limit."},
+	{Name: "max_length", Label: "Maximum length", Unit: "messages", Help: "A full queue rejects sends."},
+	{Name: "max_message_bytes", Label: "Largest message", Unit: "bytes", Help: "Body and attributes together."},
+	{Section: "Time", Name: "delay", Label: "Delay", Unit: "seconds", Help: "For messages without their own delay."},
+	{Name: "retention", Label: "Retention", Unit: "seconds", Help: "Older messages are deleted unless they are dead. 0 means never."},
+	{Name: "wait_time", Label: "Wait time", Unit: "seconds", Help: "For receives without their own wait time."},
+	{Name: "deduplication_window", Label: "Deduplication window", Unit: "seconds", Help: "How long a key is taken. 0 means while its message exists."},
+	{Section: "Dead letters", Name: deadLetterQueue, Label: "Dead-letter queue", Help: "Empty: dead messages stay in this queue."},
+}
+
+// settingsOfForm returns the rows with what the user has entered. The form also has the values that it first showed, so that
+// saving one setting does not undo what others have changed since then.
+func (p *page) settingsOfForm() []setting {
+	rows := slices.Clone(settingRows)
+	for i := range rows {
+		s := &rows[i]
+		if s.Was = p.Queue.Settings.GetDeadLetterQueue(); s.Name != deadLetterQueue {
+			s.Was = fmt.Sprint(fsm.QueueSettingOf(s.Name).Of(p.Queue.Settings))
+		}
+		if s.Value = s.Was; p.Form.Has("was." + s.Name) {
+			s.Was, s.Value = p.Form.Get("was."+s.Name), strings.TrimSpace(p.Form.Get(s.Name))
+		}
+		if s.Name != deadLetterQueue {
+			limits := fsm.QueueSettingOf(s.Name)
+			if n, ok := integer(s.Value).(int64); !ok || n < limits.Min || n > limits.Max {
+				s.Allowed = fmt.Sprintf("A whole number from %d to %d.", limits.Min, limits.Max)
+			}
+		}
+	}
+	return rows
+}
+
+func changed(rows []setting) []setting {
+	return slices.DeleteFunc(slices.Clone(rows), func(s setting) bool { return s.Value == s.Was })
+}
+
+func settings(p *page) (any, error) {
+	if err := p.openQueue(); err != nil {
+		return nil, err
+	}
+	rows := p.settingsOfForm()
+	var effects []string
+	for _, s := range changed(rows) {
+		if s.Allowed == "" {
+			effects = append(effects, p.Queue.effect(s))
+		}
+	}
+	records, err := p.audit(&fsmpb.ListAudit{Queue: p.Queue.Name, Limit: 5})
+	return map[string]any{"Rows": rows, "Changes": changed(rows), "Effects": strings.Join(effects, " "), "Records": records}, err
+}
+
+// effect says what a change does to the messages that the queue has now.
+func (q *queue) effect(s setting) string {
+	switch n := whole(s.Value); {
+	case s.Name == "max_attempts":
+		return "The new limit applies to the next failure. Dead messages stay dead."
+	case s.Name == "max_length" && n <= q.Length():
+		return "The queue has " + count(q.Length(), "message") + ", so it will reject sends."
+	case s.Name == "max_leased" && n < q.Leased:
+		return "The " + count(q.Leased, "running job") + " can finish."
+	case s.Name == "retention" && n > 0:
+		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
+	}
+	return ""
+}
+
+func updateQueue(a *action) error {
+	p := a.page
+	if err := p.openQueue(); err != nil {
+		return err
+	}
+	body, command := object{}, []string{"queue", "update", p.Queue.Name}
+	for _, s := range changed(p.settingsOfForm()) {
+		if body[s.Name] = s.Value; s.Name != deadLetterQueue {
+			body[s.Name] = integer(s.Value)
+		}
+		command = append(command, "--"+strings.ReplaceAll(s.Name, "_", "-"), s.Value)
+	}
+	if a.Button = "Save"; len(body) == 0 {
+		return invalid("You have not changed a setting.")
+	}
+	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
+	a.done.Text = count(len(body), "setting") + " of " + p.Queue.Name + " changed"
+	return nil
+}

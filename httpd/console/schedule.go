@@ -1,0 +1,143 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/http"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster/cron"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+type schedule struct{ *fsmpb.Schedule }
+
+func (s schedule) due() int64 {
+	if s.Paused || s.NextMs == 0 {
+		return math.MaxInt64
+	}
+	return s.NextMs
+}
+
+var (
+	everyMinutes = regexp.MustCompile(`^\*/(2|3|4|5|6|10|12|15|20|30) \* \* \* \*$`)
+	atTime       = regexp.MustCompile(`^(\d+) (\d+|\*) (\d+|\*) \* ([0-7]|1-5|\*)$`)
+)
+
+// Words describes the usual cron expressions, and returns others as they are.
+func (s schedule) Words() string {
+	if s.Cron == "* * * * *" {
+		return "Every minute"
+	} else if m := everyMinutes.FindStringSubmatch(s.Cron); m != nil {
+		return "Every " + m[1] + " min"
+	}
+	m := atTime.FindStringSubmatch(s.Cron)
+	if m == nil {
+		return s.Cron
+	}
+	minute, hour, date, weekday := m[1], m[2], m[3], m[4]
+	at := fmt.Sprintf(" at %02s:%02s %s", hour, minute, cmp.Or(s.TimeZone, "UTC"))
+	switch {
+	case hour+date+weekday == "***":
+		return fmt.Sprintf("Every hour, at :%02s", minute)
+	case hour == "*" || date != "*" && weekday != "*":
+		return s.Cron
+	case date != "*":
+		return "Day " + date + " of each month" + at
+	case weekday == "*":
+		return "Every day" + at
+	case weekday == "1-5":
+		return "Monday to Friday" + at
+	}
+	return "Every " + time.Weekday(whole(weekday)%7).String() + at
+}
+
+func schedules(p *page) (any, error) {
+	all, err := collect(func(last *fsmpb.Schedule) ([]*fsmpb.Schedule, bool, error) {
+		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{After: last.GetName(), Limit: 200}}})
+		for _, s := range found.GetSchedules().GetSchedules() {
+			s.Message = nil // all of them together can be large
+		}
+		return found.GetSchedules().GetSchedules(), found.GetSchedules().GetMore(), err
+	})
+	slices.SortStableFunc(all, func(a, b *fsmpb.Schedule) int { return cmp.Compare(schedule{a}.due(), schedule{b}.due()) })
+	var rows []schedule
+	failing, stuck := "", ""
+	for i, s := range all {
+		if p.matches(s.Name + " " + s.Queue) {
+			rows = append(rows, schedule{s})
+		}
+		if s.Error != "" {
+			failing = s.Name + " could not send its last message: " + s.Error + "."
+		}
+		if i < pageRows && stuck == "" && !s.Paused {
+			if q := p.Find(s.Queue); q != nil && slices.Contains([]flag{isFull, isPaused, hasNoWorker}, q.Flag) {
+				stuck = s.Name + " runs in " + span(p.Until(s.NextMs)) + ", but its queue " + q.Problem() + "."
+			}
+		}
+	}
+	data := map[string]any{"Table": paged(p, "from", rows), "Count": len(all), "Note": cmp.Or(failing, stuck, "A schedule sends a message at planned times.")}
+	if len(all) > 0 && !all[0].Paused {
+		data["Next"] = all[0].NextMs
+	}
+	return data, err
+}
+
+// askPlan adds the fields that say when and where a schedule sends.
+func (a *action) askPlan() (body object, flags []string) {
+	expression := a.ask(field{Name: "cron", Label: "Cron", Value: "0 3 * * *", Hint: "Minute, hour, day, month and day of the week."})
+	zone := a.ask(field{Name: "zone", Label: "Time zone", Value: a.page.Now.Location().String()})
+	queue := a.ask(field{Name: "queue", Label: "Queue"})
+	a.Text = "A schedule sends a message at planned times."
+	if next, err := cron.Next(clip(200, expression), zone, a.page.Now); err == nil && !next.IsZero() {
+		a.Text = "The next message goes out in " + span(next.Sub(a.page.Now)) + "."
+	}
+	return object{"cron": expression, "time_zone": zone, "queue": queue}, []string{"--cron", expression, "--time-zone", zone, "--queue", queue}
+}
+
+func createSchedule(a *action) error {
+	name := a.ask(field{Name: "name", Label: "Name"})
+	body, flags := a.askPlan()
+	text := a.ask(field{Name: "body", Label: "Body", Type: "textarea", Value: "{}"})
+	m := object{"MessageBody": text}
+	if group := a.ask(field{Name: "group", Label: "Group", Hint: "Only FIFO queues need one."}); group != "" {
+		m["MessageGroupId"], flags = group, append(flags, "--group", group)
+	}
+	body["name"], body["message"] = name, m
+	a.Title, a.Button, a.done.Text = "New schedule", "Create the schedule", name+" is created"
+	a.sends(http.MethodPost, "/v1/schedules", body, append([]string{"schedule", "create", name, "--body", text}, flags...)...)
+	return nil
+}
+
+func editSchedule(a *action) error {
+	name := a.in.Get("name")
+	body, flags := a.askPlan()
+	a.Title, a.Button, a.done.Text = "Change "+name, "Save "+name, name+" is changed"
+	a.sends(http.MethodPatch, apiPath("schedules", name), body, append([]string{"schedule", "update", name}, flags...)...)
+	return nil
+}
+
+func changeSchedule(a *action) error {
+	name, how, queue := a.in.Get("name"), a.in.Get("how"), a.in.Get("queue")
+	path, command := apiPath("schedules", name), []string{"schedule", how, name}
+	a.done.Text = name + " is " + how + "d"
+	switch how {
+	case "run":
+		a.Text, a.done = "It sends its message to "+queue+" now. The planned times stay.", toast{name + " has run", link("/queue", "name", queue)}
+		a.sends(http.MethodPost, path+"/run", nil, command...)
+	case "pause", "resume":
+		a.Text = "A paused schedule sends nothing, and does not catch up later."
+		a.sends(http.MethodPatch, path, object{"paused": how == "pause"}, command...)
+	case "delete":
+		a.Text, a.Cancel, a.Danger = "Messages that it has sent stay in "+queue+".", "Keep it", true
+		a.sends(http.MethodDelete, path, nil, command...)
+	default:
+		return invalid("A schedule can be run, paused, resumed or deleted.")
+	}
+	a.Button = capital(how) + " " + name
+	a.Title = a.Button + "?"
+	return nil
+}

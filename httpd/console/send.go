@@ -1,0 +1,162 @@
+package console
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// maxFollowed is the number of sent messages that the send page follows.
+const maxFollowed = 5
+
+// followed is a message that was sent from the page.
+type followed struct {
+	ID      string
+	Message *message // nil: it has left the queue
+}
+
+// sendPage is the data of the send page.
+type sendPage struct {
+	Action     *action
+	Values     url.Values
+	Attributes []pair
+	Text       string // the body
+	IsJSON     bool
+	Queue      *queue
+	Original   *message
+	Followed   []followed
+}
+
+func sendForm(p *page) (data any, err error) {
+	d := &sendPage{Action: p.Action}
+	if q := p.Find(p.Query.Get("name")); q != nil && p.Lacks("receive", q.Name) == "" {
+		if d.Original, err = q.message(p.Query.Get("copy")); err != nil {
+			return nil, err
+		}
+		for _, id := range first(maxFollowed, p.Query["sent"]) {
+			m, err := q.message(id)
+			if err != nil {
+				return nil, err
+			}
+			d.Followed = append(d.Followed, followed{id, m})
+		}
+	}
+	if d.Action == nil || d.Action.Kind != "send" {
+		d.Action = &action{page: p, in: formOf(p.Query.Get("name"), d.Original)}
+		d.Action.describeSend(0, 1)
+	}
+	d.Values, d.Text, d.Attributes = d.Action.in, d.Action.text("body"), attributesOf(d.Action.in)
+	d.Queue = p.Find(d.Values.Get("queue"))
+	var formatted string
+	formatted, d.IsJSON = indented(d.Text)
+	switch row := int(whole(d.Values.Get("remove"))); {
+	case d.Values.Has("format"):
+		d.Text = formatted
+	case d.Values.Has("add"):
+		d.Attributes = append(d.Attributes, pair{})
+	case d.Values.Has("remove") && row < len(d.Attributes):
+		d.Attributes = slices.Delete(d.Attributes, row, row+1)
+	}
+	return d, nil
+}
+
+// formOf fills the form with a copy of a message, which may be nil.
+func formOf(queue string, m *message) url.Values {
+	form := url.Values{"queue": {queue}, "times": {"1"}, "priority": {"0"}}
+	if m != nil {
+		form.Set("body", m.Content.Body)
+		form.Set("group", m.Message.Group)
+		form.Set("priority", fmt.Sprint(m.Message.Priority))
+		for _, a := range m.Attributes() {
+			form.Add("attribute", a.Name)
+			form.Add("value", a.Value)
+		}
+	}
+	return form
+}
+
+func attributesOf(form url.Values) (all []pair) {
+	for i, name := range first(min(len(form["value"]), fsm.MaxAttributes+1), form["attribute"]) {
+		all = append(all, pair{name, form["value"][i]})
+	}
+	return all
+}
+
+func sendMessages(a *action) error {
+	a.Button = "Send"
+	times := whole(cmp.Or(a.in.Get("times"), "1"))
+	delay, ok := parseSpan(cmp.Or(strings.TrimPrefix(a.in.Get("delay"), "now"), "0"))
+	if at, err := time.ParseInLocation("2006-01-02 15:04", a.in.Get("delay"), a.page.Now.Location()); err == nil {
+		delay, ok = at.Sub(a.page.Now), at.After(a.page.Now)
+	}
+	size := len(a.text("body"))
+	for _, name := range []string{"attribute", "value", "group", "key", "priority"} {
+		size += len(strings.Join(a.in[name], ""))
+	}
+	switch {
+	case a.in.Get("queue") == "":
+		return invalid("Enter the name of a queue.")
+	case !ok:
+		return invalid("Write the delivery as a delay such as 90s, 15m or 7d, or as a future time such as 2030-12-24 18:00.")
+	case times < 1 || times > fsm.MaxBatchEntries || times > 1 && int(times)*size > fsm.MaxMessageBytes:
+		return invalid("You can send 1 to 1,000 messages at once, with up to 1 MiB together.")
+	}
+	a.describeSend(delay, int(times))
+	return nil
+}
+
+func (a *action) describeSend(delay time.Duration, times int) {
+	queue := a.in.Get("queue")
+	m, command := object{"MessageBody": a.text("body")}, []string{"send", cmp.Or(queue, "QUEUE")}
+	option := func(field, flag string, value any) {
+		if value != "" && value != int64(0) {
+			m[field], command = value, append(command, flag, fmt.Sprint(value))
+		}
+	}
+	option("DelaySeconds", "--delay", int64(delay.Seconds()))
+	option("Priority", "--priority", integer(a.in.Get("priority")))
+	option("MessageGroupId", "--group", a.in.Get("group"))
+	option("MessageDeduplicationId", "--key", a.in.Get("key"))
+	attributes := object{}
+	for _, one := range attributesOf(a.in) {
+		if one != (pair{}) {
+			attributes[one.Name], m["MessageAttributes"] = one.Value, attributes
+			command = append(command, "--attribute", one.Name+"="+one.Value)
+		}
+	}
+	entries := make([]object, times)
+	for i := range entries {
+		entries[i] = maps.Clone(m)
+		entries[i]["Id"] = strconv.Itoa(i)
+	}
+	a.Button = strings.TrimSuffix("Send "+count(times, "message")+" to "+queue, " to ")
+	a.calls = []call{messageCall(cmp.Or(queue, "QUEUE"), object{"Action": "SendMessageBatch", "Entries": entries}, append(command, "--", a.text("body"))...)}
+	a.finished = func(got *reply) { a.follow(queue, got) }
+}
+
+// follow reports what was sent, and adds the first message to those that the page follows.
+func (a *action) follow(queue string, got *reply) {
+	stored := 0
+	for _, m := range got.Successful {
+		if !m.Duplicate {
+			stored++
+		}
+	}
+	ids := []string{strings.TrimLeft(strings.ReplaceAll(got.Successful[0].ID, "-", ""), "0")}
+	a.done = toast{count(stored, "message") + " sent to " + queue, link("/queue/message", "name", queue, "id", ids[0])}
+	if stored < len(got.Successful) {
+		a.done.Text += ", because the deduplication key is taken"
+	}
+	a.done.Text += got.rest()
+	if a.page.Query.Get("name") == queue {
+		ids = append(ids, a.page.Query["sent"]...)
+	}
+	a.next = link("/send", append(each("sent", first(maxFollowed, ids)), "name", queue)...)
+}

@@ -1,0 +1,207 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
+)
+
+// Path is the start of all paths of the console.
+const Path = "/console"
+
+// policy allows style attributes, because they place the parts of charts.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self'; " +
+	"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+
+// Node is what this node knows without asking the leader.
+type Node interface {
+	Cluster() cluster.View
+	History() *history.History
+	Now() time.Time
+}
+
+// Caller is the user of a login cookie.
+type Caller interface {
+	Read(ctx context.Context, query *fsmpb.Query) (*fsmpb.QueryResult, error)
+	ReadStale(ctx context.Context, query *fsmpb.Query) (*fsmpb.QueryResult, error)
+	Logout(ctx context.Context) error
+}
+
+// Request is a request of a browser.
+type Request struct {
+	HTTP    *http.Request // with the token of the cookie in its Authorization header
+	Body    []byte
+	Address string // scheme and host, as the browser sees them
+	Caller  Caller // nil: nobody is logged in
+	Node    Node
+	API     http.Handler // the v1 API
+	Login   func(name, password string) (token string, err error)
+	Explain func(*fsm.Error) (status int, text string) // as in the v1 API
+}
+
+// Response is what the browser gets.
+type Response struct {
+	Status int
+	Header http.Header
+	Body   []byte
+}
+
+// route is a page. A route without a template is a download.
+type route struct {
+	title, template string
+	data            func(*page) (any, error)
+}
+
+// routes has all pages that need a login. Queues and messages are parameters, because browsers change paths with names such as "..".
+var routes = map[string]route{
+	"":                {"Overview", "overview", overview},
+	"/queues":         {"Queues", "queues", queueList},
+	"/queue":          {"Messages", "messages", messageList},
+	"/queue/metrics":  {"Metrics", "metrics", metrics},
+	"/queue/groups":   {"Groups", "groups", groups},
+	"/queue/workers":  {"Workers", "workers", workers},
+	"/queue/settings": {"Settings", "settings", settings},
+	"/queue/message":  {"Message", "journey", journey},
+	"/dead-letters":   {"Dead letters", "dead_letters", deadLetters},
+	"/schedules":      {"Schedules", "schedules", schedules},
+	"/send":           {"Send", "send", sendForm},
+	"/cluster":        {"Cluster", "cluster", members},
+	"/access":         {"Access", "access", access},
+	"/search":         {"Search", "search", search},
+	"/export":         {"Export", "", export},
+	"/body":           {"Body", "", downloadBody},
+}
+
+// Serve responds to a request. It returns an error only if it cannot render a page.
+func Serve(ctx context.Context, r *Request) (*Response, error) {
+	p := newPage(ctx, r)
+	return p.response, p.serve()
+}
+
+func (p *page) serve() (err error) {
+	if p.HTTP.Method == http.MethodPost {
+		if p.Form, err = url.ParseQuery(string(p.Body)); err != nil {
+			return &fsm.Error{Code: fsm.CodeInvalid, Detail: "The body is not a valid form.", Cause: err}
+		}
+	}
+	switch file, isFile := files()[p.Route]; {
+	case p.HTTP.URL.Path == "/":
+		return p.redirect(Path)
+	case isFile:
+		p.serveFile(file)
+		return nil
+	case p.Route == "/login":
+		return p.login()
+	case p.Caller == nil:
+		return p.askForLogin()
+	}
+	rt, ok := routes[p.Route]
+	if !ok {
+		rt = route{title: "Not found", data: func(*page) (any, error) {
+			return nil, &fsm.Error{Code: "not_found", Detail: "The console has no page at this address."}
+		}}
+	}
+	p.Title = rt.title
+	if err := p.load(); fsm.HasCode(err, fsm.CodeUnauthenticated) {
+		return p.askForLogin()
+	} else if err != nil {
+		return p.fail(err)
+	}
+	if p.Form.Has("do") {
+		if next := p.act(); next != "" {
+			return p.redirect(next)
+		}
+	}
+	if p.Data, err = rt.data(p); err != nil {
+		return p.fail(err)
+	}
+	if rt.template == "" {
+		return nil
+	}
+	return p.render(rt.template)
+}
+
+// fail shows why a page has no data.
+func (p *page) fail(err error) error {
+	p.response.Status, p.Data = p.explain(err)
+	return p.render("error")
+}
+
+func (p *page) explain(err error) (status int, text string) {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok {
+		return http.StatusInternalServerError, err.Error()
+	}
+	status, text = p.Explain(e)
+	if e.PublicCode() == fsm.CodeForbidden && len(e.Names) > 0 {
+		text = p.needs(e.Names[0])
+	}
+	return status, text
+}
+
+func invalid(text string) error { return &fsm.Error{Code: fsm.CodeInvalid, Detail: text} }
+
+func (p *page) redirect(to string) error {
+	p.response.Status = http.StatusSeeOther
+	p.response.Header.Set("Location", to)
+	return nil
+}
+
+// CookieName returns the name of the login cookie. Browsers share cookies between ports, so each cluster needs its own.
+func CookieName(clusterID string) string { return "fastqueue-" + clusterID }
+
+// setCookie sets a cookie that scripts cannot read. A negative life removes it.
+func (p *page) setCookie(name, value string, life time.Duration) {
+	cookie := http.Cookie{Name: name, Value: value, Path: Path, MaxAge: int(life.Seconds()),
+		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(p.Address, "https:")}
+	p.response.Header.Add("Set-Cookie", cookie.String())
+}
+
+// cookie returns the value of a cookie, or an empty text.
+func (p *page) cookie(name string) string {
+	if c, err := p.HTTP.Cookie(name); err == nil {
+		return c.Value
+	}
+	return ""
+}
+
+func (p *page) askForLogin() error {
+	return p.redirect(link("/login", "next", p.HTTP.URL.RequestURI()))
+}
+
+// login shows the login form or checks it.
+func (p *page) login() error {
+	p.Title = "Log in"
+	next := localPath(p.Query.Get("next"))
+	if p.Form == nil {
+		return p.render("login")
+	}
+	token, err := p.Login(strings.ToValidUTF8(p.Form.Get("username"), "?"), p.Form.Get("password"))
+	if err != nil {
+		p.response.Status, p.Data = p.explain(err)
+		return p.render("login")
+	}
+	p.setCookie(CookieName(p.Cluster.ClusterID), token, fsm.RefreshTokenLife)
+	return p.redirect(cmp.Or(next, Path))
+}
+
+// localPath returns the path and query of a link to a page of the console, or an empty text for other links.
+func localPath(link string) string {
+	u, err := url.Parse(link)
+	if err != nil {
+		return ""
+	}
+	if rest, ok := strings.CutPrefix(u.Path, Path); !ok || routes[rest].template == "" {
+		return ""
+	}
+	return u.RequestURI()
+}

@@ -1,0 +1,72 @@
+package httpd
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
+)
+
+// sampleList is the response to GET /v1/history.
+type sampleList struct {
+	Samples []sampleView `json:"samples"`
+}
+
+// sampleView is the JSON of one minute.
+type sampleView struct {
+	Time    timestamp `json:"time"`
+	Delayed uint32    `json:"delayed"`
+	Ready   uint32    `json:"ready"`
+	Leased  uint32    `json:"leased"`
+	Dead    uint32    `json:"dead"`
+	Sent    uint32    `json:"sent"`
+	Deleted uint32    `json:"deleted"`
+	Failed  uint32    `json:"failed"`
+	Died    uint32    `json:"died"`
+	WaitP50 uint32    `json:"wait_p50_ms"`
+	WaitP99 uint32    `json:"wait_p99_ms"`
+	RunP50  uint32    `json:"run_p50_ms"`
+	RunP99  uint32    `json:"run_p99_ms"`
+}
+
+func (s *Server) showHistory(ctx context.Context, r *request) (any, error) {
+	queues, err := s.queuesOfHistory(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	var out sampleList
+	for _, m := range s.node.History().Samples(s.node.Now(), history.MaxMinutes, queues...) {
+		out.Samples = append(out.Samples, sampleView{
+			timestampOf(m.Start.UnixMilli()), m.Delayed, m.Ready, m.Leased, m.Dead,
+			m.Sent, m.Deleted, m.Failed, m.Died, m.WaitP50, m.WaitP99, m.RunP50, m.RunP99,
+		})
+	}
+	return out, nil
+}
+
+// queuesOfHistory returns the queue that the request names, or all that the caller may look at.
+func (s *Server) queuesOfHistory(ctx context.Context, r *request) ([]string, error) {
+	p, err := r.parameters("queue", "consistency")
+	if err != nil {
+		return nil, err
+	}
+	read, err := r.reader(p)
+	if err != nil {
+		return nil, err
+	}
+	if name := p.Get("queue"); p.Has("queue") {
+		if !isQueueName(name) {
+			return nil, invalid("queue", "be the name of a queue, %s", queueNameRule)
+		}
+		_, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
+		return []string{name}, err
+	}
+	found, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}})
+	if err != nil {
+		return nil, err
+	}
+	isHidden := func(name string) bool { return !fsm.Allows(found.GetCaller().GetCan(), fsmpb.Verb_LOOK, name) }
+	return slices.DeleteFunc(s.node.History().Queues(), isHidden), nil
+}
