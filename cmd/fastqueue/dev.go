@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 )
 
@@ -32,6 +33,7 @@ type devCluster struct {
 	dataDir   string
 	logLevel  string
 	reserve   string // of disk space, for each node
+	demo      bool
 	token     string
 	password  string
 	out       *lineWriter
@@ -50,6 +52,7 @@ func newDevCommand() *cobra.Command {
 
 To see what happens when a node fails, kill one: it restarts after a second. Ctrl-C stops all nodes.`,
 		Example: `  fastqueue dev
+  fastqueue dev --demo                   # with a small shop to look at in the console
   fastqueue dev --data-dir ./dev-data    # keep the data`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
@@ -58,6 +61,7 @@ To see what happens when a node fails, kill one: it restarts after a second. Ctr
 	c.Flags().IntVar(&d.port, "port", 9080, "HTTP port of the first node; each next node uses ports that are 100 higher")
 	c.Flags().StringVar(&d.dataDir, "data-dir", "", "directory for the data (default: a temporary one, deleted at the end)")
 	c.Flags().StringVar(&d.reserve, "disk-reserve", "", "disk space to keep free, as for \"fastqueue serve\"")
+	c.Flags().BoolVar(&d.demo, "demo", false, "run a small shop with producers, workers and jobs that fail")
 	addChoice(c.Flags(), &d.logLevel, "log-level", "error", "log level of the nodes", logLevels()...)
 	return c
 }
@@ -82,11 +86,11 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		return err
 	}
 	d.out = &lineWriter{w: os.Stderr}
-	ctx, cancel := context.WithCancel(ctx)
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the nodes outlive the workers of a demo
 	defer d.processes.Wait()
 	defer cancel()
 	for i := range d.nodes {
-		d.processes.Go(func() { d.keepRunning(ctx, i) })
+		d.processes.Go(func() { d.keepRunning(running, i) })
 	}
 	if err := d.waitReady(ctx); err != nil {
 		if ctx.Err() != nil {
@@ -96,6 +100,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	}
 	if err := d.greet(ctx); err != nil {
 		return err
+	}
+	if d.demo {
+		return unlessStopped(ctx, d.runDemo(ctx))
 	}
 	<-ctx.Done()
 	return nil
@@ -150,6 +157,19 @@ func (d *devCluster) http(i int) string { return fmt.Sprintf("127.0.0.1:%d", d.p
 func (d *devCluster) cluster(i int) string {
 	return fmt.Sprintf("127.0.0.1:%d", d.port+i*devPortStep+1)
 }
+
+// connect returns a client of the admin that outlasts elections.
+func (d *devCluster) connect() (*client.Client, error) {
+	return client.New(client.Config{URLs: d.urls(), Username: adminName, Password: d.password, RetryTimeout: devReady})
+}
+
+func (d *devCluster) urls() (urls []string) {
+	for i := range d.nodes {
+		urls = append(urls, "http://"+d.http(i))
+	}
+	return urls
+}
+
 func (d *devCluster) name(i int) string { return fmt.Sprintf("node%d", i+1) }
 
 // waitReady returns when all nodes are ready.

@@ -109,7 +109,13 @@ func (d *devCluster) greet(ctx context.Context) error {
 	for i := range d.nodes {
 		fmt.Printf("  %s  http://%s/v1  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
 	}
-	fmt.Printf("  user   %s, password %s\n\nIn another terminal, in the same directory:\n\n", adminName, d.password)
+	fmt.Printf("  user   %s, password %s\n\n", adminName, d.password)
+	fmt.Printf("Open the console at http://%s/console and log in with this user.\n\n", d.http(0))
+	if d.demo {
+		fmt.Println("A small shop is running. Can you find out why payments.capture fails, and retry its jobs?")
+		return nil
+	}
+	fmt.Print("In another terminal, in the same directory:\n\n")
 	fmt.Print(d.quickStart(program()))
 	fmt.Printf("\nThe same with curl (the token expires after 15 minutes):\n\n")
 	fmt.Printf("  TOKEN=%s\n", token)
@@ -119,16 +125,12 @@ func (d *devCluster) greet(ctx context.Context) error {
 
 // quickStart returns the commands that send and receive a first message.
 func (d *devCluster) quickStart(program string) string {
-	var urls []string
-	for i := range d.nodes {
-		urls = append(urls, "http://"+d.http(i))
-	}
 	return fmt.Sprintf(`  export %s=%s
   export %s=%s FASTQUEUE_PASSWORD=%s
   %[6]s cluster status
   %[6]s send jobs hello --create
   %[6]s receive jobs --delete
-`, variableName("url"), strings.Join(urls, ","), variableName("username"), adminName, shellWord(d.password), program)
+`, variableName("url"), strings.Join(d.urls(), ","), variableName("username"), adminName, shellWord(d.password), program)
 }
 
 // shellWord quotes a text for a POSIX shell if necessary.

@@ -88,13 +88,14 @@ func (d *daemon) greet() {
 	fmt.Printf(`FastQueue is running. To send and receive a message, open another terminal in this directory:
 
 %s
+  console         %s/console, log in with the user below
   API             %s/v1
   other machines  %s
   user            %s, password %s
   registration    %s
   add a node      %s
 
-`, d.firstCommands(), d.options.apiURL(), d.options.encryptionHere(), adminName, password, registration, d.joinLine())
+`, d.firstCommands(), d.options.apiURL(), d.options.apiURL(), d.options.encryptionHere(), adminName, password, registration, d.joinLine())
 }
 
 // firstCommands returns the commands that send and receive a first message.

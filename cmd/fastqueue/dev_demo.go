@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// demoQueue is a queue of the shop of "fastqueue dev --demo".
+type demoQueue struct {
+	name      string
+	settings  client.QueueSettings
+	perSecond float64       // new jobs
+	workers   int           // jobs at a time
+	takes     time.Duration // on average
+	failure   string        // of the jobs that fail
+	failing   float64       // their share
+	flood     int           // jobs of one customer at the start
+}
+
+const demoAttempts = 3
+
+var (
+	demoQueues = []demoQueue{
+		{name: "orders.place", perSecond: 8, workers: 8, takes: 80 * time.Millisecond},
+		{name: "orders.fulfil", settings: client.QueueSettings{FIFO: true}, perSecond: 3, workers: 8, takes: 400 * time.Millisecond},
+		{name: "payments.capture", perSecond: 6, workers: 16, takes: 300 * time.Millisecond, flood: 150,
+			failure: "acquirer_timeout: POST /v2/captures answered 504", failing: 0.1},
+		{name: "shipping.labels", perSecond: 2, workers: 4, takes: 600 * time.Millisecond,
+			failure: "carrier_unavailable: the label service is in maintenance", failing: 0.01},
+		{name: "webhooks.out", settings: client.QueueSettings{MaxLeasedPerGroup: 3}, perSecond: 8, workers: 16, takes: 700 * time.Millisecond, flood: 9_000},
+		{name: "emails.send", perSecond: 4, workers: 4, takes: 150 * time.Millisecond},
+		{name: "carts.remind", settings: client.QueueSettings{Delay: 300}, perSecond: 2, workers: 2, takes: 50 * time.Millisecond},
+		{name: "search.index", perSecond: 10, workers: 4, takes: 40 * time.Millisecond},
+		{name: "prices.import", perSecond: 0.5, flood: 120}, // nobody receives
+	}
+	demoSchedules = map[string]client.ScheduleSettings{
+		"search-reindex": {Cron: "*/5 * * * *", Queue: "search.index"},
+		"prices-import":  {Cron: "0 * * * *", Queue: "prices.import"},
+		"weekly-digest":  {Cron: "30 7 * * 1", TimeZone: "Europe/Berlin", Queue: "emails.send"},
+	}
+	demoCustomers = []string{"lumen-lamps", "fjord-outdoor", "oak-and-iron", "nordlicht-yarns", "velo-atelier", "paper-harbour"}
+)
+
+// demoShop produces and runs the jobs of the demo.
+type demoShop struct {
+	api    *client.Client
+	out    *lineWriter
+	orders atomic.Int64
+	doomed sync.Map // bodies of the jobs that fail until they are dead. A retry after that succeeds
+}
+
+// runDemo runs the shop until ctx ends.
+func (d *devCluster) runDemo(ctx context.Context) error {
+	api, err := d.connect()
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	s := &demoShop{api: api, out: d.out}
+	if err := s.create(ctx); err != nil {
+		return fmt.Errorf("create the demo: %w", err)
+	}
+	var running sync.WaitGroup
+	for _, q := range demoQueues {
+		running.Go(func() { s.report(ctx, q, s.produce(ctx, q)) })
+		if q.workers > 0 {
+			running.Go(func() { s.report(ctx, q, s.work(ctx, q)) })
+		}
+	}
+	<-ctx.Done()
+	running.Wait()
+	return nil
+}
+
+// create creates the queues and schedules, unless the data directory has them already.
+func (s *demoShop) create(ctx context.Context) error {
+	for _, q := range demoQueues {
+		q.settings.MaxLength, q.settings.MaxAttempts = 100_000, demoAttempts
+		if _, err := s.api.CreateQueue(ctx, q.name, q.settings); err != nil && !hasCode(err, client.CodeQueueExists) {
+			return err
+		}
+	}
+	for name, settings := range demoSchedules {
+		settings.Message.Body = `{"scope":"all"}`
+		if _, err := s.api.CreateSchedule(ctx, name, settings); err != nil && !hasCode(err, client.CodeScheduleExists) {
+			return err
+		}
+	}
+	return nil
+}
+
+// report says why a part of the shop has stopped, for example because its queue was deleted. The other parts continue.
+func (s *demoShop) report(ctx context.Context, q demoQueue, err error) {
+	if ctx.Err() == nil {
+		s.out.line("demo", fmt.Sprintf("%s has stopped: %v", q.name, err))
+	}
+}
+
+func (s *demoShop) newJob(q demoQueue, customer string) client.Message {
+	m := client.Message{Group: customer, Attributes: map[string]client.Attribute{"version": client.StringAttribute("v1")},
+		Body: fmt.Sprintf(`{"order":"ORD-%d","amount":%d,"currency":"EUR","shop":%q}`, 8_860_000+s.orders.Add(1), 490+100*rand.IntN(200), customer)}
+	if rand.Float64() < q.failing {
+		m.Attributes["version"] = client.StringAttribute("v2")
+		s.doomed.Store(m.Body, demoAttempts)
+	}
+	return m
+}
+
+func (s *demoShop) produce(ctx context.Context, q demoQueue) error {
+	for left := q.flood; left > 0; left -= client.MaxBatch {
+		batch := make([]client.Message, min(left, client.MaxBatch))
+		for i := range batch {
+			batch[i] = s.newJob(q, demoCustomers[0])
+		}
+		if _, err := s.api.SendBatch(ctx, q.name, batch); err != nil {
+			return err
+		}
+	}
+	for began := time.Now(); ; {
+		perSecond := q.perSecond * (1 + 0.2*math.Sin(time.Since(began).Minutes()))
+		if err := pauseFor(ctx, time.Duration(rand.ExpFloat64()/perSecond*float64(time.Second))); err != nil {
+			return err
+		}
+		_, err := s.api.Send(ctx, q.name, s.newJob(q, demoCustomers[rand.IntN(len(demoCustomers))]))
+		if err != nil && !hasCode(err, client.CodeQueueFull) {
+			return err
+		}
+	}
+}
+
+func (s *demoShop) work(ctx context.Context, q demoQueue) error {
+	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond}
+	return s.api.Work(ctx, q.name, options, func(ctx context.Context, job client.Delivery) error {
+		if err := pauseFor(ctx, q.takes/2+rand.N(q.takes)); err != nil {
+			return err
+		}
+		left, fails := s.doomed.LoadAndDelete(job.Body)
+		if !fails {
+			return nil
+		}
+		if left.(int) > 1 {
+			s.doomed.Store(job.Body, left.(int)-1)
+		}
+		return errors.New(q.failure)
+	})
+}
+
+// pauseFor waits for a time, or returns an error when ctx ends.
+func pauseFor(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
