@@ -36,11 +36,11 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 		return followUpRejected(i, err)
 	}
 	s.delete(q, &m)
-	s.countEnd(q, &m, &q.activity.Deleted)
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 	for _, f := range c.Send {
 		result.Sent = append(result.Sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}).GetSend())
 	}
+	s.countEnd(q, &m, &q.activity.Deleted)
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}
 }
 

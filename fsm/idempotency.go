@@ -217,7 +217,13 @@ func (s *state) forgetOldest(c *scope) {
 	s.touchScope(c)
 	if c.session == nil {
 		for _, r := range s.oldest(c).Results {
-			s.batch.Delete(store.ResultOfKey(c.rec.Id, r.Name))
+			key := store.ResultOfKey(c.rec.Id, r.Name)
+			if isReceive := len(r.RequestHash) == 0; isReceive { // a later receive may have used its attempt ID again
+				if place, ok := s.batch.Get(key); ok && binary.BigEndian.Uint64(place) != c.rec.First {
+					continue
+				}
+			}
+			s.batch.Delete(key)
 		}
 	} else {
 		c.forgetNumbers()

@@ -89,8 +89,10 @@ func TestReceiveRequestAttemptID(t *testing.T) {
 	if next := m.json("ReceiveMessage", attempt+`}`); !strings.Contains(string(next.Body), `"Body":"2"`) {
 		t.Errorf("after the delete, the attempt received %s", next.Body)
 	}
-	m.now += 3_600_000 // both stored results expire
-	m.handle(attempt)
+	for range 28 { // until the result of the first receive has expired
+		m.now += 20_000
+		m.handle(attempt)
+	}
 }
 
 func TestSenderAndTraceHeader(t *testing.T) {
