@@ -2706,7 +2706,7 @@ components:
         clock_difference_ms: {type: integer, format: int64, description: Milliseconds that the clock is ahead of this node.}
         draining: {type: boolean, description: Whether the node is stopping.}
         plain_http: {type: boolean, description: Whether the node serves other machines without HTTPS.}
-        started: {type: [string, 'null'], format: date-time, description: When the process started. `null` if the node has never responded.}
+        started: {type: string, nullable: true, format: date-time, description: When the process started. `null` if the node has never responded.}
         disk_write_p99_ms: {type: number, description: The 99th percentile of the node's last 500 writes to the Raft log.}
     StateHash:
       type: object

@@ -32,7 +32,8 @@ var responseTypes = map[string]any{
 	"Leader": currentLeader{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{},
-	"StartedTask": startedTask{}, "Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
+	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
+	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
 }
 
 // TestFieldsAreDocumented compares the fields of the Go types with openapi.yaml, also those that no

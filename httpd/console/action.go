@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// maxFormBytes limits all forms but that of a message, and the requests that a page shows as commands.
+const maxFormBytes = 64 << 10
+
 // actionKind is what a button can do. The right only disables the button, because the API checks each request.
 type actionKind struct {
 	right    string
@@ -136,6 +139,8 @@ func (p *page) act() (next string) {
 	a.in.Set("do", name)
 	if kind, ok := actionKinds[name]; !ok || err != nil {
 		err = invalid("This node does not know the action. Load the page again.")
+	} else if name != "send" && len(p.Body) > maxFormBytes {
+		a.in, err = url.Values{}, invalid("The form is too large.")
 	} else {
 		err = kind.describe(a)
 	}

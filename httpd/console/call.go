@@ -124,7 +124,7 @@ func (c call) json() (string, error) {
 	return string(text), err
 }
 
-// Commands returns the action for the command line and for curl. Passwords are left out.
+// Commands returns the action for the command line and for curl. Passwords and large requests are left out.
 func (a *action) Commands() ([]pair, error) {
 	var commands, curls []string
 	for _, c := range a.calls {
@@ -144,6 +144,9 @@ func (a *action) Commands() ([]pair, error) {
 		body, err := c.json()
 		if err != nil {
 			return nil, err
+		}
+		if len(body) > maxFormBytes {
+			return nil, nil
 		}
 		curl := fmt.Sprintf("curl -X %s %s \\\n  -H \"Authorization: Bearer $TOKEN\"", c.method, shellWord(a.page.Address+c.path))
 		if body != "" {

@@ -86,11 +86,11 @@ var journeys = []struct {
 	{"retry five first", func(b *browser) {
 		b.open("/dead-letters")
 		b.click("Retry 20 messages", "Retry 5 of 20")
-		b.sees("5 are ready again. Finished")
+		b.sees("5 are ready again. Finished. So far, 0 have died again.")
 		b.has("payments", 5, 18)
 	}},
 	{"retry all with one error, and follow the task", func(b *browser) {
-		b.click("Retry 15 messages", "Retry 15 messages")
+		b.click("Retry 15 messages", "Retry 15 messages") // the button, then the choice
 		b.until("$('[name=confirmed]').innerText == 'Retry 15 messages'")
 		b.eval("$('[name=confirmed]').click()")
 		b.sees("15 are ready again. Finished")
@@ -124,6 +124,8 @@ var journeys = []struct {
 	{"a filter without a match, and a wrong one", func(b *browser) {
 		b.filter("group:nobody")
 		b.click("Clear the filter")
+		b.filter("ready, group:lumen-lamps")
+		b.sees("18 of 20")
 		b.filter("attempts:many")
 		b.sees("like this: attempts:2")
 	}},
@@ -155,7 +157,7 @@ var journeys = []struct {
 		top := b.eval("$('tbody tr').id")
 		b.click("Next page")
 		b.until("$('tbody tr').id != %q", top)
-		b.eval("history.back()")
+		b.eval("setTimeout(() => history.back())")
 		b.until("$('tbody tr').id == %q", top)
 	}},
 	{"pause and cancel a task", func(b *browser) {

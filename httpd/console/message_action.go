@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -37,7 +39,7 @@ func changeMessages(a *action) error {
 	a.Text = "Each message becomes ready again, and its attempts start at 0."
 	switch a.Kind {
 	case "move":
-		to := a.ask(field{Name: "to", Label: "To the queue"})
+		to := clip(fsm.MaxQueueNameBytes, a.ask(field{Name: "to", Label: "To the queue"}))
 		c = change{"ReturnMessage", object{"Queue": to}, []string{"return", q.Name, "--to", to}, "from " + q.Name, "moved to " + to}
 		a.Text = "Each message becomes ready in the other queue and keeps its ID."
 	case "delete":
@@ -84,9 +86,15 @@ func (c change) ofSelection(a *action, q *queue) error {
 // ofFilter starts a task. The dialog counts the messages once, and the task handles no more than it has said.
 func (c change) ofFilter(a *action, q *queue) error {
 	conditions := a.in["q"]
-	f, err := filterOf(conditions, a.page.Now)
+	if !a.in.Has("asked") { // a condition on the age must not select more while the dialog is open
+		a.in.Set("asked", fmt.Sprint(a.page.Now.Unix()))
+	}
+	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0))
 	if err != nil {
 		return err
+	}
+	if f.queue != "" && f.queue != q.Name {
+		return invalid("The filter names another queue.")
 	}
 	if !a.in.Has("count") {
 		n, exact, err := q.matching(f, maxItems)
@@ -111,7 +119,11 @@ func (c change) ofFilter(a *action, q *queue) error {
 	}
 	if a.Kind == "retry" && (n == 0 || n > trialSize) {
 		choices := []pair{{"trial", fmt.Sprintf("Retry %d first, and see whether they succeed", trialSize)}, {"all", "Retry " + messages}}
-		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: "trial", Choices: choices}) == "trial" {
+		how := "trial"
+		if slices.ContainsFunc(a.page.Tasks, func(t *fsmpb.Task) bool { return t.Create.Queue == q.Name && t.Create.Max == trialSize }) {
+			how = "all"
+		}
+		if a.ask(field{Name: "how", Label: "How many", Type: "radio", Value: how, Choices: choices}) == "trial" {
 			n, a.Button = trialSize, fmt.Sprintf("Retry %d of %s", trialSize, messages)
 		}
 		perSecond := a.ask(field{Name: "rate", Label: "Messages per second", Type: "number", Value: "10"})
@@ -126,13 +138,23 @@ func (c change) ofFilter(a *action, q *queue) error {
 	return nil
 }
 
+// inWords describes the conditions that apply. Of several with the same name, that is the last one.
 func inWords(conditions []string) string {
-	var words []string
+	words := map[string]string{}
 	for _, text := range conditions {
 		name, value := parseCondition(text)
-		words = append(words, "the "+name+" "+clip(80, strings.TrimSuffix(value, ":")))
+		switch attribute, _, _ := strings.Cut(value, "="); {
+		case name == "attribute":
+			words[name+attribute] = "the attribute " + clip(80, value)
+		case name == "error" && !strings.HasSuffix(value, ":"):
+			words[name] = "any error that begins with " + clip(80, value)
+		case name == "attempts" || name == "age":
+			words[name] = "at least the " + name + " " + value
+		default:
+			words[name] = "the " + name + " " + clip(80, strings.TrimSuffix(value, ":"))
+		}
 	}
-	return list(words, "and")
+	return list(slices.Sorted(maps.Values(words)), "and")
 }
 
 func changeTask(a *action) error {
@@ -161,4 +183,21 @@ func (p *page) Progress() (tasks []*fsmpb.Task) {
 		}
 	}
 	return first(5, tasks)
+}
+
+// Outcome says how many messages of a finished retry have died again. It is empty for other tasks.
+func (p *page) Outcome(t *fsmpb.Task) string {
+	q := p.Find(t.Create.Queue)
+	if q == nil || t.EndedMs == 0 || t.Create.Return == nil || t.Create.Return.Queue != "" || p.Lacks("receive", q.Name) != "" {
+		return ""
+	}
+	newest, more, err := q.peek(&fsmpb.MessageFilter{State: fsmpb.MessageState_DEAD.Enum()}, nil, queryItems)
+	if err != nil || more != nil && (len(newest) == 0 || newest[len(newest)-1].SinceMs > t.CreatedMs) {
+		return "It is not known whether they have succeeded."
+	}
+	again := slices.DeleteFunc(newest, func(m *message) bool {
+		hasOnlyNewAttempts := len(m.Failures) == 0 || m.Failures[max(0, len(m.Failures)-max(1, int(m.Attempts)))].ReceivedMs >= t.CreatedMs
+		return m.Number > t.Position || m.SinceMs < t.CreatedMs || !hasOnlyNewAttempts
+	})
+	return "So far, " + plural(len(again), "has", "have") + " died again."
 }

@@ -97,7 +97,7 @@ func sendMessages(a *action) error {
 		delay, ok = at.Sub(a.page.Now), at.After(a.page.Now)
 	}
 	size := len(a.text("body"))
-	for _, name := range []string{"attribute", "value", "group", "key", "priority"} {
+	for _, name := range []string{"attribute", "value", "group", "key", "priority", "queue"} {
 		size += len(strings.Join(a.in[name], ""))
 	}
 	switch {
@@ -105,7 +105,7 @@ func sendMessages(a *action) error {
 		return invalid("Enter the name of a queue.")
 	case !ok:
 		return invalid("Write the delivery as a delay such as 90s, 15m or 7d, or as a future time such as 2030-12-24 18:00.")
-	case times < 1 || times > fsm.MaxBatchEntries || times > 1 && int(times)*size > fsm.MaxMessageBytes:
+	case times < 1 || times > fsm.MaxBatchEntries || int(times)*size > fsm.MaxMessageBytes:
 		return invalid("You can send 1 to 1,000 messages at once, with up to 1 MiB together.")
 	}
 	a.describeSend(delay, int(times))
