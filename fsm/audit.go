@@ -197,6 +197,7 @@ func (s *state) dropAuditRecord() {
 
 // listAudit returns the records that match a query, from oldest to newest.
 func (v *View) listAudit(c *fsmpb.ListAudit) *fsmpb.QueryResult {
+	const maxNewestAudit = 1_000 // records that a search for the newest ones examines
 	out := &fsmpb.AuditList{}
 	lower, upper := store.AuditAfter(c.After)
 	scan, left := v.scan, MaxAuditRecords

@@ -67,7 +67,6 @@ const (
 	// The audit trail keeps this many records, and each of them no longer than AuditLifetime. Equal requests within auditWindow
 	// share a record, if it is one of the last maxAuditRecent.
 	MaxAuditRecords = 100_000
-	maxNewestAudit  = 1_000 // records that a search for the newest ones examines
 	AuditLifetime   = 400 * 24 * time.Hour
 	auditWindow     = time.Minute
 	maxAuditRecent  = 100
