@@ -34,12 +34,15 @@ type devCluster struct {
 	logLevel  string
 	reserve   string // of disk space, for each node
 	demo      bool
+	chaos     bool
+	duration  time.Duration // of the chaos
 	token     string
 	password  string
 	out       *lineWriter
 	processes sync.WaitGroup
 	pids      [maxDevNodes]atomic.Int64
-	started   chan error // error of a node that ended before all were ready
+	killed    [maxDevNodes]atomic.Bool // on purpose, so the restart needs no message
+	started   chan error               // error of a node that ended before all were ready
 	ready     atomic.Bool
 }
 
@@ -53,6 +56,7 @@ func newDevCommand() *cobra.Command {
 To see what happens when a node fails, kill one: it restarts after a second. Ctrl-C stops all nodes.`,
 		Example: `  fastqueue dev
   fastqueue dev --demo                   # with a small shop to look at in the console
+  fastqueue dev --chaos                  # see that killed leaders lose no job
   fastqueue dev --data-dir ./dev-data    # keep the data`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
@@ -62,6 +66,8 @@ To see what happens when a node fails, kill one: it restarts after a second. Ctr
 	c.Flags().StringVar(&d.dataDir, "data-dir", "", "directory for the data (default: a temporary one, deleted at the end)")
 	c.Flags().StringVar(&d.reserve, "disk-reserve", "", "disk space to keep free, as for \"fastqueue serve\"")
 	c.Flags().BoolVar(&d.demo, "demo", false, "run a small shop with producers, workers and jobs that fail")
+	c.Flags().BoolVar(&d.chaos, "chaos", false, "run jobs, kill the leader every few seconds, and count the lost jobs")
+	c.Flags().DurationVar(&d.duration, "duration", time.Minute, "how long --chaos runs")
 	addChoice(c.Flags(), &d.logLevel, "log-level", "error", "log level of the nodes", logLevels()...)
 	return c
 }
@@ -98,6 +104,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 		}
 		return err
 	}
+	if d.chaos {
+		return unlessStopped(ctx, d.runChaos(ctx))
+	}
 	if err := d.greet(ctx); err != nil {
 		return err
 	}
@@ -112,6 +121,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 func (d *devCluster) check() error {
 	if d.nodes < 1 || d.nodes > maxDevNodes {
 		return fmt.Errorf("--nodes %d: use 1 to %d", d.nodes, maxDevNodes)
+	}
+	if d.chaos && (d.demo || d.dataDir != "" || d.duration <= chaosKillPause) {
+		return fmt.Errorf("--chaos needs a cluster of its own: use it without --demo and --data-dir, and with a --duration above %s", chaosKillPause)
 	}
 	if last := d.port + (d.nodes-1)*devPortStep + 1; d.port < 1 || last > 65_535 {
 		return fmt.Errorf("--port %d: %d nodes need ports up to %d, and the highest port is 65535", d.port, d.nodes, last)

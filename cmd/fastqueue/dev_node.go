@@ -28,7 +28,9 @@ func (d *devCluster) keepRunning(ctx context.Context, i int) {
 			d.started <- fmt.Errorf("%s ended before the cluster was ready (%v): see its messages above", d.name(i), err)
 			return
 		}
-		d.out.line(d.name(i), fmt.Sprintf("the process ended (%v) and restarts in %s", err, devRestart))
+		if !d.killed[i].Swap(false) {
+			d.out.line(d.name(i), fmt.Sprintf("the process ended (%v) and restarts in %s", err, devRestart))
+		}
 		select {
 		case <-time.After(devRestart):
 		case <-ctx.Done():

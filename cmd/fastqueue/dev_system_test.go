@@ -3,7 +3,10 @@
 package main
 
 import (
+	"errors"
 	"os"
+	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -30,4 +33,34 @@ func TestSystemDevNodesStopWithTheirParent(t *testing.T) {
 	dev.signal(syscall.SIGKILL)
 	dev.wait()
 	waitStopped(t, port, dir)
+}
+
+func TestSystemDevChaosLosesNoJob(t *testing.T) {
+	dev := startProcess(t, "dev", plainBinary(t), testEnv(), []string{"dev", "--chaos", "--duration", "9s", "--port", strconv.Itoa(freeDevPort(t))})
+	dev.says("the leader is killed")
+	dev.says("lost            0\n")
+	if code := dev.wait(); code != 0 || !strings.Contains(dev.Output(), "leaders killed  1\n") {
+		t.Errorf("dev ended with code %d", code)
+	}
+}
+
+func TestSystemDevDemoHasFailedJobs(t *testing.T) {
+	port, dir := freeDevPort(t), t.TempDir()
+	t.Cleanup(func() { waitStopped(t, port, dir) })
+	env := append(testEnv(), adminVariable+"=a password")
+	dev := startProcess(t, "dev", plainBinary(t), env, []string{"dev", "--demo", "--data-dir", dir, "--port", strconv.Itoa(port)})
+	dev.says("/console")
+	api, err := (&devCluster{nodes: 1, port: port, password: "a password"}).connect()
+	must(t, err)
+	defer api.Close()
+	eventually(t, "a dead letter", func() error {
+		if q, err := api.Queue(t.Context(), "payments.capture"); q.Dead == 0 {
+			return errors.Join(errors.New("there is none"), err)
+		}
+		return nil
+	})
+	dev.signal(syscall.SIGINT)
+	if code := dev.wait(); code != 0 {
+		t.Errorf("dev ended with code %d, want 0", code)
+	}
 }

@@ -141,3 +141,10 @@ func readyAt(t *testing.T, port int) error {
 	}
 	return nil
 }
+
+func TestChaosReportsLostJobs(t *testing.T) {
+	c := &chaos{sent: []string{"1", "2", "3"}, runs: map[string]int{"1": 1, "2": 2}}
+	if text, err := c.report(); err == nil || !strings.Contains(text, "lost            1\n  done twice      1\n") {
+		t.Errorf("%s%v", text, err)
+	}
+}
