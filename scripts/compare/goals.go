@@ -17,6 +17,9 @@ func goals() []goal {
 		rateGoal("sends, 1,600 callers", sends1600, rabbitQuorum, 5),
 		rateGoal("jobs, 512 at a time", jobs512, natsAlways, 3),
 		rateGoal("jobs, 512 at a time", jobs512, rabbitQuorum, 3),
+		rateGoal("single sends, 256 clients", sends256, natsAlways, 1.5),
+		rateGoal("single sends, 256 clients", sends256, rabbitQuorum, 2.5),
+		{text: "send p50, 1 caller / " + natsAlways, limit: 1, atMost: true, value: timeOfNATS},
 		{text: "send p50, 1 caller / base", limit: 1, atMost: true, value: timeOfBase(sendsOne)},
 		{text: "job p50, 1 at a time / base", limit: 1, atMost: true, value: timeOfBase(jobsOne)},
 		{text: "sends spread over the nodes / to the leader alone", limit: 0.9, value: spreadRatio},
@@ -47,6 +50,12 @@ func timeOfBase(shape string) func(*results, string) (float64, bool) {
 		b, measured := r.figure(shape, ours+baseSuffix)
 		return ratio(float64(a.P50), float64(b.P50), ok && measured)
 	}
+}
+
+func timeOfNATS(r *results, ours string) (float64, bool) {
+	a, ok := r.figure(sendsOne, ours)
+	b, measured := r.figure(sendsOne, natsAlways)
+	return ratio(float64(a.P50), float64(b.P50), ok && measured)
 }
 
 func spreadRatio(r *results, ours string) (float64, bool) {

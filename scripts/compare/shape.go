@@ -26,7 +26,7 @@ const (
 	jobsOne    = "jobs-1"
 	jobs512    = "jobs-512"
 	burst1000  = "burst-1000"
-	mainShapes = sends1600 + "," + jobs512 + "," + sendsOne + "," + jobsOne
+	mainShapes = sends1600 + "," + jobs512 + "," + sendsOne + "," + sends256
 )
 
 // shapes returns all shapes in the order of the measurement.
