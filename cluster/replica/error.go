@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"reflect"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -39,4 +40,13 @@ func translate(err error) *fsm.Error {
 	default: // usually ErrLeadershipLost
 		return OutcomeUnknown("the leader was lost before the entry was known to be committed")
 	}
+}
+
+// endingWith makes a future of Raft fail with ErrRaftShutdown when stopped closes. Otherwise it never ends if its entry is still
+// in one of Raft's buffers at the shutdown. Raft has a field for this, but sets it only for other futures.
+func endingWith[F raft.Future](stopped chan struct{}, future F) F {
+	if v := reflect.ValueOf(future); v.Kind() == reflect.Pointer { // others have failed already
+		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(stopped))
+	}
+	return future
 }

@@ -68,7 +68,10 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 		l.end()
 		return nil, err
 	}
-	l.writes = newCoalescer(r.raft.Apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
+	apply := func(data []byte, timeout time.Duration) raft.ApplyFuture {
+		return endingWith(r.done, r.raft.Apply(data, timeout))
+	}
+	l.writes = newCoalescer(apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
 	l.polls = newLongPolls(l.readyMessages, l.proposeReceive)
 	go l.tickWhenDue()
 	go l.fireSchedules()
@@ -99,7 +102,7 @@ func (l *Leadership) firstTick() error {
 // never responds to the entries in its buffers.
 func (l *Leadership) wait(entry raft.Future) error {
 	done := make(chan error, 1)
-	go func() { done <- entry.Error() }()
+	go func() { done <- endingWith(l.r.done, entry).Error() }()
 	select {
 	case err := <-done:
 		return err

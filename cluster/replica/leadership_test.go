@@ -126,7 +126,7 @@ func TestLeadershipEndsWithoutResponseFromRaft(t *testing.T) {
 	} {
 		ctx, cancel := context.WithCancel(context.Background())
 		apply := func([]byte, time.Duration) raft.ApplyFuture { return neverAnswered{} }
-		l := &Leadership{ctx: ctx, writes: newCoalescer(apply, func() int64 { return 0 }, nil, time.Hour, NewMetrics(nil))}
+		l := &Leadership{r: &Replica{}, ctx: ctx, writes: newCoalescer(apply, func() int64 { return 0 }, nil, time.Hour, NewMetrics(nil))}
 		outcome := make(chan error, 1)
 		go func() { outcome <- wait(l) }()
 		cancel()
