@@ -1,6 +1,7 @@
 package store
 
 import (
+	"io"
 	"maps"
 	"math/rand/v2"
 	"sync"
@@ -45,7 +46,7 @@ func (p *powerCuts) MaybeError(op errorfs.Op) error {
 	return nil
 }
 
-// crashableFS keeps MemFS.Link apart from CrashClone, because the two can deadlock.
+// crashableFS keeps Link and Lock apart from CrashClone. Both take a read lock of MemFS twice, so they can deadlock with it.
 type crashableFS struct {
 	*vfs.MemFS
 	mu *sync.Mutex
@@ -55,6 +56,12 @@ func (f crashableFS) Link(oldname, newname string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.MemFS.Link(oldname, newname)
+}
+
+func (f crashableFS) Lock(name string) (io.Closer, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.MemFS.Lock(name)
 }
 
 // holds records that everything up to index is on the disk.
