@@ -181,6 +181,12 @@ func TestSystemLogsSurvivePowerLoss(t *testing.T) {
 						fault = Fault{Op: Write, Stall: true, After: 4096 + rng.Int64N(1<<20)}
 					}
 					first, last := child(t, d, log, d.Inject(fault))
+					loss.Seed = round
+					l, err := d.Crash(loss)
+					if err != nil {
+						t.Fatal(err)
+					}
+					lost += l.Bytes + l.Names
 					if first == "" {
 						continue // the log was not open yet
 					}
@@ -188,12 +194,6 @@ func TestSystemLogsSurvivePowerLoss(t *testing.T) {
 						t.Fatalf("round %d: the log ends at %d in term %d, want at least %d in term %d", round, index, vote, acknowledged, term)
 					}
 					acknowledged, term = parse(t, last)
-					loss.Seed = round
-					l, err := d.Crash(loss)
-					if err != nil {
-						t.Fatal(err)
-					}
-					lost += l.Bytes + l.Names
 				}
 				if lost == 0 {
 					t.Error("no crash lost anything")
