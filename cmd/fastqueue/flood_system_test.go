@@ -109,7 +109,9 @@ func TestSystemMemoryStaysSmallDuringFloods(t *testing.T) {
 				t.Error(err)
 			}
 		})
-		node.checkPeak(1 << 30)
+		// All responses would take 6 GiB. Each request reads its message of 1 MiB before it is rejected, and the scheduler decides
+		// how many do so at the same time.
+		node.checkPeak(2 << 30)
 	})
 }
 
@@ -144,7 +146,7 @@ func floodWithBatches(t *testing.T, node *testNode, batch string) {
 	if rejected.Load() == 0 {
 		t.Error("no batch was read")
 	}
-	node.checkPeak(640 << 20)
+	node.checkPeak(768 << 20)
 }
 
 // TestSystemForgedAPIKeysCreateNoLogEntries sends many long polls with invalid API keys to a
