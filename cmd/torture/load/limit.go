@@ -29,6 +29,8 @@ func (w *worker) limit(ctx context.Context) {
 	if !w.createLimited(ctx, name) {
 		return
 	}
+	// The history must know that this queue has limits, even if the first change has an unknown outcome.
+	w.history.AddLimits(&history.Limits{Queue: name})
 	done := make(chan struct{})
 	var users sync.WaitGroup
 	for i := range limitedUsers {
