@@ -14,5 +14,5 @@
 // A node must survive clients that send or read slowly, or too much. quota.go shares memory and long polls between users,
 // body.go limits requests, and response_budget.go limits responses.
 //
-// Handlers run on the goroutines of their connections (package http1). They share only the fields of Server.
+// Handlers run on the goroutines of their connections (package port). They share only the fields of Server.
 package httpd

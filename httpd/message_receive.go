@@ -12,7 +12,6 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/httpd/http1"
 )
 
 // receiveRequest is the JSON of ReceiveMessage.
@@ -148,7 +147,7 @@ func (s *Server) receive(r *request, cmd *fsmpb.Command, wait time.Duration) (*f
 		return nil, err
 	}
 	received := result.GetReceive()
-	if len(received.GetDeliveries()) > 0 && http1.Disconnected(r.ctx) {
+	if len(received.GetDeliveries()) > 0 && r.ctx.Err() != nil {
 		if err := s.undoReceive(r, received); err != nil {
 			return nil, err
 		}

@@ -87,14 +87,24 @@ type brokenWriter struct{ discard }
 
 func (w *brokenWriter) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
+// bufferedWriter is the same client after a response that fits into the buffer of net/http.
+type bufferedWriter struct{ discard }
+
+func (w *bufferedWriter) FlushError() error { return io.ErrClosedPipe }
+
 // The messages must not stay leased until their visibility timeout.
 func TestUndeliveredMessagesAreReturned(t *testing.T) {
+	t.Run("write", func(t *testing.T) { checkUndelivered(t, &brokenWriter{discard{header: http.Header{}}}) })
+	t.Run("flush", func(t *testing.T) { checkUndelivered(t, &bufferedWriter{discard{header: http.Header{}}}) })
+}
+
+func checkUndelivered(t *testing.T, w http.ResponseWriter) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.must("POST", "/v1/queue/q", testSend)
 	r := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(`{"Action":"ReceiveMessage"}`))
 	r.Header.Set("Authorization", "Bearer "+a.token)
-	a.server.Handler().ServeHTTP(&brokenWriter{discard{header: http.Header{}}}, r)
+	a.server.Handler().ServeHTTP(w, r)
 	if got := testutil.ToFloat64(a.server.metrics.undelivered); got != 1 {
 		t.Errorf("%v undelivered messages", got)
 	}

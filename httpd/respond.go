@@ -197,7 +197,18 @@ func (s *Server) respond(w http.ResponseWriter, a response, body []byte) error {
 	err := s.timeToWrite(w, len(body))
 	w.WriteHeader(a.status)
 	_, writeErr := w.Write(body)
-	return errors.Join(err, writeErr)
+	return errors.Join(err, writeErr, flush(w))
+}
+
+// flush sends what net/http has buffered, so that the handler learns whether the client is still there.
+func flush(w http.ResponseWriter) error {
+	if wrapped, ok := w.(interface{ Unwrap() http.ResponseWriter }); ok {
+		w = wrapped.Unwrap() // gin's Flush hides the error
+	}
+	if err := http.NewResponseController(w).Flush(); !errors.Is(err, http.ErrNotSupported) {
+		return err
+	}
+	return nil
 }
 
 // timeToWrite sets a deadline, because a client that reads slowly holds the memory of its response.

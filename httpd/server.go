@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/history"
-	"github.com/fastqueue/fastqueue/httpd/http1"
+	"github.com/fastqueue/fastqueue/httpd/port"
 )
 
 // Config is the configuration of a Server.
@@ -67,7 +67,7 @@ type Server struct {
 
 	addr     string
 	limits   Limits
-	http     *http1.Server
+	http     *port.Server
 	listener net.Listener // set by Open
 	failed   chan error
 }
@@ -92,7 +92,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 		s.logger = hclog.NewNullLogger()
 	}
 	s.rejections.PerSecond = 1
-	s.http = &http1.Server{
+	serving := port.Config{
 		Handler:     s.engine(table, (*Server).unknownPath),
 		WhenFull:    s.engine(healthRoutes(table), (*Server).tooManyConnections),
 		Logger:      s.logger,
@@ -105,8 +105,9 @@ func newServer(cfg Config, node Node, table []route) *Server {
 		Opened:      func(by int) { s.metrics.connections.Add(float64(by)) },
 	}
 	if s.certificate != nil {
-		s.http.TLS = s.certificate.Config
+		serving.TLS = s.certificate.Config
 	}
+	s.http = port.New(serving)
 	return s
 }
 

@@ -1,4 +1,4 @@
-package http1
+package port
 
 import (
 	"bufio"
@@ -80,10 +80,11 @@ func TestShutdown(t *testing.T) {
 }
 
 func TestCloseCancelsRequests(t *testing.T) {
-	entered := make(chan bool)
+	entered, canceled := make(chan bool), make(chan bool)
 	s, address := newServer(t, func(_ http.ResponseWriter, r *http.Request) {
 		close(entered)
 		<-r.Context().Done()
+		close(canceled)
 	}, nil)
 	c := dial(t, address)
 	if _, err := io.WriteString(c, get+"\r\n"); err != nil {
@@ -93,44 +94,5 @@ func TestCloseCancelsRequests(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Error(err)
 	}
-	if err := s.Shutdown(context.Background()); err != nil { // waits for the handler
-		t.Error(err)
-	}
-}
-
-func TestServeAfterShutdown(t *testing.T) {
-	s := unstarted(echo, nil)
-	if err := s.Shutdown(context.Background()); err != nil {
-		t.Error(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-		t.Errorf("Serve: %v", err)
-	}
-	if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
-		t.Errorf("the port is open: %v", err)
-	}
-}
-
-// brokenListener fails a few times before it accepts a connection.
-type brokenListener struct {
-	net.Listener
-	failures int
-}
-
-func (l *brokenListener) Accept() (net.Conn, error) {
-	if l.failures--; l.failures >= 0 {
-		return nil, errors.New("too many open files")
-	}
-	return l.Listener.Accept()
-}
-
-func TestAcceptIsRetried(t *testing.T) {
-	s := unstarted(echo, nil)
-	address := serving(t, func(l net.Listener) error { return s.Serve(&brokenListener{l, 2}) }, s.Shutdown)
-	c := dial(t, address)
-	exchange(t, c, bufio.NewReader(c), get+"\r\n")
+	<-canceled
 }

@@ -1,4 +1,4 @@
-package http1
+package port
 
 import (
 	"bufio"
@@ -19,14 +19,14 @@ import (
 const testDeadline = 30 * time.Second
 
 // newServer starts a server on a free port.
-func newServer(t testing.TB, handler http.HandlerFunc, change func(*Server)) (*Server, string) {
+func newServer(t testing.TB, handler http.HandlerFunc, change func(*Config)) (*Server, string) {
 	t.Helper()
 	s := unstarted(handler, change)
 	return s, serving(t, s.Serve, s.Shutdown)
 }
 
-func unstarted(handler http.HandlerFunc, change func(*Server)) *Server {
-	s := &Server{
+func unstarted(handler http.HandlerFunc, change func(*Config)) *Server {
+	s := &Config{
 		Handler: handler, Logger: hclog.NewNullLogger(), Opened: func(int) {},
 		ReadHeader: testDeadline, Read: testDeadline, Write: testDeadline, Idle: testDeadline, HeaderBytes: 12 << 10, Connections: 100,
 	}
@@ -34,7 +34,7 @@ func unstarted(handler http.HandlerFunc, change func(*Server)) *Server {
 	if change != nil {
 		change(s)
 	}
-	return s
+	return New(*s)
 }
 
 // serving serves on a free port until the test ends.
@@ -202,32 +202,22 @@ func TestSameRequestsAsNetHTTP(t *testing.T) {
 	}
 }
 
-// withoutBroken removes the response to an incomplete request. net/http sends it only if at least
-// four bytes arrived.
-func withoutBroken(responses []string) []string {
-	if n := len(responses) - 1; n >= 0 && responses[n] == "400 Bad Request" {
-		return responses[:n]
-	}
-	return responses
-}
-
 func FuzzSameRequestsAsNetHTTP(f *testing.F) {
 	for _, raw := range wire {
 		f.Add(raw)
 	}
 	ours, theirs := compared(f)
 	f.Fuzz(func(t *testing.T, raw string) {
-		if len(raw) > 64<<10 || strings.Contains(raw, "PRI") { // net/http passes the preface of HTTP/2 to the handler
+		if len(raw) > 64<<10 {
 			return
 		}
 		if strings.Contains(strings.ToLower(raw), "transfer-encoding") && // TestAmbiguousBodiesEndTheConnection
-			(len(raw) > readBuffer || strings.Contains(strings.ToLower(raw), "content-length") || strings.Contains(raw, "HTTP/1.0")) {
+			(strings.Contains(strings.ToLower(raw), "content-length") || strings.Contains(raw, "HTTP/1.0")) {
 			return
 		}
-		got, want := withoutBroken(responsesTo(t, ours, raw)), withoutBroken(responsesTo(t, theirs, raw))
-		if n := len(got) - 1; n >= 0 && n < len(want) &&
-			(strings.HasSuffix(got[n], "missing required Host header") || strings.HasPrefix(got[n], "431")) {
-			got, want = got[:n], want[:n] // net/http accepts an empty Host, and more than 100 lines
+		got, want := responsesTo(t, ours, raw), responsesTo(t, theirs, raw)
+		if n := len(got) - 1; n >= 0 && n < len(want) && strings.HasPrefix(got[n], "431") {
+			got, want = got[:n], want[:n] // net/http accepts more than 100 lines
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%q:\n got %q\nwant %q", raw, got, want)

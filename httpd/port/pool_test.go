@@ -1,4 +1,4 @@
-package http1
+package port
 
 import (
 	"bufio"
@@ -73,7 +73,7 @@ func TestLongestWaitingConnectionCloses(t *testing.T) {
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
 			broken <- err
 		}
-	}, func(s *Server) { s.Connections = 4 })
+	}, func(s *Config) { s.Connections = 4 })
 	idle, silent, header, body := newClient(t, address), client{}, client{}, client{}
 	if status := idle.get(t); status != http.StatusOK {
 		t.Fatalf("status %d", status)
@@ -117,9 +117,13 @@ func TestUnreadResponsesBlockNoClients(t *testing.T) {
 		w.Header().Set("Content-Length", strconv.Itoa(size))
 		_, err := w.Write(make([]byte, size))
 		broken <- err
-	}, func(s *Server) { s.Connections = 2 })
+	}, func(s *Config) { s.Connections = 2 })
 	for range 2 {
-		newClient(t, address).send(t, get+"\r\n")
+		c := newClient(t, address)
+		c.send(t, get+"\r\n")
+		if _, err := c.reader.ReadByte(); err != nil {
+			t.Fatal(err)
+		}
 	}
 	untilWaiting(t, s, &s.regular, 2)
 	c := newClient(t, address)
@@ -139,7 +143,7 @@ func TestFullServer(t *testing.T) {
 	s, address := newServer(t, func(http.ResponseWriter, *http.Request) {
 		entered <- true
 		<-leave
-	}, func(s *Server) { s.Connections = 2 })
+	}, func(s *Config) { s.Connections = 2 })
 	busy := []client{newClient(t, address), newClient(t, address)}
 	for _, c := range busy {
 		c.send(t, get+"\r\n")
@@ -153,7 +157,7 @@ func TestFullServer(t *testing.T) {
 		t.Errorf("status %d", status)
 	}
 	expectEnd(t, c.reader)
-	if n := s.sockets(); n > 2+spareConnections {
+	if n := s.openConnections(); n > 2+spareConnections {
 		t.Errorf("%d connections are open", n)
 	}
 	for _, c := range busy {
@@ -170,7 +174,7 @@ func TestFullServer(t *testing.T) {
 	}
 }
 
-func (s *Server) sockets() int {
+func (s *Server) openConnections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.regular.open) + len(s.spare.open)
@@ -179,7 +183,7 @@ func (s *Server) sockets() int {
 // Opened also counts connections that new ones replace.
 func TestOpenedCountsConnections(t *testing.T) {
 	opened := make(chan int, 10)
-	s, address := newServer(t, echo, func(s *Server) { s.Connections, s.Opened = 1, func(by int) { opened <- by } })
+	s, address := newServer(t, echo, func(s *Config) { s.Connections, s.Opened = 1, func(by int) { opened <- by } })
 	for range 3 {
 		if status := newClient(t, address).get(t); status != http.StatusOK {
 			t.Errorf("status %d", status)

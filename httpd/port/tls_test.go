@@ -1,4 +1,4 @@
-package http1
+package port
 
 import (
 	"bufio"
@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -17,14 +16,14 @@ import (
 )
 
 // withTLS makes a server accept HTTPS, and returns the configuration for its clients.
-func withTLS(t testing.TB) (change func(*Server), forClients *tls.Config) {
+func withTLS(t testing.TB) (change func(*Config), forClients *tls.Config) {
 	t.Helper()
 	reference := httptest.NewTLSServer(nil) // for its certificate
 	defer reference.Close()
 	config := &tls.Config{Certificates: reference.TLS.Certificates, NextProtos: []string{"http/1.1"}}
 	forClients = reference.Client().Transport.(*http.Transport).TLSClientConfig.Clone()
 	forClients.ServerName, forClients.NextProtos = "example.com", nil
-	return func(s *Server) { s.TLS = func() *tls.Config { return config } }, forClients
+	return func(s *Config) { s.TLS = func() *tls.Config { return config } }, forClients
 }
 
 func dialTLS(t testing.TB, address string, config *tls.Config) *tls.Conn {
@@ -58,10 +57,7 @@ func TestLostTLSClientsCancelRequests(t *testing.T) {
 		if r.TLS == nil {
 			t.Error("the handler does not know that the request is encrypted")
 		}
-		entered <- Disconnected(context.WithoutCancel(r.Context()))
-		for !Disconnected(context.WithoutCancel(r.Context())) {
-			runtime.Gosched()
-		}
+		entered <- r.Context().Err() != nil
 		<-r.Context().Done()
 		ended <- r.Context().Err()
 	}, change)
@@ -100,22 +96,22 @@ func TestUnfinishedHandshakes(t *testing.T) {
 	record := "\x16\x03\x01\x10\x00\x01\x00\xff\xff" + strings.Repeat("x", 4<<10-4) // the beginning of a message of 64 KiB
 	for name, test := range map[string]struct {
 		raw    string
-		change func(*Server)
+		change func(*Config)
 		then   func(*testing.T, *Server, string)
 	}{
-		"are limited in time": {hello, func(s *Server) { s.ReadHeader = 50 * time.Millisecond }, nil},
-		"are limited in size": {strings.Repeat(record, 4), func(*Server) {}, nil},
-		"make room for new connections": {hello, func(s *Server) { s.Connections = 1 }, func(t *testing.T, _ *Server, address string) {
+		"are limited in time": {hello, func(s *Config) { s.ReadHeader = 50 * time.Millisecond }, nil},
+		"are limited in size": {strings.Repeat(record, 4), func(*Config) {}, nil},
+		"make room for new connections": {hello, func(s *Config) { s.Connections = 1 }, func(t *testing.T, _ *Server, address string) {
 			dialTLS(t, address, config)
 		}},
-		"do not delay a shutdown": {hello, func(*Server) {}, func(t *testing.T, s *Server, _ string) {
+		"do not delay a shutdown": {hello, func(*Config) {}, func(t *testing.T, s *Server, _ string) {
 			if err := s.Shutdown(t.Context()); err != nil {
 				t.Error(err)
 			}
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, address := newServer(t, echo, func(s *Server) { change(s); test.change(s) })
+			s, address := newServer(t, echo, func(s *Config) { change(s); test.change(s) })
 			c := dial(t, address)
 			if _, err := io.WriteString(c, test.raw); err != nil {
 				t.Fatal(err)

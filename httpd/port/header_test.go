@@ -1,8 +1,7 @@
-package http1
+package port
 
 import (
 	"bufio"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -41,7 +40,7 @@ func TestIncompleteHeadersAreLimited(t *testing.T) {
 // Incomplete requests can fill the memory for large headers, but small headers always work.
 func TestLargeHeadersAreLimited(t *testing.T) {
 	s, address := newServer(t, echo, nil)
-	large := get + "X: " + strings.Repeat("x", 2*readBuffer) + "\r\n\r\n"
+	large := get + "X: " + strings.Repeat("x", 2*smallHeader) + "\r\n\r\n"
 	s.largeHeaders.Store(maxLargeHeaders)
 	for _, c := range []struct{ raw, want string }{{large, "503 Service Unavailable"}, {get + "\r\n", "200 OK"}} {
 		if got := responsesTo(t, address, c.raw); len(got) != 1 || !strings.HasPrefix(got[0], c.want) {
@@ -66,6 +65,8 @@ func TestAmbiguousBodiesEndTheConnection(t *testing.T) {
 		"a length and chunks":                  {post + length + chunked + body, true},
 		"chunks and a length":                  {post + strings.ToUpper(chunked) + length + body, true},
 		"a length and chunks in a long header": {post + length + long + chunked + body, true},
+		"OPTIONS *":                            {"OPTIONS * HTTP/1.1\r\nHost: x\r\n" + length + chunked + body, true},
+		"a trailer without CR":                 {post + chunked + "\r\n0\r\nX: y\n\n", true},
 		"chunks":                               {post + chunked + body, false},
 		"a length":                             {post + length + "\r\n0000", false},
 		"a length in a long header":            {post + length + long + "\r\n0000", false},
@@ -82,44 +83,26 @@ func TestAmbiguousBodiesEndTheConnection(t *testing.T) {
 	}
 }
 
-// The body of net/http would read everything that is left.
-func TestHandlersCanCloseTheBody(t *testing.T) {
-	_, address := newServer(t, func(_ http.ResponseWriter, r *http.Request) {
-		if err := r.Body.Close(); err != nil {
-			t.Error(err)
+// A request that follows another one in the same packet has the same limits.
+func TestPipelinedHeadersAreLimited(t *testing.T) {
+	_, address := newServer(t, echo, nil)
+	for _, first := range []string{get + "\r\n", post + "Content-Length: 1\r\n\r\nx", post + "Transfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n"} {
+		c := dial(t, address)
+		r := bufio.NewReader(c)
+		exchange(t, c, r, first+get+strings.Repeat("X:\r\n", 101))
+		if a, _ := readResponse(t, r); a.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
+			t.Errorf("after %q: status %s", first, a.Status)
 		}
-	}, nil)
-	c := dial(t, address)
-	r := bufio.NewReader(c)
-	a, _ := exchange(t, c, r, post+"Content-Length: 100000000\r\n\r\n"+strings.Repeat("x", maxUnread))
-	if a.StatusCode != http.StatusOK || !a.Close {
-		t.Errorf("status %s, close %t", a.Status, a.Close)
 	}
 }
 
-func TestWriteReportsLostClients(t *testing.T) {
-	entered, leave, result := make(chan bool), make(chan bool), make(chan error)
-	s, address := newServer(t, func(w http.ResponseWriter, _ *http.Request) {
-		entered <- true
-		<-leave
-		w.Header().Set("Content-Length", "1")
-		_, err := io.WriteString(w, "x")
-		result <- err
-	}, nil)
-	for _, lost := range []bool{false, true} {
-		c := dial(t, address)
-		if _, err := io.WriteString(c, get+"\r\n"); err != nil {
-			t.Fatal(err)
-		}
-		<-entered
-		if lost {
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		leave <- true
-		if err := <-result; (err != nil) != lost {
-			t.Errorf("client lost %t: Write returned %v", lost, err)
+func TestHeadersCanArriveInPieces(t *testing.T) {
+	const text = post + "content-length: 4\r\nTransfer-Encoding: chunked\r\n\r\n"
+	for split := range len(text) {
+		var h header
+		n := h.scan([]byte(text[:split])) + h.scan([]byte(text[split:]+"body\r\n"))
+		if n != len(text) || h.lines != 4 || !h.hasLength || !h.hasEncoding {
+			t.Errorf("split at %d: %d bytes, %+v", split, n, h)
 		}
 	}
 }

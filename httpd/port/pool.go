@@ -1,4 +1,4 @@
-package http1
+package port
 
 import "container/list"
 
@@ -24,7 +24,7 @@ func (p *pool) makeRoom() bool {
 	}
 	c := longest.Value.(*conn)
 	p.remove(c)
-	_ = c.socket.Close() // the goroutine of the connection gets the error, too
+	c.abort()
 	return true
 }
 
@@ -40,6 +40,28 @@ func (p *pool) remove(c *conn) {
 		p.waiting.Remove(c.waiting)
 		c.waiting = nil
 	}
+}
+
+// add counts a new connection. It closes the connection if neither pool has room.
+func (s *Server) add(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p := &s.regular
+	if !p.makeRoom() {
+		p = &s.spare
+	}
+	if !p.makeRoom() {
+		c.abort()
+	}
+	p.add(c)
+	s.Opened(1)
+}
+
+func (s *Server) remove(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.pool.remove(c)
+	s.Opened(-1)
 }
 
 // wait allows new connections to close c until the client has read the response and sent its next

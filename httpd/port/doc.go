@@ -1,0 +1,10 @@
+// Package port runs the server of net/http on a port that anybody can reach. It adds what net/http lacks:
+//
+//   - HTTP and HTTPS use the same port. The first byte of a connection tells which (tls.go).
+//   - If all connections are in use, a new one closes the one that has waited longest for its client. Health checks
+//     work even if no connection waits (pool.go).
+//   - The memory for headers is limited (header.go).
+//   - The connection ends after a request whose body length is ambiguous to proxies (header.go).
+//
+// net/http parses the requests and writes the responses. The port does not offer HTTP/2.
+package port
