@@ -27,6 +27,7 @@ type coalescer struct {
 type line struct {
 	inFlight int // calls
 	waiting  []*waiter
+	starting bool // a goroutine is about to take the next batch
 }
 
 // waiter is a call that waits for the result of a batch.
@@ -62,7 +63,7 @@ func (s *coalescer) enter(ctx context.Context, o operation, e entry) *waiter {
 	}
 	w := &waiter{ctx: ctx, entry: e, result: make(chan EntryResult, 1)}
 	l.waiting = append(l.waiting, w)
-	s.startBatches(o, l)
+	s.advance(o, l)
 	return w
 }
 
@@ -72,20 +73,32 @@ func (s *coalescer) leave(o operation, n int) {
 	defer s.mu.Unlock()
 	l := s.lines[o]
 	l.inFlight -= n
-	s.startBatches(o, l)
-	if l.inFlight == 0 {
+	s.advance(o, l)
+}
+
+// advance starts a request if enough calls wait, and forgets a line without calls.
+func (s *coalescer) advance(o operation, l *line) {
+	switch {
+	case l.starting:
+	case len(l.waiting) > 0 && len(l.waiting) >= l.inFlight:
+		l.starting = true
+		go s.run(o, l)
+	case l.inFlight == 0:
 		delete(s.lines, o)
 	}
 }
 
-// startBatches sends the waiting calls if enough of them wait.
-func (s *coalescer) startBatches(o operation, l *line) {
-	for len(l.waiting) > 0 && len(l.waiting) >= l.inFlight {
-		if b := l.nextBatch(); b != nil {
-			l.inFlight += len(b.waiters)
-			go s.run(o, b)
-		}
+// take returns the batch for a request that advance has started, or nil.
+func (s *coalescer) take(o operation, l *line) *batch {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := l.nextBatch()
+	if b != nil {
+		l.inFlight += len(b.waiters)
 	}
+	l.starting = false
+	s.advance(o, l)
+	return b
 }
 
 // nextBatch returns the first calls that wait, or nil if all of them have ended.
@@ -125,7 +138,12 @@ func latestContext(waiters []*waiter) (context.Context, context.CancelFunc) {
 	return context.WithDeadline(ctx, latest)
 }
 
-func (s *coalescer) run(o operation, b *batch) {
+func (s *coalescer) run(o operation, l *line) {
+	runtime.Gosched() // calls often come in bursts, and the rest of this one can join the batch
+	b := s.take(o, l)
+	if b == nil {
+		return
+	}
 	defer b.cancel()
 	entries := make([]entry, len(b.waiters))
 	for i, w := range b.waiters {
