@@ -103,6 +103,7 @@ func (w *worker) useLimited(ctx context.Context, queue string, done <-chan struc
 		if got := w.receive(ctx, queue, how); len(got) > 0 && w.random.IntN(4) > 0 {
 			w.deleteBatch(ctx, got)
 		}
+		w.awaitInterval(ctx)
 	}
 }
 

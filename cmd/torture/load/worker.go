@@ -32,9 +32,14 @@ type worker struct {
 func (w *worker) work(ctx context.Context) {
 	for ctx.Err() == nil {
 		w.step(ctx)
-		if beat := w.o.Interval; beat > 0 {
-			nodes.Pause(ctx, beat-time.Since(w.begin)%beat)
-		}
+		w.awaitInterval(ctx)
+	}
+}
+
+// awaitInterval waits until all workers start their next requests.
+func (w *worker) awaitInterval(ctx context.Context) {
+	if interval := w.o.Interval; interval > 0 {
+		nodes.Pause(ctx, interval-time.Since(w.begin)%interval)
 	}
 }
 
