@@ -30,10 +30,13 @@ func (n *Node) authorize(id string) error {
 // token.
 func (n *Node) currentMembers(r *replica.Replica) map[string]bool {
 	current := map[string]bool{}
-	for _, m := range r.Members() {
+	index, members := r.Applied()
+	if index <= r.LastIndex() { // otherwise a snapshot is being installed, and Raft does not have its configuration yet
+		members = r.Members()
+	}
+	for _, m := range members {
 		current[m.ID] = true
 	}
-	index, _ := r.Applied()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if index < n.admitted {

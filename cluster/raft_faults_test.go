@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/cluster/logstore"
 )
 
 // A member receives a snapshot on the main loop of Raft, where it can neither vote nor append. If
@@ -171,4 +173,34 @@ func (c *virtualCluster) leads(i int) bool { return c.nodes[i].replica.Load().Le
 
 func hasPartial(names []os.DirEntry) bool {
 	return slices.ContainsFunc(names, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), "tmp-receive") })
+}
+
+// slowInstalls is a log store on whose disk a snapshot takes longer than any other request of Raft may.
+type slowInstalls struct{ logstore.Store }
+
+func (s slowInstalls) Installed(index, term uint64) (string, error) {
+	time.Sleep(8 * time.Second)
+	return s.Store.Installed(index, term)
+}
+
+// If the leader gives up or the new node closes its connection, the snapshot is sent again and again.
+func TestSlowDiskNeedsOneSnapshot(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 3, func(c *Config) {
+		shortLogs(c)
+		c.wrapLog = func(s logstore.Store) logstore.Store { return slowInstalls{s} }
+	}, func(c *virtualCluster) {
+		c.createQueue(0, "q")
+		leader := c.leader()
+		c.makeState(leader, (leader+1)%3)
+		ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+		defer cancel()
+		c.nodes = append(c.nodes, &testNode{dir: c.nodes[0].dir + "-joiner"})
+		if err := <-c.joining(ctx, 3); err != nil {
+			c.t.Fatal(err)
+		}
+		if n := c.nodes[3].FSM().Store().Stats().Installs; n != 1 {
+			c.t.Errorf("the new node installed %d snapshots", n)
+		}
+	})
 }

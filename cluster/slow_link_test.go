@@ -40,7 +40,7 @@ func TestLargeEntriesOverSlowLink(t *testing.T) {
 	})
 }
 
-// The timeout of a snapshot grows with its size, in steps of timeoutScale.
+// A snapshot may take longer than other requests of Raft.
 func TestSnapshotOverSlowLink(t *testing.T) {
 	t.Parallel()
 	virtual(t, "wal", 3, func(c *Config) { c.TrailingLogs, c.SegmentBytes = 10, 64<<10 }, func(c *virtualCluster) {

@@ -3,16 +3,73 @@
 package replica
 
 import (
+	"context"
+	"errors"
+	"io"
 	"net"
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
 // snapshotStallTimeout ends a snapshot transfer without progress. Raft reads snapshots in its main
 // loop, so the node cannot vote in the meantime. A stopped leader could block it forever.
 const snapshotStallTimeout = 5 * time.Second
+
+// A snapshot may take snapshotTimeout for each timeoutScale bytes. Even a small one needs that time,
+// because the member syncs many files before it responds.
+const (
+	snapshotTimeout = time.Minute
+	timeoutScale    = 32 << 20
+)
+
+// snapshotSender sends each snapshot through a transport of its own, because a transport of Raft has
+// one timeout for small snapshots and all other requests.
+type snapshotSender struct {
+	memberTransport
+	ctx    context.Context // ends all transfers
+	stream raft.StreamLayer
+	log    hclog.Logger
+}
+
+// InstallSnapshot implements raft.Transport.
+func (s snapshotSender) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	t := newRaftTransport(dialOnly{s.stream, ctx, make(chan struct{})}, snapshotTimeout, s.log)
+	t.TimeoutScale = timeoutScale
+	return errors.Join(t.InstallSnapshot(id, at, args, resp, data), t.Close())
+}
+
+// dialOnly is a stream layer that accepts no connections. Those that it dials end with ctx.
+type dialOnly struct {
+	raft.StreamLayer
+	ctx    context.Context
+	closed chan struct{}
+}
+
+// Dial implements raft.StreamLayer.
+func (d dialOnly) Dial(at raft.ServerAddress, _ time.Duration) (net.Conn, error) {
+	c, err := d.StreamLayer.Dial(at, raftTimeout)
+	if err == nil {
+		context.AfterFunc(d.ctx, func() { _ = c.Close() }) // Raft has usually closed it already
+	}
+	return c, err
+}
+
+// Accept implements net.Listener.
+func (d dialOnly) Accept() (net.Conn, error) {
+	<-d.closed
+	return nil, net.ErrClosed
+}
+
+// Close implements net.Listener.
+func (d dialOnly) Close() error {
+	close(d.closed)
+	return nil
+}
 
 // raftConns are the open Raft connections from other members.
 type raftConns struct {

@@ -107,7 +107,7 @@ func onStreams(t *testing.T, test func(*streamGroup)) {
 		g := &streamGroup{raftGroup: raftGroup{t: t}}
 		for _, s := range servers {
 			r := &rejecting{
-				memberTransport: newRaftTransport(all[s.Address], hclog.NewNullLogger()), consumer: make(chan raft.RPC), done: make(chan struct{}),
+				memberTransport: newRaftTransport(all[s.Address], raftTimeout, hclog.NewNullLogger()), consumer: make(chan raft.RPC), done: make(chan struct{}),
 			}
 			go r.run()
 			wire := newSteadyTransport(r)

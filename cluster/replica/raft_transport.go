@@ -116,10 +116,8 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 
 // newRaftTransport allows one request in flight. With more, one rejected AppendEntries stops
 // replication to that member forever (hashicorp/raft#611 and #612).
-func newRaftTransport(stream raft.StreamLayer, log hclog.Logger) *raft.NetworkTransport {
-	t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: raftTimeout, Logger: log, MsgpackUseNewTimeFormat: true,
+func newRaftTransport(stream raft.StreamLayer, timeout time.Duration, log hclog.Logger) *raft.NetworkTransport {
+	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream: stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,
 	})
-	t.TimeoutScale = timeoutScale
-	return t
 }

@@ -21,7 +21,6 @@ const (
 	applyStallTimeout = 10 * time.Second // for one Apply
 	watchInterval     = time.Second
 	raftTimeout       = 5 * time.Second // of one Raft RPC, except snapshots
-	timeoutScale      = 4 << 20         // bytes of a snapshot that may take one raftTimeout
 )
 
 // Config is what a replica needs from its node.
@@ -116,9 +115,9 @@ func (r *Replica) start(bootstrap bool) error {
 		return fmt.Errorf("check log against state: %w", err)
 	}
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
-	r.transport = &retryingTransport{
-		memberTransport: newRaftTransport(r.conns, quietLogger{r.log.Named("raft")}), written: r.logs.written, hanging: r.logs.hanging,
-	}
+	log := quietLogger{r.log.Named("raft")}
+	sender := snapshotSender{memberTransport: newRaftTransport(r.conns, raftTimeout, log), ctx: r.ctx, stream: r.conns, log: log}
+	r.transport = &retryingTransport{memberTransport: sender, written: r.logs.written, hanging: r.logs.hanging}
 	config := r.raftConfig()
 	if bootstrap {
 		if err := r.bootstrap(config); err != nil {
