@@ -10,13 +10,15 @@
 //	unique      send, receive and cancel unique jobs through all nodes at the same time
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
+//	purged-*    fill a queue and purge it
+//	sqs-*       use a FIFO queue through the SQS API
 //	expiring    send messages that nobody receives before the end
 //	scheduled   do nothing; schedules send a message each minute
 //	handoff-*   send through one node and immediately receive through another; one worker for each queue
 //	register-*  create, change, read and delete queues and users
 //
 // Some deletes send follow-up jobs to another queue. Some workers create API keys for the queue load, and revoke them while
-// others use them.
+// others use them. Another one ends logins and tries their tokens.
 //
 // Workers also form crowds, which share a client and call it at the same time. The client combines their calls into batches
 // with up to hundreds of messages. Some of the calls are invalid, canceled or have old receipts, and must not harm the others.

@@ -155,7 +155,10 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Keys, func(w *worker) func(context.Context) { return w.revokeKey }},
 		{l.o.Jobs, func(w *worker) func(context.Context) { return w.runUniqueJob }},
 		{l.o.Limits, func(w *worker) func(context.Context) { return w.limit }},
-		{l.o.Limits, func(w *worker) func(context.Context) { return w.flood }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.flood }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fillAndPurge }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endLogin }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.useSQS }},
 	}
 	for _, r := range roles {
 		for range r.n {

@@ -17,6 +17,8 @@ type Options struct {
 	// create API keys and revoke them while they are in use. Jobs send and cancel unique jobs. Limits
 	// pause and limit queues that others use.
 	Plain, Mixed, Handoffs, Registers, Crowds, Keys, Jobs, Limits int
+	// Scenarios is the number of workers for each fixed sequence of requests.
+	Scenarios int
 	// Schedules is the number of schedules, which send a message each minute.
 	Schedules int
 	// Users is the number of users, including the admin.
@@ -33,7 +35,7 @@ type Options struct {
 
 // Everything returns the default load, which uses the cluster in all ways.
 func Everything() Options {
-	return Options{Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Schedules: 20, Users: 4}
+	return Options{Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4}
 }
 
 // OnlyHandoffs returns a load without expiring leases and delays, so the leader can respond to

@@ -1,0 +1,53 @@
+package load
+
+import (
+	"context"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/history"
+)
+
+// floodSteps are the requests to a queue that allows three leases for each group. A message has its group as its body.
+var floodSteps = []struct {
+	group         string
+	send, receive int
+	want          string // received bodies, sorted
+	violates      history.Kind
+}{
+	{"loud", 50, 1, "loud", history.Empty},
+	{"quiet", 1, 2, "loud quiet", history.Order},
+	{"loud", 1, 10, "loud", history.Limit},
+	{"quiet", 5, 10, "quiet quiet", history.Limit},
+}
+
+// flood checks fairness and the limit for each group.
+func (w *worker) flood(ctx context.Context) {
+	s := w.newScenario(ctx, "flooded-")
+	s.withQueue(client.QueueSettings{MaxLeasedPerGroup: 3}, func() {
+		for _, step := range floodSteps {
+			s.do(s.send(slices.Repeat([]client.Message{{Body: step.group, Group: step.group}}, step.send)...))
+			s.expect(s.receive(step.receive), step.want, step.violates)
+		}
+	})
+}
+
+// fillAndPurge checks deduplication keys for each group, the maximum length and a purge.
+func (w *worker) fillAndPurge(ctx context.Context) {
+	s := w.newScenario(ctx, "purged-")
+	send := func(group string) call { return s.send(client.Message{Body: group, Group: group, Key: "same"}) }
+	s.withQueue(client.QueueSettings{MaxLength: 3, FIFO: true, DeduplicatePerGroup: true}, func() {
+		s.do(send("a"))
+		s.do(send("a"))
+		s.do(send("b"))
+		s.expect(s.receive(10), "a b", history.Unique)
+		s.do(send("c"))
+		s.expectError(client.CodeQueueFull, history.Unexpected, send("d"))
+		s.do(func(ctx context.Context, api *client.Client) error {
+			_, err := api.PurgeQueue(ctx, s.name)
+			return err
+		})
+		s.do(send("d"))
+		s.expect(s.receive(10), "d", history.Redelivered)
+	})
+}
