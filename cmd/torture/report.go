@@ -7,12 +7,12 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
+	"github.com/fastqueue/fastqueue/cmd/torture/fault"
 	"github.com/fastqueue/fastqueue/cmd/torture/trial"
 )
 
@@ -72,66 +72,34 @@ func readRecords(paths []string) (all []*trial.Result, err error) {
 	return all, nil
 }
 
-// row sums up one fault on one log store.
-type row struct {
-	fault, store                  string
-	effective, rounds, violations int
-	hours                         float64
-	outages                       []float64 // seconds
-	storedResults                 int
-}
-
-// writeReport writes a row for each fault on each log store. A round with several faults is part of
-// several rows.
+// writeReport writes the table of docs/reliability.md. It counts only faults that took effect.
 func writeReport(out io.Writer, results []*trial.Result) error {
-	rows := map[[2]string]*row{}
-	for _, r := range results {
-		seen := map[string]bool{}
-		for _, s := range r.Injections {
-			key := [2]string{s.Fault, r.LogStore}
-			if rows[key] == nil {
-				rows[key] = &row{fault: s.Fault, store: r.LogStore}
-			}
-			rows[key].add(r, s, !seen[s.Fault])
-			seen[s.Fault] = true
-		}
-	}
-	ordered := make([]*row, 0, len(rows))
-	for _, x := range rows {
-		ordered = append(ordered, x)
-	}
-	slices.SortFunc(ordered, func(a, b *row) int { return strings.Compare(a.fault+" "+a.store, b.fault+" "+b.store) })
-	text := "| Fault | Log store | Injected | Rounds | Hours | Violations | Median outage | Longest outage | Retries with stored results |\n|---|---|---|---|---|---|---|---|---|\n"
-	for _, x := range ordered {
-		text += x.String()
+	text := "| Fault | What happens | wal | bolt | Median pause | Longest pause |\n|---|---|--:|--:|--:|--:|\n"
+	for _, f := range fault.All() {
+		text += row(f, results)
 	}
 	_, err := io.WriteString(out, text+total(results))
 	return err
 }
 
-// add adds an injected fault. first means that it is the first of its kind in this round.
-func (x *row) add(r *trial.Result, s trial.Injection, first bool) {
-	if s.Effective {
-		x.effective++
-		if s.Outage > 0 {
-			x.outages = append(x.outages, s.Outage)
+// row sums up one kind of fault. It returns "" if no round has injected it.
+func row(f fault.Fault, results []*trial.Result) string {
+	byStore := map[string]int{}
+	var outages []float64
+	for _, r := range results {
+		for _, s := range r.Injections {
+			if s.Fault == f.Name() && s.Effective {
+				byStore[r.LogStore]++
+				outages = append(outages, s.Outage)
+			}
 		}
 	}
-	if first {
-		x.rounds++
-		x.hours += r.Seconds / time.Hour.Seconds()
-		x.violations += len(r.Violations)
-		x.storedResults += r.StoredResults
+	n := len(outages)
+	if n == 0 {
+		return ""
 	}
-}
-
-func (x *row) String() string {
-	p50, longest := "", ""
-	if n := len(x.outages); n > 0 {
-		slices.Sort(x.outages)
-		p50, longest = fmt.Sprintf("%.2f s", x.outages[n/2]), fmt.Sprintf("%.2f s", x.outages[n-1])
-	}
-	return fmt.Sprintf("| %s | %s | %d | %d | %.2f | %d | %s | %s | %d |\n", x.fault, x.store, x.effective, x.rounds, x.hours, x.violations, p50, longest, x.storedResults)
+	slices.Sort(outages)
+	return fmt.Sprintf("| `%s` | %s | %d | %d | %.1f s | %.1f s |\n", f.Name(), f.Description(), byStore["wal"], byStore["bolt"], outages[n/2], outages[n-1])
 }
 
 // total sums up all rounds.

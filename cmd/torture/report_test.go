@@ -14,7 +14,7 @@ func TestReport(t *testing.T) {
 		return trial.Injection{Fault: "kill-leader", Effective: effective, Outage: unavailable}
 	}
 	for _, r := range []*trial.Result{
-		{LogStore: "bolt", Seconds: 1800, Injections: []trial.Injection{kill(1, true), kill(3, true), {Fault: "wipe", Effective: true}}, Sends: 10, Deletes: 9, StoredResults: 2, Retries: 5},
+		{LogStore: "bolt", Seconds: 1800, Injections: []trial.Injection{kill(1, true), kill(3, true), {Fault: "wipe-leads", Effective: true}}, Sends: 10, Deletes: 9, StoredResults: 2, Retries: 5},
 		{LogStore: "bolt", Seconds: 1800, Injections: []trial.Injection{kill(2, false)}, Violations: []string{"lost"}},
 		{LogStore: "wal", Seconds: 3600, Injections: []trial.Injection{kill(4, true)}, Inconclusive: []string{"no load"}},
 	} {
@@ -31,9 +31,8 @@ func TestReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"| kill-leader | bolt | 2 | 2 | 1.00 | 1 | 3.00 s | 3.00 s | 2 |\n",
-		"| kill-leader | wal | 1 | 1 | 1.00 | 0 | 4.00 s | 4.00 s | 0 |\n",
-		"| wipe | bolt | 1 | 1 | 0.50 | 0 |  |  | 2 |\n",
+		"| `kill-leader` | the leader is killed and later restarted | 1 | 2 | 3.0 s | 4.0 s |\n| `wipe-leads` |",
+		"| 0 | 1 | 0.0 s | 0.0 s |\n",
 		"3 rounds in 2.00 hours: 4 injected faults, 10 sends and 9 deletes acknowledged, 2 of 5 retries returned a stored result, 1 violations, 1 inconclusive rounds",
 	} {
 		if !strings.Contains(report.String(), want) {
