@@ -129,6 +129,7 @@ func (d *Disk) mount() error {
 			// Otherwise the kernel drops cached pages when a file's times change, and could read
 			// old bytes during a write.
 			ExplicitDataCacheControl: true,
+			DisableSplice:            true, // large reads do not fit into a pipe, and each would print a warning
 		},
 	})
 	if err != nil {
