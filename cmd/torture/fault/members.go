@@ -3,6 +3,8 @@ package fault
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -96,7 +98,8 @@ func newAddMember() Fault {
 // Inject implements Fault.
 func (f addMember) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	c := s.Cluster
-	n, err := c.Add(c.Nodes[0].Flags...)
+	isProxy := func(flag string) bool { return strings.HasPrefix(flag, advertiseProxy) }
+	n, err := c.Add(slices.DeleteFunc(slices.Clone(c.Nodes[0].Flags), isProxy)...)
 	if err != nil {
 		return Evidence{}, err
 	}

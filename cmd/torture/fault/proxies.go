@@ -8,6 +8,9 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/proxy"
 )
 
+// advertiseProxy is the flag with the address of a node's proxy.
+const advertiseProxy = "--advertise-cluster="
+
 // proxies forward the connections to the cluster ports. They work without root, but cannot be
 // combined with network namespaces.
 type proxies struct{ of map[*nodes.Node]*proxy.Proxy }
@@ -38,7 +41,7 @@ func (p *proxies) Prepare(_ context.Context, s *Scene) (release func() error, er
 			return release, err
 		}
 		p.of[n] = each
-		n.Flags = append(n.Flags[:len(n.Flags):len(n.Flags)], "--advertise-cluster", each.Addr())
+		n.Flags = append(n.Flags[:len(n.Flags):len(n.Flags)], advertiseProxy+each.Addr())
 	}
 	return release, nil
 }
