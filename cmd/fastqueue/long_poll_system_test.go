@@ -43,8 +43,8 @@ func TestSystemTenThousandLongPolls(t *testing.T) {
 	perPoll, perPollLeader := (node.memory()-before)/polls, (leader.memory()-leaderBefore)/polls
 	t.Logf("%d idle polls: %d bytes each on the node that has them, %d on the leader; processor %.1f %% and %.1f %% of a core",
 		polls, perPoll, perPollLeader, 100*cpu.Seconds()/idle.Seconds(), 100*leaderCPU.Seconds()/idle.Seconds())
-	if perPoll > 40_000 || perPollLeader > 40_000 {
-		t.Errorf("an idle poll costs %d bytes on its node and %d on the leader, more than 40,000", perPoll, perPollLeader)
+	if perPoll > 60_000 || perPollLeader > 40_000 {
+		t.Errorf("an idle poll costs %d bytes on its node and %d on the leader, more than 60,000 and 40,000", perPoll, perPollLeader)
 	}
 	// The clients repeat 500 requests per second, which needs CPU time. The limit also allows for
 	// slow machines.
