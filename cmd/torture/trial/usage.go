@@ -22,7 +22,7 @@ const (
 
 // usage contains the metrics of one node.
 type usage struct {
-	goroutines, files, memory float64 // files excludes log segments, memory is in bytes
+	goroutines, files, memory float64 // files excludes those of the log and the state, memory is in bytes
 	retries, storedResults    float64
 	term                      float64
 }
@@ -62,9 +62,14 @@ func measureNode(n *nodes.Node) (u usage, err error) {
 	if found != len(wanted) {
 		return u, fmt.Errorf("read metrics of %s: found %d of %d", n.Name, found, len(wanted))
 	}
-	segments, err := filepath.Glob(filepath.Join(n.DataDir, "log", "*.wal"))
-	u.files -= float64(len(segments)) // segments stay open while they are part of the log
-	return u, err
+	for _, pattern := range []string{"log/*.wal", "state/*/*.sst"} { // these files can stay open while they exist
+		stored, err := filepath.Glob(filepath.Join(n.DataDir, pattern))
+		if err != nil {
+			return u, err
+		}
+		u.files -= float64(len(stored))
+	}
+	return u, nil
 }
 
 // leaks describes growth since before that is above the limits, or returns "".
