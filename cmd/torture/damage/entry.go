@@ -53,8 +53,17 @@ func Entry(dir string, rng *rand.Rand) (Done, error) {
 	return Done{}, fmt.Errorf("no file of %s contains entry %d", dir, entry.Index)
 }
 
-// newEntry chooses one of the newest commands in a log.
-func newEntry(dir string, rng *rand.Rand) (entry *raft.Log, err error) {
+// newEntry chooses one of the newest commands in a log. It reads a copy, because bolt maps its file
+// into memory. A page fault on a disk that this process serves deadlocks with the garbage collector.
+func newEntry(original string, rng *rand.Rand) (entry *raft.Log, err error) {
+	dir, err := os.MkdirTemp("", "torture-log-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	if err := os.CopyFS(dir, os.DirFS(original)); err != nil {
+		return nil, err
+	}
 	kind := logstore.WAL
 	if _, err := os.Stat(filepath.Join(dir, "raft.db")); err == nil {
 		kind = logstore.Bolt
@@ -84,5 +93,5 @@ func newEntry(dir string, rng *rand.Rand) (entry *raft.Log, err error) {
 			return entry, nil
 		}
 	}
-	return nil, fmt.Errorf("%s contains no command", dir)
+	return nil, fmt.Errorf("%s contains no command", original)
 }
