@@ -8,18 +8,19 @@ import (
 	"strings"
 )
 
-// This program replaces the text between these markers in README.md and docs/benchmarks.md.
+// This program replaces the text between these markers in the documents.
 const (
 	documentBegin = "<!-- compare: begin -->"
 	documentEnd   = "<!-- compare: end -->"
 )
 
-// write writes the main results into the README and all results into the documentation.
+// write writes the rates into the README, the goals into the benchmark page, and all results into a decision record.
 func write(tree string, r *results, c circumstances) error {
 	main := summary(r, c, shapesOf(list(mainShapes)))
 	return errors.Join(
 		replace(filepath.Join(tree, "README.md"), main),
-		replace(filepath.Join(tree, "docs", "benchmarks.md"), report(r, c)),
+		replace(filepath.Join(tree, "docs", "benchmarks.md"), overview(r, c)),
+		replace(filepath.Join(tree, "docs", "decisions", "performance.md"), details(r)),
 	)
 }
 

@@ -17,6 +17,7 @@ func goals() []goal {
 		rateGoal("sends, 1,600 callers", sends1600, rabbitQuorum, 5),
 		rateGoal("jobs, 512 at a time", jobs512, natsAlways, 3),
 		rateGoal("jobs, 512 at a time", jobs512, rabbitQuorum, 3),
+		{text: "jobs, 512 at a time, thousands per second", limit: 30, value: jobRate},
 		rateGoal("single sends, 256 clients", sends256, natsAlways, 1.5),
 		rateGoal("single sends, 256 clients", sends256, rabbitQuorum, 2.5),
 		{text: "send p50, 1 caller / " + natsAlways, limit: 1, atMost: true, value: timeOfNATS},
@@ -50,6 +51,11 @@ func timeOfBase(shape string) func(*results, string) (float64, bool) {
 		b, measured := r.figure(shape, ours+baseSuffix)
 		return ratio(float64(a.P50), float64(b.P50), ok && measured)
 	}
+}
+
+func jobRate(r *results, ours string) (float64, bool) {
+	f, ok := r.figure(jobs512, ours)
+	return f.Rate / 1_000, ok
 }
 
 func timeOfNATS(r *results, ours string) (float64, bool) {

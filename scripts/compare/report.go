@@ -31,10 +31,20 @@ In parentheses: the rate of FastQueue divided by that of the other system. The n
 }
 
 // report returns all results as Markdown.
-func report(r *results, c circumstances) string {
+func report(r *results, c circumstances) string { return overview(r, c) + details(r) }
+
+// overview returns the results that fit on one page.
+func overview(r *results, c circumstances) string {
 	var b strings.Builder
 	b.WriteString(summary(r, c, r.shapes))
+	section(&b, "Latency", latencyTable(r))
 	section(&b, "Goals", goalTable(r))
+	return b.String()
+}
+
+// details returns the use of CPU, memory and disk, and the spread between the rounds.
+func details(r *results) string {
+	var b strings.Builder
 	section(&b, "All results", fullTable(r))
 	section(&b, "CPU time of FastQueue by layer, 256 clients", budgetTable(r))
 	section(&b, "Jobs with ready messages, 512 at a time, one round", waitingTable(r))
@@ -95,6 +105,27 @@ func rateTable(r *results, shapes []shape) *table {
 			row = append(row, cell)
 		}
 		t.add(row...)
+	}
+	return t
+}
+
+func latencyTable(r *results) *table {
+	t := &table{text: 1}
+	head := []string{"p50 / p99"}
+	for _, c := range r.contenders {
+		head = append(head, c.title)
+	}
+	t.add(head...)
+	for _, s := range r.shapes {
+		row := make([]string, len(head))
+		for i, c := range r.contenders {
+			if f, measured := r.figure(s.name, c.name); measured {
+				row[0], row[i+1] = s.title, milliseconds(f.P50)+" / "+milliseconds(f.P99)
+			}
+		}
+		if row[0] != "" {
+			t.add(row...)
+		}
 	}
 	return t
 }

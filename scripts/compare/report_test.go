@@ -13,7 +13,7 @@ func sample() *results {
 		contenders: []contender{{name: fastQueueWAL, title: "FastQueue", release: "v1", ours: true}, {name: fastQueueWAL + baseSuffix, title: "base", release: "v0"},
 			{name: natsAlways, title: "NATS", release: "v2"}},
 		figures: map[string]map[string][]figure{
-			fastQueueWAL:              {sendsOne: {{Rate: 900, P50: 2 * time.Millisecond}}, sends1600: {{Rate: 12000}, {Rate: 14000}, {Rate: 20000, Failed: 2}}},
+			fastQueueWAL:              {sendsOne: {{Rate: 900, P50: 2 * time.Millisecond, P99: 9 * time.Millisecond}}, sends1600: {{Rate: 12000}, {Rate: 14000}, {Rate: 20000, Failed: 2}}},
 			fastQueueWAL + baseSuffix: {sendsOne: {{Rate: 1000, P50: time.Millisecond}}},
 			natsAlways:                {sends1600: {{Rate: 10000}}},
 		},
@@ -33,7 +33,7 @@ func TestTheReportJudgesTheGoals(t *testing.T) {
 		"1.50, **missed** by 20 %",  // time of a job with ten million ready messages
 		"3.00, **missed** by 140 %", // the same right after they were sent
 		"300.00, met",               // MB while they were sent
-		"12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
+		"2.00 ms / 9.00 ms", "12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report does not contain %q:\n%s", want, text)

@@ -27,16 +27,13 @@ type waitingFigure struct {
 // restarter is a system that can restart with its data.
 type restarter interface{ restart(context.Context) error }
 
-// measureWaiting measures 512 jobs at a time, first with an empty queue and then with each
-// number of ready messages.
+// measureWaiting measures FastQueue with 512 jobs at a time, first with an empty queue and then
+// with each number of ready messages.
 func (r *results) measureWaiting(ctx context.Context, o *options, work string, progress io.Writer) error {
 	if len(o.waiting) == 0 {
 		return nil
 	}
-	for _, c := range r.contenders {
-		if c.system == nil {
-			continue
-		}
+	for _, c := range r.ours() {
 		dir := filepath.Join(work, c.name)
 		err := running(ctx, c, dir, func() error { return r.measureBehind(ctx, o, c, progress) })
 		if err != nil {
