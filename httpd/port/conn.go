@@ -13,8 +13,8 @@ import (
 // readBuffer is large enough to read most requests with one system call.
 const readBuffer = 2 << 10
 
-// conn is a connection as net/http sees it. net/http never reads concurrently, but it can close the
-// connection from any goroutine.
+// conn is a connection as net/http sees it. net/http can close it from any goroutine. It calls Read
+// once at a time, but the Read that detects a disconnect overlaps with the handler and StateClosed.
 type conn struct {
 	net.Conn  // the socket
 	server    *Server
@@ -37,10 +37,10 @@ func (c *conn) enter(state http.ConnState) {
 		c.used.Store(true)
 		c.header.complete = true
 	case http.StateIdle:
-		c.forgetHeader()
+		c.resetHeader()
 		c.server.wait(c)
 	case http.StateClosed:
-		c.forgetHeader()
+		c.releaseHeader()
 		c.server.remove(c)
 	}
 }

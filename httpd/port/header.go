@@ -99,11 +99,16 @@ func (c *conn) growHeader(n int) int {
 	return 0
 }
 
-// forgetHeader must be called when the memory of the header is free again.
-func (c *conn) forgetHeader() {
+// releaseHeader must be called once, when the memory of the header is free again.
+func (c *conn) releaseHeader() {
 	if c.header.large {
 		c.server.largeHeaders.Add(-1)
 	}
+}
+
+// resetHeader prepares for the next header. No Read may be in progress in another goroutine.
+func (c *conn) resetHeader() {
+	c.releaseHeader()
 	c.header = header{}
 }
 

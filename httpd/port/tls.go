@@ -36,7 +36,7 @@ func (c *conn) negotiate() (io.Reader, error) {
 		c.server.Logger.Debug("TLS handshake failed", "from", c.RemoteAddr(), "error", err)
 		return nil, err
 	}
-	c.forgetHeader()
+	c.resetHeader()
 	c.tls = new(encrypted.ConnectionState())
 	c.encrypted.Store(encrypted)
 	return encrypted, nil
