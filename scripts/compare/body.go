@@ -1,11 +1,30 @@
 package main
 
-import "bytes"
+import (
+	"encoding/base64"
+	"math/rand/v2"
+)
 
 // bodyBytes is the size of each message body.
 const bodyBytes = 256
 
-// newBody returns plain text, which needs no escaping in JSON.
-func newBody() []byte {
-	return bytes.Repeat([]byte("fastqueue compares; "), bodyBytes/20+1)[:bodyBytes]
+// Bodies are parts of a random text, because equal bodies would favor systems that compress their
+// files. The text needs no escaping in JSON.
+var (
+	bodyText = randomText(1 << 20)
+	bodyData = []byte(bodyText)
+)
+
+func randomText(n int) string {
+	random := make([]byte, n)
+	for i := range random {
+		random[i] = byte(rand.Uint32())
+	}
+	return base64.RawURLEncoding.EncodeToString(random)
+}
+
+// someBody returns a random part of bodyText or bodyData, without a copy.
+func someBody[T string | []byte](of T) T {
+	start := rand.N(len(of) - bodyBytes)
+	return of[start : start+bodyBytes]
 }

@@ -133,7 +133,7 @@ func (f *fastQueue) connect(ctx context.Context, node int) (connection, error) {
 		return nil, err
 	}
 	_, err = c.Queue(ctx, f.queue) // the client connects with its first request
-	return &fastQueueConnection{client: c, queue: f.queue, body: string(newBody())}, err
+	return &fastQueueConnection{client: c, queue: f.queue}, err
 }
 
 // buildFastQueue builds FastQueue and returns its version.

@@ -11,18 +11,19 @@ import (
 type fastQueueConnection struct {
 	client *client.Client
 	queue  string
-	body   string
 }
 
 func (c *fastQueueConnection) send(ctx context.Context) error {
-	_, err := c.client.Send(ctx, c.queue, client.Message{Body: c.body})
+	_, err := c.client.Send(ctx, c.queue, client.Message{Body: someBody(bodyText)})
 	return err
 }
 
-func (c *fastQueueConnection) sendTen(ctx context.Context) error {
-	messages := make([]client.Message, ten)
+func (c *fastQueueConnection) sendTen(ctx context.Context) error { return c.sendBatch(ctx, ten) }
+
+func (c *fastQueueConnection) sendBatch(ctx context.Context, n int) error {
+	messages := make([]client.Message, n)
 	for i := range messages {
-		messages[i].Body = c.body
+		messages[i].Body = someBody(bodyText)
 	}
 	results, err := c.client.SendBatch(ctx, c.queue, messages)
 	for _, r := range results {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -174,35 +173,4 @@ func burst(ctx context.Context, callers []*caller) {
 	moment = time.Now()
 	close(start)
 	running.Wait()
-}
-
-// fill sends n messages as fast as possible.
-func (l *load) fill(ctx context.Context, n int) (peak int64, err error) {
-	connections, err := l.connect(ctx)
-	defer closeAll(connections)
-	if err != nil {
-		return 0, err
-	}
-	m, err := newMeter(l.system.processes())
-	if err != nil {
-		return 0, err
-	}
-	var left atomic.Int64
-	left.Store(int64(n))
-	var failed error
-	s, err := m.observe(func() {
-		var sending errgroup.Group
-		for _, c := range connections {
-			sending.Go(func() error {
-				for left.Add(-ten) >= 0 {
-					if err := c.sendTen(ctx); err != nil {
-						return err // the queue must contain exactly n messages
-					}
-				}
-				return nil
-			})
-		}
-		failed = sending.Wait()
-	})
-	return s.anonymous, errors.Join(err, failed)
 }

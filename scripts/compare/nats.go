@@ -214,7 +214,7 @@ func (n *natsCluster) connect(_ context.Context, node int) (connection, error) {
 		return nil, err
 	}
 	js, err := jetstream.New(conn)
-	return &natsConnection{conn: conn, js: js, stream: n.stream(), body: newBody()}, err
+	return &natsConnection{conn: conn, js: js, stream: n.stream()}, err
 }
 
 // buildNATS builds the server and returns its version.

@@ -12,7 +12,6 @@ type natsConnection struct {
 	conn   *nats.Conn
 	js     jetstream.JetStream
 	stream string // also the subject
-	body   []byte
 }
 
 func (c *natsConnection) send(ctx context.Context) error    { return c.publish(ctx, 1) }
@@ -24,7 +23,7 @@ func (c *natsConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]jetstream.PubAckFuture
 	for i := range n {
 		var err error
-		if sent[i], err = c.js.PublishAsync(c.stream, c.body); err != nil {
+		if sent[i], err = c.js.PublishAsync(c.stream, someBody(bodyData)); err != nil {
 			return err
 		}
 	}

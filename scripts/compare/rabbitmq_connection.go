@@ -17,7 +17,6 @@ type rabbitConnection struct {
 	conn    *amqp.Connection
 	channel *amqp.Channel
 	queue   string
-	message amqp.Publishing
 }
 
 func newRabbitConnection(conn *amqp.Connection, queue string) (*rabbitConnection, error) {
@@ -28,8 +27,7 @@ func newRabbitConnection(conn *amqp.Connection, queue string) (*rabbitConnection
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: newBody()}
-	return &rabbitConnection{conn: conn, channel: channel, queue: queue, message: message}, nil
+	return &rabbitConnection{conn: conn, channel: channel, queue: queue}, nil
 }
 
 func (c *rabbitConnection) send(ctx context.Context) error    { return c.publish(ctx, 1) }
@@ -39,8 +37,9 @@ func (c *rabbitConnection) sendTen(ctx context.Context) error { return c.publish
 func (c *rabbitConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]*amqp.DeferredConfirmation
 	for i := range n {
+		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: someBody(bodyData)}
 		var err error
-		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue, false, false, c.message); err != nil {
+		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue, false, false, message); err != nil {
 			return err
 		}
 	}

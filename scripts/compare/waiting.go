@@ -2,14 +2,20 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/fastqueue/fastqueue/client"
 )
 
 const (
-	fillers = 64 // connections that fill the queue
+	fillers = 6 // concurrent requests that fill the queue
 
 	restLimit  = 3 * time.Minute // maximum time for background work after the messages were sent
 	restWindow = 5 * time.Second // interval in which idle servers use less than a fifth of a CPU
@@ -23,9 +29,6 @@ type waitingFigure struct {
 	filling int64         // highest RssAnon of all nodes during the sends, in bytes
 	restart time.Duration // time from the stop until all nodes are ready again, or 0
 }
-
-// restarter is a system that can restart with its data.
-type restarter interface{ restart(context.Context) error }
 
 // measureWaiting measures FastQueue with 512 jobs at a time, first with an empty queue and then
 // with each number of ready messages.
@@ -44,7 +47,8 @@ func (r *results) measureWaiting(ctx context.Context, o *options, work string, p
 }
 
 func (r *results) measureBehind(ctx context.Context, o *options, c contender, progress io.Writer) error {
-	leader, err := c.system.newQueue(ctx)
+	f := c.system.(*fastQueue)
+	leader, err := f.newQueue(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,9 +65,8 @@ func (r *results) measureBehind(ctx context.Context, o *options, c contender, pr
 			return nil
 		}
 		if n > there {
-			fill := &load{system: c.system, disk: r.disk, leader: leader, shape: shape{clients: fillers}}
 			began := time.Now()
-			if w.filling, err = fill.fill(ctx, n-there); err != nil {
+			if w.filling, err = f.fill(ctx, n-there); err != nil {
 				return fmt.Errorf("fill: %w", err)
 			}
 			fmt.Fprintf(progress, "%s: %d messages sent in %.0f s\n", c.title, n, time.Since(began).Seconds())
@@ -78,15 +81,44 @@ func (r *results) measureBehind(ctx context.Context, o *options, c contender, pr
 		if err := jobs(); err != nil {
 			return err
 		}
-		if s, ok := c.system.(restarter); ok && n > 0 {
+		if n > 0 {
 			began := time.Now()
-			if err := s.restart(ctx); err != nil {
+			if err := f.restart(ctx); err != nil {
 				return fmt.Errorf("restart: %w", err)
 			}
 			r.waiting[c.name][len(r.waiting[c.name])-1].restart = time.Since(began)
 		}
 	}
 	return nil
+}
+
+// fill sends n messages as fast as possible. It returns the highest RssAnon of the nodes.
+func (f *fastQueue) fill(ctx context.Context, n int) (peak int64, err error) {
+	m, err := newMeter(f.running)
+	if err != nil {
+		return 0, err
+	}
+	c := &fastQueueConnection{client: f.admin, queue: f.queue}
+	var sending errgroup.Group
+	var taken atomic.Int64
+	var failed error
+	s, err := m.observe(func() {
+		for range fillers {
+			sending.Go(func() error {
+				for {
+					left := n - int(taken.Add(client.MaxBatch)-client.MaxBatch)
+					if left <= 0 {
+						return nil
+					}
+					if err := c.sendBatch(ctx, min(left, client.MaxBatch)); err != nil {
+						return err // the queue must contain exactly n messages
+					}
+				}
+			})
+		}
+		failed = sending.Wait()
+	})
+	return s.anonymous, errors.Join(err, failed)
 }
 
 // rest waits until the servers are idle and returns how long that took.
