@@ -159,7 +159,7 @@ func (n *Node) Get(path string) (int, string, error) {
 
 // WaitReady waits until the node accepts requests.
 func (n *Node) WaitReady(ctx context.Context) error {
-	return Until(ctx, Timeout, n.Name+" is ready", func() error {
+	return Until(ctx, CatchUpTimeout, n.Name+" is ready", func() error {
 		if !n.Running() {
 			return Permanent(errors.New("the process exited: " + n.Process().Result()))
 		}

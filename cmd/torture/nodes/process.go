@@ -118,7 +118,7 @@ func (p *Process) LastOutput() string {
 
 // WaitOutput waits until the output contains text.
 func (p *Process) WaitOutput(ctx context.Context, text string) error {
-	return Until(ctx, Timeout, p.Name+" prints "+text, func() error {
+	return Until(ctx, CatchUpTimeout, p.Name+" prints "+text, func() error {
 		ended := p.Exited() // checked first, because the last output may come just before the exit
 		switch {
 		case strings.Contains(p.Output(), text):

@@ -10,6 +10,10 @@ import (
 // Timeout is the default time limit for events that normally take a second or two.
 const Timeout = 30 * time.Second
 
+// CatchUpTimeout is the time limit for a node that must apply the entries that it has missed. The
+// clients keep adding entries, and they can use all CPUs.
+const CatchUpTimeout = 2 * time.Minute
+
 const pollInterval = 10 * time.Millisecond
 
 // permanentError ends the wait of Until.
