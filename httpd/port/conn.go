@@ -52,8 +52,14 @@ func (c *conn) handle(w http.ResponseWriter, r http.Request) {
 		c.abort()
 		return
 	}
+	if c.header.lines+len(r.Trailer) > 1+maxHeaderLines { // each announced name takes as much memory as a line
+		_ = c.reject(http.StatusRequestHeaderFieldsTooLarge) // net/http finds the connection closed
+		return
+	}
+	if r.ContentLength > 0 {
+		c.bodyLeft = r.ContentLength
+	}
 	if r.ContentLength != 0 {
-		c.bodyLeft = max(r.ContentLength, 0)
 		r.Body = &body{ReadCloser: r.Body, conn: c}
 	}
 	r.TLS = c.tls

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -69,7 +70,8 @@ func TestSlowClientsAreDisconnected(t *testing.T) {
 			if _, err := io.WriteString(conn, c.raw); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := io.Copy(io.Discard, conn); err != nil { // until the server closes the connection, or the deadline of the test
+			// A reset means that the time was over before the server read the request.
+			if _, err := io.Copy(io.Discard, conn); err != nil && !errors.Is(err, syscall.ECONNRESET) {
 				t.Error(err)
 			}
 		})

@@ -3,6 +3,7 @@ package port
 import (
 	"bufio"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,29 @@ func TestHeaderLinesAreLimited(t *testing.T) {
 		if len(got) != c.want+1 || got[c.want] != "431 Request Header Fields Too Large" {
 			t.Errorf("%s: %q", name, got)
 		}
+	}
+}
+
+// net/http keeps a map entry for each name in the line Trailer, so each one counts as a line.
+func TestTrailerNamesAreLimited(t *testing.T) {
+	_, address := newServer(t, echo, nil)
+	for names, want := range map[int]string{3: "200 OK", maxHeaderLines: "431 "} {
+		trailer := "Trailer: X"
+		for i := 1; i < names; i++ {
+			trailer += ",X" + strconv.Itoa(i)
+		}
+		got := responsesTo(t, address, post+"Transfer-Encoding: chunked\r\n"+trailer+"\r\n\r\n0\r\n\r\n")
+		if len(got) != 1 || !strings.HasPrefix(got[0], want) {
+			t.Errorf("%d names: %q, want %s", names, got, want)
+		}
+	}
+}
+
+// net/http gives this request an unknown length and no body, and reads on while the handler runs.
+func TestPrefaceOfHTTP2(t *testing.T) {
+	_, address := newServer(t, echo, nil)
+	if got := responsesTo(t, address, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"); len(got) != 1 {
+		t.Errorf("%q, want one response", got)
 	}
 }
 
