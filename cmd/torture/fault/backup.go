@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/history"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
@@ -45,12 +47,20 @@ func (f backup) Inject(ctx context.Context, s *Scene) (e Evidence, err error) {
 	return e, os.RemoveAll(dir)
 }
 
+// download retries while the node is unavailable, because it can still lag after an earlier fault.
 func download(ctx context.Context, from *nodes.Node, path string) error {
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
-	return errors.Join(from.API().Backup(ctx, file, false), file.Close())
+	err = nodes.Until(ctx, nodes.Timeout, from.Name+" sends a backup", func() error {
+		err := from.API().Backup(ctx, file, false)
+		if e, ok := errors.AsType[*client.Error](err); err == nil || ok && e.Status == http.StatusServiceUnavailable {
+			return err
+		}
+		return nodes.Permanent(err)
+	})
+	return errors.Join(err, file.Close())
 }
 
 // restore starts a cluster of one node from a backup, records its messages and stops it.
