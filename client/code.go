@@ -8,7 +8,7 @@ const (
 	CodeQueueExists        = "queue_exists"
 	CodeQueueFull          = "queue_full"             // the queue has max_length messages
 	CodeKeyReused          = "idempotency_key_reused" // send only: another send had this key
-	CodeMessageNotFound    = "message_not_found"      // it is deleted
+	CodeMessageNotFound    = "message_not_found"      // it is deleted, or in another queue
 	CodeReceiptSuperseded  = "receipt_superseded"     // another consumer has received the message since
 	CodeMessageNotLeased   = "message_not_leased"     // the message was returned or is dead, so its lease cannot be renewed
 	CodeTaskRunning        = "task_running"           // the queue has another task that has not ended

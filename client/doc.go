@@ -27,8 +27,8 @@
 // by then. Config.RetryTimeout limits the retries.
 //
 // If no node can tell whether a request had an effect, the error is an *Error with the Outcome
-// Unknown. It is safe to delete a message again, and status 404 then means that it is deleted. To
-// send a message again, use an IdempotencyKey of your own.
+// Unknown. It is safe to delete a message again, and CodeMessageNotFound then means that it has left
+// the queue. To send a message again, use an IdempotencyKey of your own.
 //
 // # HTTPS
 //

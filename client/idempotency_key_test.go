@@ -209,10 +209,12 @@ func TestUnknownOutcomeAfterFailedRetries(t *testing.T) {
 	}
 }
 
+// A retry that finds no message proves no delete, because the message may have moved to another queue.
 func TestDeletesAreRetried(t *testing.T) {
 	f, c := newForgetful(t, lost)
-	if err := c.Delete(t.Context(), "q", "h"); err != nil {
-		t.Errorf("a delete whose answer was lost: %v", err)
+	err := c.Delete(t.Context(), "q", "h")
+	if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeMessageNotFound || e.Outcome != Unknown {
+		t.Errorf("a delete whose response was lost: %v, want an unknown outcome", err)
 	}
 	f.next(true, refused)
 	if err := c.Delete(t.Context(), "q", "h"); OutcomeOf(err) != NotApplied || err == nil {
@@ -221,7 +223,7 @@ func TestDeletesAreRetried(t *testing.T) {
 	for again, script := range map[bool][]fate{false: {lost}, true: {}} {
 		f.next(again, script...)
 		results, err := c.DeleteBatch(t.Context(), "q", []string{"h", "i"})
-		if err != nil || (results[0].Err != nil) != again || OutcomeOf(results[1].Err) != NotApplied || results[1].Err == nil {
+		if err != nil || results[0].Err == nil || (OutcomeOf(results[0].Err) == NotApplied) != again || OutcomeOf(results[1].Err) != NotApplied || results[1].Err == nil {
 			t.Errorf("a batch of which the first message is gone: %+v, %v", results, err)
 		}
 	}

@@ -110,8 +110,8 @@ func (w *worker) retry(jobs context.Context, what string, request func() error) 
 	unsure := false // an earlier attempt may have been applied
 	for pause := firstPause; ; pause = min(2*pause, longestReceivePause) {
 		err := request()
-		if e, ok := errors.AsType[*Error](err); err == nil || ok && unsure && e.Code == CodeMessageNotFound {
-			return nil
+		if e, ok := errors.AsType[*Error](err); err == nil || ok && (unsure || e.Outcome == Unknown) && e.Code == CodeMessageNotFound {
+			return nil // the message has left the queue
 		}
 		w.o.OnError(fmt.Errorf("%s: %w", what, err))
 		if isFinal(err) || isRejected(err) || time.Since(finished) > w.o.VisibilityTimeout || !pauseAfter(jobs, err, pause) {

@@ -69,6 +69,9 @@ type FollowUp struct {
 // Delete deletes a received message. It fails with status 404 if the message was deleted before, or
 // if another consumer has received it since. Concurrent calls for one queue share requests.
 //
+// If a response is lost and the retry finds no message, the error has CodeMessageNotFound and the
+// outcome Unknown: the first attempt has deleted the message, unless it has moved to another queue.
+//
 // With follow-up messages, at most MaxFollowUps, the cluster deletes the message and sends the others
 // in one step. If it cannot send one of them, it changes nothing. Retries have the same idempotency key.
 func (c *Client) Delete(ctx context.Context, queue, receiptHandle string, followUps ...FollowUp) error {
@@ -96,16 +99,15 @@ func (c *Client) Cancel(ctx context.Context, queue string, m Ref) error {
 	return c.combine(ctx, operation{queue, deleteMessage, m.repeatable()}, e).Err
 }
 
-// deleted interprets the error of a delete after its retries. If the message does not exist, an
-// earlier attempt has deleted it. With an idempotency key, the cluster would have returned the result
-// of that attempt, so another client has deleted it. If another consumer has it, no attempt has
-// deleted it or can still do so.
+// deleted sets the outcome of a delete that failed after retries. If the queue does not have the
+// message, an earlier attempt has deleted it, or it has moved. With an idempotency key, the cluster
+// would have returned the result of that attempt. If another consumer has it, no attempt can delete it.
 func (r *call) deleted(err error) error {
 	e, ok := errors.AsType[*Error](err)
 	switch {
 	case !ok || r.doubt.IsZero():
 	case e.Code == CodeMessageNotFound && r.key == "":
-		return nil
+		e.Outcome = Unknown
 	case e.Code == CodeMessageNotFound, e.Code == CodeReceiptSuperseded:
 		e.Outcome = NotApplied
 	}

@@ -523,3 +523,17 @@ func TestLimitEndsWork(t *testing.T) {
 		}
 	})
 }
+
+// After a lost response, the retry of a delete finds no message. The worker has nothing left to do.
+func TestWorkerAcceptsThatAMessageHasLeft(t *testing.T) {
+	for outcome, wantErrors := range map[Outcome]int{Unknown: 0, NotApplied: 1} {
+		reported := 0
+		w := &worker{o: WorkerOptions{OnError: func(error) { reported++ }}}
+		err := w.retry(t.Context(), "delete", func() error {
+			return &Error{Status: http.StatusNotFound, Code: CodeMessageNotFound, Outcome: outcome}
+		})
+		if reported != wantErrors || (err == nil) != (wantErrors == 0) {
+			t.Errorf("outcome %s: %d errors reported and %v returned, want %d", outcome, reported, err, wantErrors)
+		}
+	}
+}

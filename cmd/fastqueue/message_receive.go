@@ -186,6 +186,11 @@ func (o *receiveOptions) receiveOnce(c *cobra.Command, api *client.Client, queue
 	if err != nil {
 		return deliveries, partly(fmt.Errorf("delete received messages from %s: %w", queue, err))
 	}
+	for i, r := range results {
+		if e, ok := errors.AsType[*client.Error](r.Err); ok && e.Code == client.CodeMessageNotFound && e.Outcome == client.Unknown {
+			results[i].Err = nil // a response was lost, and the message has left the queue
+		}
+	}
 	return deliveries, entryErrors("delete from "+queue, ids, results)
 }
 
