@@ -9,7 +9,7 @@ import (
 // checkLost finds acknowledged messages that are missing although no delete can have removed them
 // (I1).
 func (c *check) checkLost(s *Send) {
-	if !s.stored() || c.h.queues[s.Queue].Unique || c.mayHaveExpired(s) {
+	if !s.stored() || c.h.queues[s.Queue].Unique || c.mayHaveExpired(s, c.lastReceive[s.Queue]) {
 		return
 	}
 	for _, m := range c.byBody[s.Body] {
@@ -105,7 +105,7 @@ func (c *check) checkWrongRejection(m *message) {
 			continue
 		}
 		gone := slices.ContainsFunc(m.deletes, func(o *Delete) bool { return o != d && o.Outcome != Rejected && o.Start.Before(d.End) })
-		if !gone && !c.mayHaveLeft(m, d.Of.Of.Queue) {
+		if !gone && !c.mayHaveLeft(m, d.Of.Of.Queue) && !c.mayHaveExpired(c.sendOf(m.body), d.End) {
 			c.violation(WrongRejection, m, "was reported as missing, although no client had deleted it")
 		}
 	}

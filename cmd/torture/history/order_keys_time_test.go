@@ -183,6 +183,13 @@ func TestFindingsAboutOrderKeysAndTime(t *testing.T) {
 			s.sendTo("short-lived", "a", "1", "", 0)
 			s.work("short-lived", 50)
 		}, Lost},
+		{"disappeared between a receive and its delete", func(s *story) {
+			s.sendTo("short-lived", "a", "1", "", 0)
+			d := &Delivery{Body: "a", MessageID: "1"}
+			s.receives(59, 59.5, d)
+			d.Of.Queue = "short-lived"
+			s.delete(d, 60, 61, Rejected).Code = client.CodeMessageNotFound
+		}, ""},
 		{"received long after its retention", func(s *story) {
 			s.sendTo("short-lived", "a", "1", "", 0)
 			s.work("short-lived", 120, &Delivery{Body: "a", MessageID: "1"})

@@ -6,10 +6,10 @@ import "time"
 // after half a minute.
 const clockLag = 40 * time.Second
 
-// mayHaveExpired reports whether a message may have been old enough to disappear before its queue was empty.
-func (c *check) mayHaveExpired(s *Send) bool {
+// mayHaveExpired reports whether a message may have been old enough to disappear at a time.
+func (c *check) mayHaveExpired(s *Send, at time.Time) bool {
 	retention := c.h.queues[s.Queue].Retention
-	return retention > 0 && c.lastReceive[s.Queue].Sub(s.Start) >= minDuration(retention)
+	return retention > 0 && at.Sub(s.Start) >= minDuration(retention)
 }
 
 // checkExpiry finds messages that were received although they must have disappeared (I18).

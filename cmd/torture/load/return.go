@@ -41,7 +41,7 @@ func (w *worker) returnMessage(ctx context.Context, d *history.Delivery, o clien
 	case o.Delay != nil:
 		record.Lease = *o.Delay
 	case r.Failed && !r.Dead:
-		record.Lease = min(time.Second<<(d.Count-1), maxRetryDelay)
+		record.Lease = min(time.Second<<min(d.Count-1, 10), maxRetryDelay) // a larger shift could overflow
 	}
 	record.Outcome, _ = w.outcomeOf("return", err, messageCodes())
 	w.history.AddChange(record)
