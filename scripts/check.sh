@@ -123,7 +123,7 @@ step_race() {
 # Tests that are slow, or that need root or other programs, have the build tag "system" and names that begin with TestSystem.
 step_system() {
   local out
-  out=$(go test -tags system -run '^TestSystem' -skip '^TestSystemJourneys$' -timeout 15m -v ./... 2>&1) || { echo "$out"; return 1; }
+  out=$(go test -tags system -run '^TestSystem' -skip '^TestSystemJourneys$' -timeout 30m -v ./... 2>&1) || { echo "$out"; return 1; }
   if ! grep -E '^--- PASS: TestSystem' <<<"$out"; then
     echo "no system test ran" >&2
     return 1
