@@ -30,7 +30,7 @@ func killLeaders(t *testing.T, kills int) {
 	logStores(t, func(t *testing.T, logStore string) {
 		change := func(c *Config) { c.SnapshotEntries, c.TrailingLogs = 300, 100 } // so that snapshots contain stored results
 		virtual(t, logStore, 3, change, func(c *virtualCluster) {
-			c.network.delay = 2 * time.Millisecond
+			c.network.change(func() { c.network.delay = 2 * time.Millisecond })
 			k := &killing{c: c, stored: map[string]int{}}
 			c.propose(0, createQueueCommand("q"))
 			for round := range (kills + 1) / 2 { // half of them with each log store
