@@ -23,8 +23,8 @@ func randomText(n int) string {
 	return base64.RawURLEncoding.EncodeToString(random)
 }
 
-// someBody returns a random part of bodyText or bodyData, without a copy.
-func someBody[T string | []byte](of T) T {
+// randomBody returns a random part of bodyText or bodyData, without a copy.
+func randomBody[T string | []byte](of T) T {
 	start := rand.N(len(of) - bodyBytes)
 	return of[start : start+bodyBytes]
 }

@@ -14,7 +14,7 @@ type fastQueueConnection struct {
 }
 
 func (c *fastQueueConnection) send(ctx context.Context) error {
-	_, err := c.client.Send(ctx, c.queue, client.Message{Body: someBody(bodyText)})
+	_, err := c.client.Send(ctx, c.queue, client.Message{Body: randomBody(bodyText)})
 	return err
 }
 
@@ -23,7 +23,7 @@ func (c *fastQueueConnection) sendTen(ctx context.Context) error { return c.send
 func (c *fastQueueConnection) sendBatch(ctx context.Context, n int) error {
 	messages := make([]client.Message, n)
 	for i := range messages {
-		messages[i].Body = someBody(bodyText)
+		messages[i].Body = randomBody(bodyText)
 	}
 	results, err := c.client.SendBatch(ctx, c.queue, messages)
 	for _, r := range results {

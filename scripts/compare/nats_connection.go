@@ -23,7 +23,7 @@ func (c *natsConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]jetstream.PubAckFuture
 	for i := range n {
 		var err error
-		if sent[i], err = c.js.PublishAsync(c.stream, someBody(bodyData)); err != nil {
+		if sent[i], err = c.js.PublishAsync(c.stream, randomBody(bodyData)); err != nil {
 			return err
 		}
 	}

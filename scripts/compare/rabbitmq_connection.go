@@ -37,7 +37,7 @@ func (c *rabbitConnection) sendTen(ctx context.Context) error { return c.publish
 func (c *rabbitConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]*amqp.DeferredConfirmation
 	for i := range n {
-		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: someBody(bodyData)}
+		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: randomBody(bodyData)}
 		var err error
 		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue, false, false, message); err != nil {
 			return err
