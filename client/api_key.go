@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// APIKey is a credential for programs. It belongs to no user.
+// APIKey is a credential for programs. The keys that admins create belong to no user.
 type APIKey struct {
 	ID        string     `json:"id"`
 	Name      string     `json:"name"`
@@ -20,6 +20,9 @@ type APIKey struct {
 	Expires   *time.Time `json:"expires"`    // nil: never
 	LastUsed  *time.Time `json:"last_used"`  // to the hour; nil: never
 	Expired   bool       `json:"expired,omitempty"`
+
+	// Owner is the user whose rights the key has, and with whom it is deleted. It is empty for most keys.
+	Owner string `json:"owner,omitempty"`
 
 	// The same key in the form that Amazon SQS clients need. Only in the result of CreateAPIKey.
 	AccessKeyID     string `json:"access_key_id,omitempty"`

@@ -52,6 +52,11 @@ type Config struct {
 	// Transport sends the requests, and then TLS has no effect. nil means a new http.Transport with
 	// keep-alive connections.
 	Transport http.RoundTripper
+
+	// Patience is used if RetryTimeout is 0.
+	//
+	// Deprecated: Use RetryTimeout.
+	Patience time.Duration
 }
 
 // Client talks to a FastQueue cluster. It is safe for concurrent use.
@@ -91,7 +96,7 @@ func New(c Config) (*Client, error) {
 	cl := &Client{
 		bases:    bases,
 		timeout:  timeout,
-		retryFor: c.RetryTimeout,
+		retryFor: c.retryTimeout(),
 		http:     &http.Client{Transport: transport, CheckRedirect: doNotFollow},
 		sessions: newSession(&c),
 

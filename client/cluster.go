@@ -24,6 +24,9 @@ type Cluster struct {
 	// StateHashes are the hashes of the node's state, at the latest multiples of 1,000 log entries
 	// and now.
 	StateHashes []StateHash `json:"state_hashes"`
+
+	// Deprecated: Use LeaderLastContactMs.
+	AgeMs int64 `json:"age_ms"`
 }
 
 // StateHash is the hash of the results of all log entries before an index. Nodes with different
@@ -56,20 +59,23 @@ type Member struct {
 
 	Started        *time.Time `json:"started"`           // of its process; nil: it has never responded
 	DiskWriteP99Ms float64    `json:"disk_write_p99_ms"` // of its last 500 writes to the Raft log
+
+	// Deprecated: The certificates of the cluster port do not expire, so this is zero.
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
 }
 
 // Cluster returns the cluster as one node sees it. It needs no leader, but the data may be old.
 func (c *Client) Cluster(ctx context.Context) (Cluster, error) {
 	var v Cluster
 	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster", out: &v, repeatable: true})
-	return v, err
+	return v.withAge(), err
 }
 
 // ClusterNow returns the cluster with fresh data from all members. It needs a leader.
 func (c *Client) ClusterNow(ctx context.Context) (Cluster, error) {
 	var v Cluster
 	err := c.do(ctx, call{method: http.MethodGet, path: "/cluster?consistency=linearizable", out: &v, repeatable: true})
-	return v, err
+	return v.withAge(), err
 }
 
 // RemoveMember removes a node from the cluster. It fails with status 409 if the cluster would lose

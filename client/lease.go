@@ -35,7 +35,7 @@ func (w *worker) work(jobs context.Context, l leased) (deleted bool) {
 	case lost:
 		w.o.OnError(fmt.Errorf("job of message %s, which another worker can receive: %w", l.MessageID, err))
 	default:
-		o := returnAfter(err)
+		o := w.o.withBackoff(returnAfter(err), &l.Delivery)
 		if o.Error != "" {
 			w.o.OnError(fmt.Errorf("job of message %s: %w", l.MessageID, err))
 		}

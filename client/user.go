@@ -14,6 +14,13 @@ type User struct {
 	Username string    `json:"username"`
 	Can      []string  `json:"can"` // rights, such as "manage orders-*"
 	Created  time.Time `json:"created,omitzero"`
+
+	// Deprecated: Use Can.
+	Role Role `json:"role"`
+	// APIKeys is the number of API keys that the user owns.
+	//
+	// Deprecated: Use Client.APIKeys.
+	APIKeys int64 `json:"api_keys"`
 }
 
 // Caller is the user or the API key whose credential a client has.
@@ -82,14 +89,14 @@ type passwordReset struct {
 func newPasswordOf(username, password string) passwordReset { return passwordReset{username, password} }
 
 // DeleteUser deletes a user with its logins. It needs the password of the user, and RemoveUser does not.
-// Queues and API keys belong to nobody, so they stay.
+// Queues stay, and so do API keys unless the user is their Owner.
 func (c *Client) DeleteUser(ctx context.Context, username, password string) error {
 	in := credentials{Username: username, Password: password}
 	return c.do(ctx, call{method: http.MethodPost, path: "/auth/delete", in: in, anonymous: true})
 }
 
 // RemoveUser deletes a user with its logins (admins only). APIKeys returns the keys that the user has
-// created, which keep working.
+// created, which keep working unless the user is their Owner.
 func (c *Client) RemoveUser(ctx context.Context, username string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: "/auth/users/" + url.PathEscape(username)})
 }
@@ -99,6 +106,9 @@ func (c *Client) Users(ctx context.Context) iter.Seq2[User, error] {
 	return pages(ctx, c, "/auth/users", nil, func(p *struct {
 		Users []User `json:"users"`
 	}) []User {
+		for i, u := range p.Users {
+			p.Users[i] = u.withRole()
+		}
 		return p.Users
 	}, func(u User) string { return u.Username })
 }

@@ -50,6 +50,16 @@ type WorkerOptions struct {
 	// OnError is called for failed jobs and requests, after which Work continues. Several
 	// goroutines may call it at the same time.
 	OnError func(error)
+
+	// Batch is the largest number of messages in one receive. 0 means MaxBatch.
+	//
+	// Deprecated: Work chooses the number from Concurrency and the duration of the jobs.
+	Batch int
+	// Backoff returns the time until the message of a failed job is ready again. receiveCount is 1
+	// the first time. nil means the retry delay of the queue.
+	//
+	// Deprecated: Set the RetryDelay of the queue, or return RetryAfter from the job.
+	Backoff func(receiveCount int) time.Duration
 }
 
 // withDefaults returns the options with their defaults.
@@ -185,7 +195,7 @@ func (w *worker) receiveNext(ctx context.Context, most int) ([]Delivery, error) 
 		}
 	}
 	return w.c.Receive(ctx, w.queue, ReceiveOptions{
-		Max: most, Wait: w.o.Wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
+		Max: w.o.batchOf(most), Wait: w.o.Wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
 	})
 }
 
