@@ -16,7 +16,7 @@ import (
 // at MaxLevel.
 const (
 	MinLevel = 1 // the lowest level that this version supports
-	MaxLevel = 1 // the highest level that this version supports
+	MaxLevel = 2 // the highest level that this version supports
 )
 
 // unknownLevel is the level of fields that this version does not know.
@@ -115,6 +115,10 @@ func Known(command []byte, level uint32) bool {
 
 // Level returns the level of the cluster.
 func (f *FSM) Level() uint32 { return f.level.Load() }
+
+// hasLevel reports whether the cluster has reached a level. A decision that changes without a new field of a command must ask,
+// because older members apply the same entry, and so must everything that writes a new field to a result or a record.
+func (s *state) hasLevel(level uint32) bool { return s.cluster.GetLevel() >= level }
 
 // applyRaiseLevel raises the level of the cluster, unless a member does not support the new one.
 func (s *state) applyRaiseLevel(c *fsmpb.RaiseLevel) *fsmpb.Result {

@@ -62,7 +62,6 @@ func TestNewerCommandsStopAReplica(t *testing.T) {
 	}
 }
 
-// TestLevelOfAField uses a message with the option level, which the log does not have yet.
 func TestLevelOfAField(t *testing.T) {
 	options := &descriptorpb.FieldOptions{}
 	proto.SetExtension(options, fsmpb.E_Level, uint32(2))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"strconv"
 	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -102,6 +103,8 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_InitCluster:
 		return "create_cluster", op.InitCluster.Member.Id
+	case *fsmpb.Command_RaiseLevel:
+		return "raise_level", strconv.Itoa(int(op.RaiseLevel.Level))
 	case *fsmpb.Command_PutMember:
 		if !m.member[op.PutMember.Member.Id] {
 			return "join", op.PutMember.Member.Id

@@ -99,13 +99,19 @@ func (s *speaker) numbered(t *rapid.T) *fsmpb.Session {
 	return n
 }
 
+func modelMember(id string) *fsmpb.Member {
+	return &fsmpb.Member{Id: id, MinLevel: MinLevel, MaxLevel: MaxLevel}
+}
+
 func (s *speaker) memberCommand(t *rapid.T) *fsmpb.Command {
 	member := one(t, "member", []string{"n", "n", "m"})
-	switch draw(t, "member command", 0, 9) {
+	switch draw(t, "member command", 0, 10) {
 	case 0:
 		return &fsmpb.Command{Op: &fsmpb.Command_RemoveMember{RemoveMember: &fsmpb.RemoveMember{Id: member}}}
 	case 1, 2:
-		return &fsmpb.Command{Op: &fsmpb.Command_PutMember{PutMember: &fsmpb.PutMember{Member: &fsmpb.Member{Id: member}}}}
+		return &fsmpb.Command{Op: &fsmpb.Command_PutMember{PutMember: &fsmpb.PutMember{Member: modelMember(member)}}}
+	case 3:
+		return &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: uint32(draw(t, "level", MinLevel, MaxLevel))}}}
 	}
 	return &fsmpb.Command{Op: &fsmpb.Command_RegisterSession{RegisterSession: &fsmpb.RegisterSession{
 		Member: member, Index: uint32(draw(t, "index", 0, MaxSessionsPerMember)), Nonce: one(t, "nonce", []string{"x", "y"}),

@@ -69,7 +69,8 @@ func newComparison(t *rapid.T) *comparison {
 	m := newModel()
 	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}}
 	c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: MaxLevel, Id: "c"}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k"}}}, AdminName: "admin", Member: &fsmpb.Member{Id: "n"},
+		Cluster: &fsmpb.Cluster{Level: uint32(draw(t, "level", MinLevel, MaxLevel)), Id: "c"},
+		Keys:    &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k"}}}, AdminName: "admin", Member: modelMember("n"),
 	}}}})
 	for range 3 {
 		r := &modelReplica{fs: vfs.NewCrashableMem()}

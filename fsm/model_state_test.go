@@ -22,6 +22,9 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 		m.wantDeliverable(t, f, name, q)
 	}
 	m.wantGroups(t, f)
+	if f.Level() != m.level {
+		t.Fatalf("the level is %d, the model's %d", f.Level(), m.level)
+	}
 	if f.Now() != m.now {
 		t.Fatalf("the clock is %d, the model's %d", f.Now(), m.now)
 	}

@@ -14,6 +14,7 @@ import (
 // knows the codes of errors but not their texts.
 type model struct {
 	now    int64
+	level  uint32 // of the cluster
 	nextID uint64
 	sent   uint64                 // messages of all queues
 	moved  int                    // bytes that the current entry has moved, with at least 1,048 for each message

@@ -19,7 +19,13 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 			return coded(CodeInvalid)
 		}
 		m.register(op.InitCluster.AdminName, []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}})
-		m.member[op.InitCluster.Member.Id] = true
+		m.member[op.InitCluster.Member.Id], m.level = true, op.InitCluster.Cluster.Level
+		return &fsmpb.Result{}
+	case *fsmpb.Command_RaiseLevel: // all members of the model support all levels
+		if op.RaiseLevel.Level <= m.level {
+			return coded(CodeInvalid)
+		}
+		m.level = op.RaiseLevel.Level
 		return &fsmpb.Result{}
 	case *fsmpb.Command_PutMember:
 		m.member[op.PutMember.Member.Id] = true

@@ -14,17 +14,26 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-var record = flag.Bool("record", false, "write the recorded log anew")
+var record = flag.Bool("record", false, "write the recorded log of a release with a new level")
 
-// recordedLog has the entries of the scenarios, each after the state hash that follows it. An empty line starts a new log.
-const recordedLog = "testdata/recorded.log"
-
-// TestRecordedLog applies the log of an earlier version and compares the state hashes. A replica with another hash would stop
-// during an upgrade. Until the first release, a changed format only needs: go test ./fsm -run TestRecordedLog -record
+// TestRecordedLog applies the logs of releases and compares the state hashes. A replica with another hash would stop during an
+// upgrade. A log is never recorded again. A release with a new level adds its own: go test ./fsm -run TestRecordedLog -record
 func TestRecordedLog(t *testing.T) {
 	if *record {
 		recordLog(t)
 	}
+	logs, err := filepath.Glob("testdata/recorded*.log")
+	if err != nil || len(logs) == 0 {
+		t.Fatalf("no recorded logs: %v", err)
+	}
+	for _, recordedLog := range logs {
+		replayRecorded(t, recordedLog)
+	}
+}
+
+// replayRecorded reads a file with the entries of the scenarios, each after the state hash that follows it. An empty line starts
+// a new log.
+func replayRecorded(t *testing.T, recordedLog string) {
 	file, err := os.Open(recordedLog)
 	if err != nil {
 		t.Fatal(err)
@@ -54,6 +63,10 @@ func TestRecordedLog(t *testing.T) {
 }
 
 func recordLog(t *testing.T) {
+	recordedLog := fmt.Sprintf("testdata/recorded-level-%d.log", MaxLevel)
+	if _, err := os.Stat(recordedLog); err == nil {
+		t.Fatalf("%s exists, and the log of a release never changes", recordedLog)
+	}
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil {
 		t.Fatal(err)

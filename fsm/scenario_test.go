@@ -176,13 +176,15 @@ type scenario struct {
 	tasks    []uint64        // t1 is the first
 }
 
-func newScenario(t *testing.T) *scenario {
+func newScenario(t *testing.T) *scenario { return newScenarioAt(t, MaxLevel) }
+
+func newScenarioAt(t *testing.T, level uint32) *scenario {
 	s := &scenario{t: t, fsm: openTestFSM(t, vfs.NewMem(), 512), now: 1_000_000, messages: map[uint64]string{}}
 	s.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster:   &fsmpb.Cluster{Level: MaxLevel, Id: "c1"},
+		Cluster:   &fsmpb.Cluster{Level: level, Id: "c1"},
 		Keys:      &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k1", Secret: []byte("secret")}}, ReceiptKey: []byte("receipt key")},
 		AdminName: "admin", AdminPasswordHash: "hash",
-		Member: &fsmpb.Member{Id: "n1-1", Name: "n1"},
+		Member: &fsmpb.Member{Id: "n1-1", Name: "n1", MinLevel: MinLevel, MaxLevel: MaxLevel},
 	}}})
 	s.admin = &fsmpb.Principal{User: 1, Version: 1, Name: "admin"}
 	s.caller = s.admin
@@ -289,6 +291,8 @@ func (s *scenario) command(line string) string {
 		return s.registerSession(args[0], a)
 	case "tick":
 		return s.tick(args[0])
+	case "start-at-level", "raise-level":
+		return s.levelCommand(verb, args[0])
 	case "show":
 		return s.show(args[0])
 	case "create-queue":

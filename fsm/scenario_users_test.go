@@ -13,7 +13,20 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// This file has the scenario commands for users, logins, rights, API keys and join tokens.
+// This file has the scenario commands for users, logins, rights, API keys, join tokens and the level.
+
+// levelCommand raises the level, or as the first command of a file starts the cluster below MaxLevel.
+func (s *scenario) levelCommand(verb, text string) string {
+	level, err := strconv.ParseUint(text, 10, 32)
+	if err != nil || verb == "start-at-level" && len(s.logs) > 1 {
+		s.t.Fatalf("%s %s needs a number, and only the first command can start the cluster", verb, text)
+	}
+	if verb == "raise-level" {
+		return s.outcomeOf(&fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: uint32(level)}}})
+	}
+	*s = *newScenarioAt(s.t, uint32(level))
+	return "ok\n"
+}
 
 func (s *scenario) user(name string) *fsmpb.Principal {
 	v := s.fsm.View()

@@ -1106,7 +1106,7 @@ func (x *ResetPassword) GetLocal() bool {
 	return false
 }
 
-// CreateAPIKey creates an API key. The principal must be an admin.
+// CreateAPIKey creates an API key. The principal must be an admin, or from level 2 a user who names no rights and so owns the key.
 type CreateAPIKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1244,7 +1244,7 @@ func (x *UpdateAPIKey) GetExpiresInDays() uint32 {
 	return 0
 }
 
-// DeleteAPIKey revokes an API key. The principal must be an admin.
+// DeleteAPIKey revokes an API key. The principal must be an admin or the owner.
 type DeleteAPIKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -3031,7 +3031,7 @@ func (x *ListUsers) GetLimit() uint32 {
 	return 0
 }
 
-// ListAPIKeys lists the API keys by ID, without hashes. The principal must be an admin.
+// ListAPIKeys lists the API keys by ID, without hashes. Admins see all keys, and other users those that they own.
 type ListAPIKeys struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`
@@ -5352,18 +5352,21 @@ func (x *User) GetCreatedMs() int64 {
 	return 0
 }
 
-// APIKey lets a program use the API. It belongs to no user. Only its hash is stored.
+// APIKey lets a program use the API. Only its hash is stored.
 type APIKey struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	CreatedBy     string                 `protobuf:"bytes,2,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"` // User.name, for information
-	Can           []*Right               `protobuf:"bytes,3,rep,name=can,proto3" json:"can,omitempty"`
-	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"` // label
-	Hash          []byte                 `protobuf:"bytes,5,opt,name=hash,proto3" json:"hash,omitempty"`
-	Hint          string                 `protobuf:"bytes,6,opt,name=hint,proto3" json:"hint,omitempty"`
-	CreatedMs     int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	ExpiresMs     int64                  `protobuf:"varint,8,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`      // 0: never
-	LastUsedMs    int64                  `protobuf:"varint,9,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"` // start of the hour; 0: never
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Id         uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	CreatedBy  string                 `protobuf:"bytes,2,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"` // User.name, for information
+	Can        []*Right               `protobuf:"bytes,3,rep,name=can,proto3" json:"can,omitempty"`
+	Name       string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"` // label
+	Hash       []byte                 `protobuf:"bytes,5,opt,name=hash,proto3" json:"hash,omitempty"`
+	Hint       string                 `protobuf:"bytes,6,opt,name=hint,proto3" json:"hint,omitempty"`
+	CreatedMs  int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
+	ExpiresMs  int64                  `protobuf:"varint,8,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`      // 0: never
+	LastUsedMs int64                  `protobuf:"varint,9,opt,name=last_used_ms,json=lastUsedMs,proto3" json:"last_used_ms,omitempty"` // start of the hour; 0: never
+	// User.name of the user whose rights the key has, and with whom it is deleted. created_by is the same name, and can is
+	// empty. Empty: the key belongs to nobody. See fsm/deprecated.go.
+	Owner         string `protobuf:"bytes,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5459,6 +5462,13 @@ func (x *APIKey) GetLastUsedMs() int64 {
 		return x.LastUsedMs
 	}
 	return 0
+}
+
+func (x *APIKey) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
 }
 
 // TokenFamily is a login of a user, with the refresh tokens that follow each other.
@@ -5744,7 +5754,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x17fsm/fsmpb/message.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -6179,7 +6189,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x128\n" +
 	"\x06logins\x18\x06 \x03(\v2 .fastqueue.fsm.admin.TokenFamilyR\x06logins\x12\x1d\n" +
 	"\n" +
-	"created_ms\x18\a \x01(\x03R\tcreatedMs\"\xfb\x01\n" +
+	"created_ms\x18\a \x01(\x03R\tcreatedMs\"\x97\x02\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -6193,7 +6203,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"expires_ms\x18\b \x01(\x03R\texpiresMs\x12 \n" +
 	"\flast_used_ms\x18\t \x01(\x03R\n" +
-	"lastUsedMs\"\xe7\x01\n" +
+	"lastUsedMs\x12\x1a\n" +
+	"\x05owner\x18\n" +
+	" \x01(\tB\x04\x88\xb5\x18\x02R\x05owner\"\xe7\x01\n" +
 	"\vTokenFamily\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1e\n" +
 	"\n" +
@@ -6439,6 +6451,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	if File_fsm_fsmpb_admin_proto != nil {
 		return
 	}
+	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_admin_proto_msgTypes[20].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[24].OneofWrappers = []any{}
