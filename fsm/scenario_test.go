@@ -36,9 +36,7 @@ func TestScenarios(t *testing.T) {
 				t.Fatal(err)
 			}
 			s := newScenario(t)
-			if got := s.run(string(text)); got != string(text) {
-				t.Errorf("%s says\n%s", file, firstDifference(got, string(text)))
-			}
+			checkResults(t, file, s.run(string(text)), string(text))
 			want := contents(s.fsm)
 			if got := contents(replayAtOnce(t, s.logs)); got != want {
 				t.Errorf("replayed in one batch the state is\n%s", firstDifference(got, want))
