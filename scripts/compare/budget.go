@@ -123,7 +123,7 @@ func (f *fastQueue) profiles() (all []*profile.Profile, err error) {
 
 func budgetTable(r *results) *table {
 	t := &table{text: 1}
-	head := []string{"µs of CPU time for a send, all nodes", "goal"}
+	head := []string{"µs of CPU time for a send, all nodes"}
 	var ours []contender
 	for _, c := range r.contenders {
 		if r.budgets[c.name] != nil {
@@ -135,18 +135,18 @@ func budgetTable(r *results) *table {
 	if len(ours) == 0 {
 		return t
 	}
-	row := func(name, goal string, value func(budget) time.Duration) {
-		cells := []string{name, goal}
+	row := func(name string, value func(budget) time.Duration) {
+		cells := []string{name}
 		for _, c := range ours {
 			cells = append(cells, fmt.Sprint(value(r.budgets[c.name]).Microseconds()))
 		}
 		t.add(cells...)
 	}
 	for _, l := range layers() {
-		row(l.name, fmt.Sprint(l.goal.Microseconds()), func(b budget) time.Duration { return b[l.name] })
+		row(l.name, func(b budget) time.Duration { return b[l.name] })
 	}
-	row(restLayer, "", func(b budget) time.Duration { return b[restLayer] })
-	row("together", "", func(b budget) (sum time.Duration) {
+	row(restLayer, func(b budget) time.Duration { return b[restLayer] })
+	row("together", func(b budget) (sum time.Duration) {
 		for _, d := range b {
 			sum += d
 		}

@@ -14,13 +14,12 @@ const (
 	documentEnd   = "<!-- compare: end -->"
 )
 
-// write writes the rates into the README, the goals into the benchmark page, and all results into a decision record.
+// write writes the main rates into the README, and all measurements into the benchmark page.
 func write(tree string, r *results, c circumstances) error {
 	main := summary(r, c, shapesOf(list(mainShapes)))
 	return errors.Join(
 		replace(filepath.Join(tree, "README.md"), main),
-		replace(filepath.Join(tree, "docs", "benchmarks.md"), overview(r, c)),
-		replace(filepath.Join(tree, "docs", "decisions", "performance.md"), details(r)),
+		replace(filepath.Join(tree, "docs", "benchmarks.md"), measurements(r, c)),
 	)
 }
 

@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// goal is a target for one of FastQueue's log stores.
+// goal is a target for one of FastQueue's log stores. Only the terminal shows goals, and no document.
 type goal struct {
 	text   string
 	limit  float64
@@ -11,7 +11,7 @@ type goal struct {
 }
 
 func goals() []goal {
-	return []goal{
+	all := []goal{
 		rateGoal("sends, 1,600 callers", sends1600, natsAlways, 3),
 		rateGoal("sends, 1,600 callers", sends1600, natsDefault, 2),
 		rateGoal("sends, 1,600 callers", sends1600, rabbitQuorum, 5),
@@ -30,6 +30,19 @@ func goals() []goal {
 		{text: "RssAnon with 10,000,000 ready messages, MB", limit: 512, atMost: true, value: waitingMemory},
 		{text: "restart with 10,000,000 ready messages, s", limit: 5, atMost: true, value: waitingRestart},
 	}
+	for _, l := range layers() {
+		all = append(all, layerGoal(l))
+	}
+	return all
+}
+
+// layerGoal limits the CPU time that a layer uses for a send.
+func layerGoal(l layer) goal {
+	return goal{text: "µs of CPU time for a send: " + l.name, limit: float64(l.goal.Microseconds()), atMost: true,
+		value: func(r *results, ours string) (float64, bool) {
+			b, measured := r.budgets[ours]
+			return float64(b[l.name].Microseconds()), measured
+		}}
 }
 
 // rateGoal compares the message rate of FastQueue with another system.

@@ -11,7 +11,6 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"time"
 )
 
 func main() {
@@ -38,7 +37,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
-	c := circumstances{date: time.Now(), command: strings.Join(append([]string{"scripts/compare/run.sh"}, args...), " "), options: o}
+	c := circumstances{command: strings.Join(append([]string{"scripts/compare/run.sh"}, args...), " "), options: o}
 	if c.machine, err = thisMachine(work); err != nil {
 		return err
 	}

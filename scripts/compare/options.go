@@ -44,7 +44,7 @@ func parseOptions(args []string) (*options, error) {
 	f.StringVar(&systems, "systems", strings.Join([]string{fastQueueWAL, natsAlways, natsDefault, rabbitQuorum}, ","), "systems to measure: some of "+strings.Join(systemNames(), ","))
 	f.StringVar(&chosen, "shapes", mainShapes, "loads to measure: all, or some of "+strings.Join(shapeNames(), ","))
 	f.StringVar(&waiting, "waiting", "", "also measure jobs of FastQueue with this many ready messages, for example 1000000,10000000; needs tens of GB of disk space")
-	f.BoolVar(&o.write, "write", false, "write the results to README.md and docs/")
+	f.BoolVar(&o.write, "write", false, "write the results to README.md and docs/benchmarks.md")
 	f.BoolVar(&o.json, "json", false, "print the results as JSON")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "directory for the servers' files; must be on a disk")
 	f.StringVar(&o.tree, "tree", "../..", "directory of the FastQueue repository")

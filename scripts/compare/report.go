@@ -5,13 +5,11 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 )
 
 // circumstances describe a run.
 type circumstances struct {
 	machine machine
-	date    time.Time
 	command string
 	options *options
 }
@@ -25,27 +23,25 @@ func summary(r *results, c circumstances, shapes []shape) string {
 	return fmt.Sprintf(`%s
 In parentheses: the rate of FastQueue divided by that of the other system. The numbers are medians; rounds: %d, each %s.
 
-`+"`%s`"+`, %s, on %s.
+`+"`%s`"+` on %s.
 %s.
-`, rateTable(r, shapes), c.options.rounds, c.options.duration, c.command, c.date.UTC().Format("2 January 2006"), c.machine, strings.Join(releases, "; "))
+`, rateTable(r, shapes), c.options.rounds, c.options.duration, c.command, c.machine, strings.Join(releases, "; "))
 }
 
-// report returns all results as Markdown.
-func report(r *results, c circumstances) string { return overview(r, c) + details(r) }
-
-// overview returns the results that fit on one page.
-func overview(r *results, c circumstances) string {
+// report returns the text for the terminal: the measurements, and how they compare with the goals.
+func report(r *results, c circumstances) string {
 	var b strings.Builder
-	b.WriteString(summary(r, c, r.shapes))
-	section(&b, "Latency", latencyTable(r))
+	b.WriteString(measurements(r, c))
 	section(&b, "Goals", goalTable(r))
 	return b.String()
 }
 
-// details returns the use of CPU, memory and disk, and the spread between the rounds.
-func details(r *results) string {
+// measurements returns all results as Markdown. Each figure is in one table.
+func measurements(r *results, c circumstances) string {
 	var b strings.Builder
-	section(&b, "All results", fullTable(r))
+	b.WriteString(summary(r, c, r.shapes))
+	section(&b, "Latency", latencyTable(r))
+	section(&b, "Spread and resources", resourceTable(r))
 	section(&b, "CPU time of FastQueue by layer, 256 clients", budgetTable(r))
 	section(&b, "Jobs with ready messages, 512 at a time, one round", waitingTable(r))
 	return b.String()
@@ -130,9 +126,10 @@ func latencyTable(r *results) *table {
 	return t
 }
 
-func fullTable(r *results) *table {
+// resourceTable shows what the tables of rates and latencies leave out.
+func resourceTable(r *results) *table {
 	t := &table{text: 2}
-	t.add("", "", "messages/s", "lowest-highest", "p50", "p99", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed")
+	t.add("", "", "lowest-highest messages/s", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed")
 	for _, s := range r.shapes {
 		for _, c := range r.contenders {
 			rounds := r.figures[c.name][s.name]
@@ -140,22 +137,21 @@ func fullTable(r *results) *table {
 				continue
 			}
 			lowest, highest := spread(rounds)
-			f := medianFigure(rounds)
-			t.add(slices.Concat([]string{s.title, c.title, thousands(f.Rate), thousands(lowest) + "-" + thousands(highest)}, columns(f))...)
+			t.add(slices.Concat([]string{s.title, c.title, thousands(lowest) + "-" + thousands(highest)}, columns(medianFigure(rounds)))...)
 		}
 	}
 	return t
 }
 
-// columns returns all values of a figure except the rate.
+// columns returns all values of a figure except the rate, p50 and p99.
 func columns(f figure) []string {
-	return []string{milliseconds(f.P50), milliseconds(f.P99), milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()), fmt.Sprintf("%.1f", f.ClientCPU.Seconds()),
+	return []string{milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()), fmt.Sprintf("%.1f", f.ClientCPU.Seconds()),
 		megabytes(f.Anonymous), megabytes(f.Resident), thousands(f.Written), fmt.Sprint(f.Failed)}
 }
 
 func waitingTable(r *results) *table {
 	t := &table{text: 1}
-	t.add("", "waiting", "pause s", "messages/s", "p50", "p99", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed",
+	t.add("", "ready", "pause s", "messages/s", "p50", "p99", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed",
 		"RssAnon MB during sends", "restart s")
 	for _, c := range r.contenders {
 		for _, w := range r.waiting[c.name] {
@@ -169,7 +165,8 @@ func waitingTable(r *results) *table {
 			if w.restart > 0 {
 				restart = fmt.Sprintf("%.1f", w.restart.Seconds())
 			}
-			t.add(slices.Concat([]string{c.title, thousands(float64(w.waiting)), rested, thousands(w.Rate)}, columns(w.figure), []string{filling, restart})...)
+			first := []string{c.title, thousands(float64(w.waiting)), rested, thousands(w.Rate), milliseconds(w.P50), milliseconds(w.P99)}
+			t.add(slices.Concat(first, columns(w.figure), []string{filling, restart})...)
 		}
 	}
 	return t

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ func sample() *results {
 			{figure: figure{Rate: 1500}}, {figure: figure{Rate: 500}, waiting: tenMillion, filling: 3e8},
 			{figure: figure{Rate: 1000, Anonymous: 2e8}, waiting: tenMillion, rested: 30 * time.Second, filling: 3e8, restart: 2 * time.Second},
 		}},
+		budgets: map[string]budget{fastQueueWAL: {"HTTP": 75 * time.Microsecond}},
 	}
 	return r
 }
@@ -32,6 +35,7 @@ func TestTheReportJudgesTheGoals(t *testing.T) {
 		"2.00, **missed** by 100 %", // p50 of one caller, compared with the base
 		"1.50, **missed** by 20 %",  // time of a job with ten million ready messages
 		"3.00, **missed** by 140 %", // the same right after they were sent
+		"75.00, **missed** by 50 %", // CPU time of HTTP
 		"300.00, met",               // MB while they were sent
 		"2.00 ms / 9.00 ms", "12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
 	} {
@@ -41,6 +45,42 @@ func TestTheReportJudgesTheGoals(t *testing.T) {
 	}
 	if strings.Contains(text, "rabbitmq") {
 		t.Errorf("the report contains a goal that was not measured:\n%s", text)
+	}
+}
+
+func TestDocumentsGetEachFigureOnceAndNoGoals(t *testing.T) {
+	tree := t.TempDir()
+	if err := os.Mkdir(filepath.Join(tree, "docs"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	headline := []string{"14,000", "10,000 (1.4×)", "`run.sh --write` on Xeon, 2 CPUs"}
+	documents := map[string][]string{
+		"README.md":          headline,
+		"docs/benchmarks.md": append([]string{"9.00 ms", "12,000-20,000", "| HTTP ", "restart s"}, headline...),
+	}
+	for name := range documents {
+		if err := os.WriteFile(filepath.Join(tree, name), []byte(documentBegin+documentEnd), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := circumstances{machine: machine{processor: "Xeon", processors: 2}, command: "run.sh --write", options: &options{rounds: 3, duration: time.Second}}
+	if err := write(tree, sample(), c); err != nil {
+		t.Fatal(err)
+	}
+	for name, figures := range documents {
+		written, err := os.ReadFile(filepath.Join(tree, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := string(written)
+		for _, want := range figures {
+			if n := strings.Count(text, want); n != 1 {
+				t.Errorf("%s contains %q %d times, want once:\n%s", name, want, n, text)
+			}
+		}
+		if strings.Contains(strings.ToLower(text), "goal") {
+			t.Errorf("%s contains a goal:\n%s", name, text)
+		}
 	}
 }
 
