@@ -16,10 +16,10 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-// Each of these tests covers a bug that was fixed.
+// These tests cover rare moments that the other tests of the package do not reach.
 
 // Each worker receives after its own send was acknowledged, so every receive must return a message.
-// The bug counted receives twice while their responses were on the way.
+// The leader must not count a receive twice while its response is on the way.
 func TestReceiveFindsAcknowledgedMessage(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t, "bolt", 3, nil)
