@@ -133,8 +133,8 @@ step_system() {
 # The browser runs alone, because it would take the CPUs from the clusters of other tests.
 step_console() { go test -tags system -run '^TestSystemJourneys$' ./httpd/console; }
 
-# scripts/sdk/test.sh without arguments also runs the clients that need Java or more time.
-step_sdk() { scripts/sdk/test.sh python python_query node go go_v1 cli; }
+# systemtest/sdk/test.sh without arguments also runs the clients that need Java or more time.
+step_sdk() { systemtest/sdk/test.sh python python_query node go go_v1 cli; }
 
 # Builds a release for this platform. The test of the container image has compiled the packages with the same flags.
 step_release() {

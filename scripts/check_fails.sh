@@ -8,14 +8,14 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt vet staticcheck imports:auth imports:raft imports:v1 layout:name layout:short layout:long layout:raft layout:error levels determinism generated test test:setting race system seeded_bugs)
+cases=(gofmt vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error levels determinism generated test test:setting race system seeded_bugs)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [vet]='client/mistake\.go.*wrong type'
   [staticcheck]='client/mistake\.go.*U1000'
   [imports:auth]='auth must not import .*/client'
   [imports:raft]='fastqueue/cluster must not import github.com/hashicorp/raft'
-  [imports:v1]='httpd/v1 must not import .*/httpd/sqs'
+  [imports:sqs]='httpd/console must not import .*/httpd/sqs'
   [layout:name]='fsm: no file name begins with queue'
   [layout:short]='fsm/mistake\.go: 1 lines'
   [layout:long]='fsm/mistake\.go: 401 lines'
@@ -36,11 +36,7 @@ mistake_vet() { printf 'package client\n\nimport "fmt"\n\nfunc Mistake() { fmt.P
 mistake_staticcheck() { printf 'package client\n\nfunc mistake() {}\n' >client/mistake.go; }
 mistake_imports:auth() { printf 'package auth\n\nimport _ "github.com/fastqueue/fastqueue/client"\n' >auth/mistake.go; }
 mistake_imports:raft() { printf 'package cluster\n\nimport _ "github.com/hashicorp/raft"\n' >cluster/mistake.go; }
-mistake_imports:v1() {
-  mkdir -p httpd/v1 httpd/sqs
-  printf 'package sqs\n' >httpd/sqs/mistake.go
-  printf 'package v1\n\nimport _ "github.com/fastqueue/fastqueue/httpd/sqs"\n' >httpd/v1/mistake.go
-}
+mistake_imports:sqs() { printf 'package console\n\nimport _ "github.com/fastqueue/fastqueue/httpd/sqs"\n' >httpd/console/mistake.go; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:short() { echo 'package fsm' >fsm/mistake.go; }
 mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 400; } >fsm/mistake.go; }

@@ -14,14 +14,15 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       allowed["cluster"] = "cluster fsm"
       allowed["httpd"] = "httpd auth cluster fsm"
       allowed["cmd"] = "cmd httpd auth cluster fsm client"
+      allowed["scripts"] = "scripts cluster fsm"
+      allowed["systemtest"] = "systemtest cmd client"
 
       # package -> other imports that it must not have
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["cluster"] = "^github.com/hashicorp/raft$" # cluster/replica uses it
-      forbidden["httpd/v1"] = "/httpd/(sqs|console)$"
-      forbidden["httpd/sqs"] = "/httpd/(v1|console)$"
-      forbidden["httpd/console"] = "/httpd/(v1|sqs)$"
+      forbidden["httpd/sqs"] = "/httpd/console$"
+      forbidden["httpd/console"] = "/httpd/sqs$"
     }
     function reject(reason) { print reason; bad = 1 }
     {

@@ -48,7 +48,7 @@ node. Sending and receiving messages is not recorded. Equal requests within a mi
 		return keepFollowing(c, func() error {
 			err := show()
 			if err == nil {
-				pause(c.Context(), followPause)
+				_ = pauseFor(c.Context(), followPause) // keepFollowing ends with the context
 			}
 			return err
 		})

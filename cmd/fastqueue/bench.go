@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -9,26 +10,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
 )
 
 // benchOptions are the flags of the bench command.
 type benchOptions struct {
 	connection
-	mode     string
-	callers  int
-	http     bool
-	size     int // bytes of a message's body
-	duration time.Duration
-	rate     float64 // operations per second of all callers; 0: no limit
-	messages int     // for mode fill
+	bench.Options
 }
-
-// The values of --mode, and what one operation does.
-const (
-	modeSend = "send" // sends a message
-	modeLoop = "loop" // sends, receives and deletes a message
-	modeFill = "fill" // is modeSend, but the messages stay in the queue
-)
 
 // maxBenchCallers bounds the memory of the order check, which grows with its square.
 const maxBenchCallers = 4096
@@ -72,24 +61,36 @@ func newBenchCommand() *cobra.Command {
 			if err := o.validate(); err != nil {
 				return usage(err)
 			}
-			api, err := o.open()
-			if err != nil {
-				return err
-			}
-			defer api.Close()
-			return runBench(cmd.Context(), &o, api, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return o.run(cmd)
 		},
 	}
 	f := cmd.Flags()
 	o.connection.addFlags(f)
-	f.StringVar(&o.mode, "mode", modeSend, "operation to measure: send, loop (send, receive and delete) or fill")
-	f.IntVar(&o.callers, "callers", 64, "number of callers, each with one operation at a time; 1 to 4096")
-	f.BoolVar(&o.http, "http", false, "send an HTTP request for each message instead of using the Go client")
-	f.IntVar(&o.size, "size", 256, "bytes in the body of a message")
-	f.DurationVar(&o.duration, "duration", 10*time.Second, "time to send messages")
-	f.Float64Var(&o.rate, "rate", 0, "operations per second of all callers; 0 means no limit")
-	f.IntVar(&o.messages, "messages", 0, "number of messages to send in mode fill")
+	f.StringVar(&o.Mode, "mode", bench.ModeSend, "operation to measure: send, loop (send, receive and delete) or fill")
+	f.IntVar(&o.Callers, "callers", 64, "number of callers, each with one operation at a time; 1 to 4096")
+	f.BoolVar(&o.HTTP, "http", false, "send an HTTP request for each message instead of using the Go client")
+	f.IntVar(&o.Size, "size", 256, "bytes in the body of a message")
+	f.DurationVar(&o.Duration, "duration", 10*time.Second, "time to send messages")
+	f.Float64Var(&o.Rate, "rate", 0, "operations per second of all callers; 0 means no limit")
+	f.IntVar(&o.Messages, "messages", 0, "number of messages to send in mode fill")
 	return cmd
+}
+
+func (o *benchOptions) run(cmd *cobra.Command) error {
+	api, err := o.open()
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	if o.TLS, err = o.trust.config(); err != nil {
+		return err
+	}
+	o.URLs, o.RetryTimeout = o.urls, retryTimeout
+	err = bench.Run(cmd.Context(), &o.Options, api, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	if errors.Is(err, bench.ErrStopped) {
+		return stoppedError{}
+	}
+	return err
 }
 
 // open returns a client. Without other credentials it uses the admin password with which a cluster
@@ -108,18 +109,18 @@ func (o *benchOptions) open() (*client.Client, error) {
 // validate returns an error for flags out of range.
 func (o *benchOptions) validate() error {
 	switch {
-	case !slices.Contains([]string{modeSend, modeLoop, modeFill}, o.mode):
-		return fmt.Errorf("--mode %q: use send, loop or fill", o.mode)
-	case (o.mode == modeFill) != (o.messages > 0) || o.messages > benchQueueLength:
-		return fmt.Errorf("--messages %d: use 1 to %d with --mode fill, and leave it out otherwise", o.messages, benchQueueLength)
-	case o.callers < 1 || o.callers > maxBenchCallers:
-		return fmt.Errorf("--callers %d: use 1 to %d", o.callers, maxBenchCallers)
-	case o.size < labelBytes || o.size > maxBodyBytes:
-		return fmt.Errorf("--size %d: use %d to %d bytes", o.size, labelBytes, maxBodyBytes)
-	case o.duration <= 0:
-		return fmt.Errorf("--duration %s: use more than 0s", o.duration)
-	case o.rate < 0:
-		return fmt.Errorf("--rate %g: use 0 or more", o.rate)
+	case !slices.Contains([]string{bench.ModeSend, bench.ModeLoop, bench.ModeFill}, o.Mode):
+		return fmt.Errorf("--mode %q: use send, loop or fill", o.Mode)
+	case (o.Mode == bench.ModeFill) != (o.Messages > 0) || o.Messages > bench.QueueLength:
+		return fmt.Errorf("--messages %d: use 1 to %d with --mode fill, and leave it out otherwise", o.Messages, bench.QueueLength)
+	case o.Callers < 1 || o.Callers > maxBenchCallers:
+		return fmt.Errorf("--callers %d: use 1 to %d", o.Callers, maxBenchCallers)
+	case o.Size < bench.MinSize || o.Size > maxBodyBytes:
+		return fmt.Errorf("--size %d: use %d to %d bytes", o.Size, bench.MinSize, maxBodyBytes)
+	case o.Duration <= 0:
+		return fmt.Errorf("--duration %s: use more than 0s", o.Duration)
+	case o.Rate < 0:
+		return fmt.Errorf("--rate %g: use 0 or more", o.Rate)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
 )
 
 const (
@@ -45,7 +46,7 @@ func valuesOf(f *pflag.Flag) cobra.CompletionFunc {
 	}
 	switch f.Name {
 	case "mode":
-		values = []cobra.Completion{modeSend, modeLoop, modeFill}
+		values = []cobra.Completion{bench.ModeSend, bench.ModeLoop, bench.ModeFill}
 	case "can":
 		values = commonRights
 	case "queue", "to", "dead-letter-queue":

@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // constants are the constants of one source file, by name: documents and files in deploy/ are
@@ -20,7 +22,7 @@ type constants map[string]*types.Const
 // time and each other.
 func constantsOf(t *testing.T, path string) constants {
 	t.Helper()
-	return constantsIn(t, repositoryFile(t, path))
+	return constantsIn(t, fixture.RepositoryFile(t, path))
 }
 
 // httpLimits evaluates the defaults of the limits of a connection.
@@ -28,7 +30,7 @@ func httpLimits(t *testing.T) constants {
 	t.Helper()
 	lines := regexp.MustCompile(`(?m)^\s*(\w+):\s+cmp\.Or\(l\.\w+, (.*)\),$`) // field and default
 	source := "package httpd\nimport \"time\"\n"
-	for _, field := range lines.FindAllStringSubmatch(repositoryFile(t, "httpd/limits.go"), -1) {
+	for _, field := range lines.FindAllStringSubmatch(fixture.RepositoryFile(t, "httpd/limits.go"), -1) {
 		source += "const " + field[1] + " = " + field[2] + "\n"
 	}
 	return constantsIn(t, source)

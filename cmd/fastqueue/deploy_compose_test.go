@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // composeFile is what these tests read of deploy/compose.yaml.
@@ -35,11 +36,11 @@ type composeFile struct {
 // nodes returns the options of the services that run this program, by the services' names.
 func (c composeFile) nodes(t *testing.T) map[string]nodeOptions {
 	t.Helper()
-	i := readImage(t)
+	i := fixture.ReadImage(t)
 	nodes := map[string]nodeOptions{}
 	for name, s := range c.Services {
 		if s.Image == "fastqueue" {
-			env := maps.Clone(i.env)
+			env := maps.Clone(i.Env)
 			maps.Copy(env, s.Environment)
 			nodes[name] = deployedNode{s.Command, env}.options(t)
 		}
@@ -48,9 +49,9 @@ func (c composeFile) nodes(t *testing.T) map[string]nodeOptions {
 }
 
 func TestComposeStartsThreeNodes(t *testing.T) {
-	c := documents[composeFile](t, "deploy/compose.yaml")[0]
+	c := fixture.Documents[composeFile](t, "deploy/compose.yaml")[0]
 	nodes := c.nodes(t)
-	i := readImage(t)
+	i := fixture.ReadImage(t)
 	var ordered []nodeOptions
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		o, s := nodes[name], c.Services[name]
@@ -59,8 +60,8 @@ func TestComposeStartsThreeNodes(t *testing.T) {
 			t.Errorf("%s advertises %s and %s: the name in the network is that of the service", name, o.advertiseHTTP, o.advertiseCluster)
 		}
 		for _, address := range []string{o.httpAddr, o.clusterAddr, o.advertiseHTTP, o.advertiseCluster} {
-			if !slices.Contains(i.exposed, port(address)) {
-				t.Errorf("%s uses the port of %s, the image exposes %q", name, address, i.exposed)
+			if !slices.Contains(i.Exposed, port(address)) {
+				t.Errorf("%s uses the port of %s, the image exposes %q", name, address, i.Exposed)
 			}
 		}
 		if port(o.httpAddr) != port(o.advertiseHTTP) || port(o.clusterAddr) != port(o.advertiseCluster) {
@@ -83,7 +84,7 @@ func TestComposeStartsThreeNodes(t *testing.T) {
 }
 
 func TestComposeReachesTheNodes(t *testing.T) {
-	c := documents[composeFile](t, "deploy/compose.yaml")[0]
+	c := fixture.Documents[composeFile](t, "deploy/compose.yaml")[0]
 	var want []string
 	for _, o := range c.nodes(t) {
 		want = append(want, o.advertiseHTTP)
@@ -102,7 +103,7 @@ func TestComposeReachesTheNodes(t *testing.T) {
 	if published := c.Services["haproxy"].Ports; len(published) != 1 || port(published[0]) != bind {
 		t.Errorf("haproxy.cfg binds port %s, compose publishes %q", bind, published)
 	}
-	scraped := documents[struct {
+	scraped := fixture.Documents[struct {
 		RuleFiles     []string `yaml:"rule_files"`
 		ScrapeConfigs []struct {
 			StaticConfigs []struct{ Targets []string } `yaml:"static_configs"`
@@ -112,14 +113,14 @@ func TestComposeReachesTheNodes(t *testing.T) {
 		t.Errorf("Prometheus asks %q, the nodes advertise %q", got, want)
 	}
 	for _, rules := range scraped.RuleFiles {
-		repositoryFile(t, "deploy/prometheus/"+rules)
+		fixture.RepositoryFile(t, "deploy/prometheus/"+rules)
 	}
 }
 
 // TestComposeIsOpenToThisMachineOnly: everybody may register, so no port may be published to a
 // network.
 func TestComposeIsOpenToThisMachineOnly(t *testing.T) {
-	c := documents[composeFile](t, "deploy/compose.yaml")[0]
+	c := fixture.Documents[composeFile](t, "deploy/compose.yaml")[0]
 	for name, s := range c.Services {
 		for _, published := range s.Ports {
 			if !strings.HasPrefix(published, "127.0.0.1:") {
@@ -143,7 +144,7 @@ func TestComposeIsOpenToThisMachineOnly(t *testing.T) {
 
 func TestComposeSaysWhichSecretIsMissing(t *testing.T) {
 	example := environmentFile(t, "deploy/compose.env.example")
-	wanted := regexp.MustCompile(`\$\{(\w+)(:\?[^}]+)?\}`).FindAllStringSubmatch(repositoryFile(t, "deploy/compose.yaml"), -1)
+	wanted := regexp.MustCompile(`\$\{(\w+)(:\?[^}]+)?\}`).FindAllStringSubmatch(fixture.RepositoryFile(t, "deploy/compose.yaml"), -1)
 	if len(wanted) != len(example) {
 		t.Errorf("compose.yaml wants %d variables, compose.env.example has %d", len(wanted), len(example))
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // haproxyFile is deploy/haproxy.cfg: its lines as words, by section.
@@ -13,7 +15,7 @@ type haproxyFile map[string][][]string
 func readHAProxy(t *testing.T) haproxyFile {
 	t.Helper()
 	h, section := haproxyFile{}, ""
-	for line := range strings.Lines(repositoryFile(t, "deploy/haproxy.cfg")) {
+	for line := range strings.Lines(fixture.RepositoryFile(t, "deploy/haproxy.cfg")) {
 		words := strings.Fields(line)
 		switch {
 		case len(words) == 0 || strings.HasPrefix(words[0], "#"):

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // object is what these tests read of an object of deploy/kubernetes.yaml.
@@ -88,7 +90,7 @@ type healthProbe struct {
 func kubernetes(t *testing.T) map[string]object {
 	t.Helper()
 	all := map[string]object{}
-	for _, o := range documents[object](t, "deploy/kubernetes.yaml") {
+	for _, o := range fixture.Documents[object](t, "deploy/kubernetes.yaml") {
 		all[o.Kind+" "+o.Metadata.Name] = o
 	}
 	return all
@@ -100,7 +102,7 @@ func (o object) pods(t *testing.T) []nodeOptions {
 	c := o.Spec.Template.Spec.Containers[0]
 	var nodes []nodeOptions
 	for i := range o.Spec.Replicas {
-		env := maps.Clone(readImage(t).env)
+		env := maps.Clone(fixture.ReadImage(t).Env)
 		for _, e := range c.Env {
 			env[e.Name] = e.Value
 		}
@@ -135,8 +137,8 @@ func TestStatefulSetStartsThreeNodes(t *testing.T) {
 		}
 	}
 	user := fmt.Sprintf("%d:%d", pod.SecurityContext.RunAsUser, pod.SecurityContext.RunAsGroup)
-	if user != readImage(t).user || !pod.SecurityContext.RunAsNonRoot || !c.SecurityContext.ReadOnlyRootFilesystem {
-		t.Errorf("the pod runs as %s, the image as %s; it must not be root and must not write to its image", user, readImage(t).user)
+	if user != fixture.ReadImage(t).User || !pod.SecurityContext.RunAsNonRoot || !c.SecurityContext.ReadOnlyRootFilesystem {
+		t.Errorf("the pod runs as %s, the image as %s; it must not be root and must not write to its image", user, fixture.ReadImage(t).User)
 	}
 	if set.Spec.PodManagementPolicy != "Parallel" {
 		t.Error("the first pod would wait for ever for the others: podManagementPolicy must be Parallel")
@@ -203,7 +205,7 @@ func TestOnlyNodesReachTheClusterPort(t *testing.T) {
 // for.
 func checkSecretCommand(t *testing.T, c container) {
 	t.Helper()
-	text := repositoryFile(t, "deploy/kubernetes.yaml")
+	text := fixture.RepositoryFile(t, "deploy/kubernetes.yaml")
 	for _, e := range c.Env {
 		if key := e.ValueFrom.SecretKeyRef; key.Key != "" {
 			if !strings.Contains(text, "create secret generic "+key.Name) || !strings.Contains(text, "--from-literal="+key.Key+"=") {

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // readUnit returns the settings of deploy/fastqueue.service, %-specifiers filled in for one host. A
 // setting that is given several times has several values.
 func readUnit(t *testing.T, host string) map[string][]string {
 	t.Helper()
-	text := strings.ReplaceAll(repositoryFile(t, "deploy/fastqueue.service"), "\\\n", " ")
+	text := strings.ReplaceAll(fixture.RepositoryFile(t, "deploy/fastqueue.service"), "\\\n", " ")
 	text = strings.NewReplacer("%H", host, "%l", strings.Split(host, ".")[0]).Replace(text)
 	unit := map[string][]string{}
 	for line := range strings.Lines(text) {
@@ -60,7 +62,7 @@ func TestUnitRestartsAfterAFullDisk(t *testing.T) {
 
 // TestUnitCanWriteBackups follows "Schedule backups" in docs/operations.md.
 func TestUnitCanWriteBackups(t *testing.T) {
-	documented := regexp.MustCompile(`(?m)^FASTQUEUE_BACKUP_TO=(/.*)$`).FindStringSubmatch(repositoryFile(t, "docs/operations.md"))
+	documented := regexp.MustCompile(`(?m)^FASTQUEUE_BACKUP_TO=(/.*)$`).FindStringSubmatch(fixture.RepositoryFile(t, "docs/operations.md"))
 	if documented == nil {
 		t.Fatal("docs/operations.md names no directory for backups")
 	}

@@ -2,31 +2,17 @@ package main
 
 import (
 	"bufio"
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // These tests parse the commands in deploy/ with the flags of the program.
-
-// repositoryFile returns the content of a file of the repository.
-func repositoryFile(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(filepath.Join("..", "..", path))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
 
 // deployedNode is the command line and environment of one node, as a file in deploy/ has it.
 type deployedNode struct {
@@ -124,25 +110,11 @@ func checkRegistrationIsClosed(t *testing.T, o nodeOptions) {
 // port is the port of an address or of a URL's authority.
 func port(address string) string { return address[strings.LastIndex(address, ":")+1:] }
 
-// documents decodes every document of a YAML file.
-func documents[T any](t *testing.T, path string) []T {
-	t.Helper()
-	var all []T
-	for _, text := range strings.Split(repositoryFile(t, path), "\n---\n") {
-		var d T
-		if err := yaml.Unmarshal([]byte(text), &d); err != nil {
-			t.Fatalf("%s: %v", path, err)
-		}
-		all = append(all, d)
-	}
-	return all
-}
-
 // environmentFile reads lines of the form NAME=VALUE.
 func environmentFile(t *testing.T, path string) map[string]string {
 	t.Helper()
 	env := map[string]string{}
-	lines := bufio.NewScanner(strings.NewReader(repositoryFile(t, path)))
+	lines := bufio.NewScanner(strings.NewReader(fixture.RepositoryFile(t, path)))
 	for lines.Scan() {
 		if name, value, ok := strings.Cut(lines.Text(), "="); ok && !strings.HasPrefix(name, "#") {
 			env[name] = value
@@ -151,73 +123,20 @@ func environmentFile(t *testing.T, path string) map[string]string {
 	return env
 }
 
-// image is what the last stage of the Dockerfile says.
-type image struct {
-	entrypoint, cmd []string
-	user            string
-	env             map[string]string
-	exposed         []string
-	build           string            // the go build command of the stage before
-	copied          map[string]string // path in the image: options and source
-}
-
-func readImage(t *testing.T) image {
-	t.Helper()
-	i := image{}
-	for line := range strings.Lines(repositoryFile(t, "deploy/Dockerfile")) {
-		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
-		switch instruction {
-		case "FROM": // a stage keeps nothing of the one before
-			i = image{env: map[string]string{}, copied: map[string]string{}, build: i.build}
-			if rest != "scratch" && i.build != "" {
-				t.Errorf("the last stage begins with %s, want scratch", rest)
-			}
-		case "RUN":
-			if strings.Contains(rest, "go build") {
-				i.build = rest
-			}
-		case "COPY":
-			words := strings.Fields(rest)
-			i.copied[words[len(words)-1]] = strings.Join(words[:len(words)-1], " ")
-		case "ENV":
-			name, value, _ := strings.Cut(rest, "=")
-			i.env[name] = value
-		case "EXPOSE":
-			i.exposed = strings.Fields(rest)
-		case "USER":
-			i.user = rest
-		case "ENTRYPOINT":
-			i.entrypoint = words(t, rest)
-		case "CMD":
-			i.cmd = words(t, rest)
-		}
-	}
-	return i
-}
-
-// words reads the JSON form of a command: the other form needs a shell, and there is none.
-func words(t *testing.T, text string) (list []string) {
-	t.Helper()
-	if err := json.NewDecoder(bytes.NewBufferString(text)).Decode(&list); err != nil {
-		t.Fatalf("%s: %v", text, err)
-	}
-	return list
-}
-
 func TestImageStartsANode(t *testing.T) {
-	i := readImage(t)
-	if _, ok := i.copied[i.entrypoint[0]]; !ok || len(i.entrypoint) != 1 {
-		t.Errorf("ENTRYPOINT %q is not what is copied: %v", i.entrypoint, i.copied)
+	i := fixture.ReadImage(t)
+	if _, ok := i.Copied[i.Entrypoint[0]]; !ok || len(i.Entrypoint) != 1 {
+		t.Errorf("ENTRYPOINT %q is not what is copied: %v", i.Entrypoint, i.Copied)
 	}
-	if !strings.Contains(i.build, "CGO_ENABLED=0") {
-		t.Errorf("%q does not make a static binary", i.build)
+	if !strings.Contains(i.Build, "CGO_ENABLED=0") {
+		t.Errorf("%q does not make a static binary", i.Build)
 	}
-	o := deployedNode{i.cmd, i.env}.options(t)
+	o := deployedNode{i.Cmd, i.Env}.options(t)
 	checkRegistrationIsClosed(t, o)
-	if want := []string{port(o.httpAddr), port(o.clusterAddr)}; !slices.Equal(i.exposed, want) {
-		t.Errorf("EXPOSE %q, the node listens on %q", i.exposed, want)
+	if want := []string{port(o.httpAddr), port(o.clusterAddr)}; !slices.Equal(i.Exposed, want) {
+		t.Errorf("EXPOSE %q, the node listens on %q", i.Exposed, want)
 	}
-	if how := i.copied[o.dataDir]; !strings.Contains(how, "--chown="+i.user) {
-		t.Errorf("%s, where the data goes, does not belong to the user %s: %q", o.dataDir, i.user, how)
+	if how := i.Copied[o.dataDir]; !strings.Contains(how, "--chown="+i.User) {
+		t.Errorf("%s, where the data goes, does not belong to the user %s: %q", o.dataDir, i.User, how)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestEveryCommandHasAValidExample(t *testing.T) {
@@ -201,7 +203,7 @@ func TestInvalidSecretsAreUsageErrors(t *testing.T) {
 			t.Setenv(tc.variable, tc.value)
 			line := strings.Fields(tc.line)
 			if line[0] == "dev" {
-				line = append(line, "--port", strconv.Itoa(freeDevPort(t)))
+				line = append(line, "--port", strconv.Itoa(fixture.FreeDevPort(t)))
 			} else {
 				line = append(line, "--data-dir", t.TempDir(), "--http-addr", freeAddress(t), "--cluster-addr", freeAddress(t))
 			}

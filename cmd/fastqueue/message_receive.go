@@ -207,7 +207,7 @@ func keepFollowing(c *cobra.Command, step func() error) error {
 			return err
 		}
 		c.PrintErrln("fastqueue:", err)
-		pause(ctx, followPause)
+		_ = pauseFor(ctx, followPause) // the loop ends with ctx
 	}
 	return nil
 }

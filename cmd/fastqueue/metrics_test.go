@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // family is what is known of a metric before anything has happened.
@@ -77,7 +78,7 @@ func TestMetricsOfMemoryAndGoroutines(t *testing.T) {
 func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	known := families(t)
 	for _, path := range []string{"deploy/prometheus/alerts.yaml", "deploy/prometheus/alerts_test.yaml", "deploy/grafana/fastqueue.json"} {
-		used := regexp.MustCompile(`\bfastqueue_\w+`).FindAllString(repositoryFile(t, path), -1)
+		used := regexp.MustCompile(`\bfastqueue_\w+`).FindAllString(fixture.RepositoryFile(t, path), -1)
 		if len(used) < 20 {
 			t.Errorf("%s uses %d metrics only", path, len(used))
 		}
@@ -97,7 +98,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 
 // TestDashboardShowsEveryMetric finds metrics that no panel uses.
 func TestDashboardShowsEveryMetric(t *testing.T) {
-	text := repositoryFile(t, "deploy/grafana/fastqueue.json")
+	text := fixture.RepositoryFile(t, "deploy/grafana/fastqueue.json")
 	for name := range families(t) {
 		if !regexp.MustCompile(name + `(_bucket|_sum|_count)?\W`).MatchString(text) {
 			t.Errorf("no panel shows %s", name)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // tableRows returns the cells of all rows of tables in a document that begin with a text in
@@ -37,7 +38,7 @@ func tableRows(document string) [][]string {
 // section is the part of docs/reference.md under a heading of the second level.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	_, rest, found := strings.Cut(repositoryFile(t, "docs/reference.md"), "\n## "+heading+"\n")
+	_, rest, found := strings.Cut(fixture.RepositoryFile(t, "docs/reference.md"), "\n## "+heading+"\n")
 	if !found {
 		t.Fatalf("docs/reference.md has no section %q", heading)
 	}
@@ -210,7 +211,7 @@ func TestSecretsAndExitCodesAreDocumented(t *testing.T) {
 func TestSamplesShowTheConfirmations(t *testing.T) {
 	withoutCredentials(t)
 	t.Setenv(tokenVariable, "t")
-	document := regexp.MustCompile(`(?m)^ +`).ReplaceAllString(repositoryFile(t, "docs/operations.md"), "") // samples may be indented
+	document := regexp.MustCompile(`(?m)^ +`).ReplaceAllString(fixture.RepositoryFile(t, "docs/operations.md"), "") // samples may be indented
 	for line, name := range map[string]string{"cluster remove n3": "n3", "queue purge jobs": "jobs"} {
 		var asked bytes.Buffer
 		root := newRootCommand()
@@ -229,9 +230,9 @@ func TestSamplesShowTheConfirmations(t *testing.T) {
 // TestEveryAlertHasARunbook looks in docs/operations.md for an entry with the severity, the cause
 // and the fix of each alert.
 func TestEveryAlertHasARunbook(t *testing.T) {
-	document := repositoryFile(t, "docs/operations.md")
+	document := fixture.RepositoryFile(t, "docs/operations.md")
 	alerts := regexp.MustCompile(`(?s)- alert: (\w+)\s.*?severity: (\w+).*?docs/operations\.md#(\w+)`).
-		FindAllStringSubmatch(repositoryFile(t, "deploy/prometheus/alerts.yaml"), -1)
+		FindAllStringSubmatch(fixture.RepositoryFile(t, "deploy/prometheus/alerts.yaml"), -1)
 	for _, a := range alerts {
 		name, severity, anchor := a[1], a[2], a[3]
 		if anchor != strings.ToLower(name) {

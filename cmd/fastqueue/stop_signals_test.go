@@ -9,9 +9,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestSecondSignalWaitsForCleanup(t *testing.T) {
@@ -81,41 +79,6 @@ func TestSecondSignalWithoutJobs(t *testing.T) {
 	}
 }
 
-// stubbornJob ignores SIGTERM, as does the process that it starts; it leaves both of their numbers
-// in a file.
-func stubbornJob(path string) string {
-	return `trap "" TERM; sleep 1000 & echo $$ $! >` + path + `.new; mv ` + path + `.new ` + path + `; wait`
-}
-
-// stubborn returns the processes of a stubborn job once they run.
-func stubborn(t *testing.T, path string) (pids []int) {
-	t.Helper()
-	eventually(t, "the job runs", func() error {
-		b, err := os.ReadFile(path)
-		pids = nil
-		for _, word := range strings.Fields(string(b)) {
-			pid, convErr := strconv.Atoi(word)
-			pids, err = append(pids, pid), errors.Join(err, convErr)
-		}
-		return err
-	})
-	return pids
-}
-
-// waitGone waits until processes have ended. Zombies count as ended.
-func waitGone(t *testing.T, pids []int) {
-	t.Helper()
-	for _, pid := range pids {
-		eventually(t, "process "+strconv.Itoa(pid)+" has ended", func() error {
-			b, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
-			if err != nil || strings.Contains(string(b), ") Z ") {
-				return nil
-			}
-			return errors.New("still there")
-		})
-	}
-}
-
 // A job is ended with everything that it started, in a hurry also when it was asked to end before.
 func TestJobIsStoppedWithItsChildren(t *testing.T) {
 	for _, asked := range []bool{false, true} {
@@ -123,11 +86,11 @@ func TestJobIsStoppedWithItsChildren(t *testing.T) {
 		hurry := make(chan struct{})
 		ctx, end := context.WithCancelCause(t.Context())
 		result := make(chan error, 1)
-		o := &receiveOptions{command: stubbornJob(path)}
+		o := &receiveOptions{command: fixture.StubbornJob(path)}
 		c := &cobra.Command{}
 		c.SetOut(&bytes.Buffer{})
 		go func() { result <- o.run(ctx, c, "jobs", &client.Delivery{}, hurry) }()
-		pids := stubborn(t, path)
+		pids := fixture.StubbornProcesses(t, path)
 		if asked {
 			end(client.ErrDrained)
 		}
@@ -136,7 +99,7 @@ func TestJobIsStoppedWithItsChildren(t *testing.T) {
 		if cause := (hurriedError{}); asked && !errors.Is(err, client.ErrDrained) || !asked && !errors.Is(err, cause) {
 			t.Errorf("asked before: %t: error %v", asked, err)
 		}
-		waitGone(t, pids)
+		fixture.WaitGone(t, pids)
 		end(nil)
 	}
 }
@@ -151,9 +114,9 @@ func TestDrainLimitStopsTheChildrenOfAJob(t *testing.T) {
 	c.SetOut(&bytes.Buffer{})
 	hurry := make(chan struct{})
 	go func() { result <- o.run(ctx, c, "jobs", &client.Delivery{}, hurry) }()
-	pids := stubborn(t, path)
+	pids := fixture.StubbornProcesses(t, path)
 	end(client.ErrDrained)
-	waitGone(t, pids[:1])
+	fixture.WaitGone(t, pids[:1])
 	if len(result) > 0 {
 		t.Error("run returned while a process of the job was running")
 	}
@@ -161,37 +124,7 @@ func TestDrainLimitStopsTheChildrenOfAJob(t *testing.T) {
 	if err := <-result; !errors.Is(err, client.ErrDrained) {
 		t.Errorf("error %v, want ErrDrained", err)
 	}
-	waitGone(t, pids[1:])
-}
-
-// After the first signal, the worker prints that it waits. After the second one, it stops the jobs,
-// whose messages are ready again.
-func TestSecondSignalStopsTheJobsOfAWorker(t *testing.T) {
-	c := startCluster(t, 1)
-	n := c.nodes[0]
-	c.createQueue("jobs", patience)
-	if _, err := n.API().Send(t.Context(), "jobs", client.Message{Body: "go"}); err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	path := filepath.Join(dir, "pids")
-	env := []string{"XDG_CONFIG_HOME=" + dir, "FASTQUEUE_TOKEN=" + c.Token()}
-	worker := startProcess(t, "worker", c.Binary, env, []string{"receive", "jobs", "--follow", "--exec", stubbornJob(path), "--url", n.URL()})
-	pids := stubborn(t, path)
-	worker.signal(syscall.SIGINT)
-	worker.says("stopping: waiting up to 30 s for 1 job; press Ctrl-C again to stop them now")
-	worker.signal(syscall.SIGINT)
-	if code := worker.wait(); code != exitFailed {
-		t.Errorf("the worker ended with %d, want %d", code, exitFailed)
-	}
-	waitGone(t, pids)
-	eventually(t, "the message is ready again", func() error {
-		q, err := n.API().Queue(t.Context(), "jobs")
-		if err == nil && q.Ready+q.Delayed != 1 {
-			err = errors.New("it is not")
-		}
-		return err
-	})
+	fixture.WaitGone(t, pids[1:])
 }
 
 // A receive that is interrupted while it waits has nothing to say.

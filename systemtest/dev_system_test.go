@@ -1,0 +1,69 @@
+//go:build system
+
+package systemtest
+
+import (
+	"errors"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+func TestSystemDevRunsThreeNodesUntilInterrupted(t *testing.T) {
+	port, dir := fixture.FreeDevPort(t), t.TempDir()
+	dev := startDev(t, port, dir)
+	// Ctrl-C, as a supervisor would send it: to the process alone, which must stop its children
+	// itself.
+	dev.signal(syscall.SIGINT)
+	if code := dev.wait(); code != 0 {
+		t.Errorf("dev ended with code %d, want 0", code)
+	}
+	waitStopped(t, port, dir)
+	entries, err := os.ReadDir(dir)
+	if err != nil || len(entries) < fixture.DevNodes {
+		t.Errorf("data directory holds %v, %v; want a directory per node", entries, err)
+	}
+}
+
+func TestSystemDevNodesStopWithTheirParent(t *testing.T) {
+	port, dir := fixture.FreeDevPort(t), t.TempDir()
+	dev := startDev(t, port, dir)
+	dev.signal(syscall.SIGKILL)
+	dev.wait()
+	waitStopped(t, port, dir)
+}
+
+func TestSystemDevChaosLosesNoJob(t *testing.T) {
+	dev := startProcess(t, "dev", plainBinary(t), testEnv(), []string{"dev", "--chaos", "--duration", "9s", "--port", strconv.Itoa(fixture.FreeDevPort(t))})
+	dev.says("the leader is killed")
+	dev.says("lost            0\n")
+	if code := dev.wait(); code != 0 || !strings.Contains(dev.Output(), "leaders killed  1\n") {
+		t.Errorf("dev ended with code %d", code)
+	}
+}
+
+func TestSystemDevDemoHasFailedJobs(t *testing.T) {
+	port, dir := fixture.FreeDevPort(t), t.TempDir()
+	t.Cleanup(func() { waitStopped(t, port, dir) })
+	env := append(testEnv(), adminVariable+"=a password")
+	dev := startProcess(t, "dev", plainBinary(t), env, []string{"dev", "--demo", "--data-dir", dir, "--port", strconv.Itoa(port)})
+	dev.says("/console")
+	api, err := client.New(client.Config{URLs: []string{"http://127.0.0.1:" + strconv.Itoa(port)}, Username: adminName, Password: "a password"})
+	must(t, err)
+	defer api.Close()
+	eventually(t, "a dead letter", func() error {
+		if q, err := api.Queue(t.Context(), "payments.capture"); q.Dead == 0 {
+			return errors.Join(errors.New("there is none"), err)
+		}
+		return nil
+	})
+	dev.signal(syscall.SIGINT)
+	if code := dev.wait(); code != 0 {
+		t.Errorf("dev ended with code %d, want 0", code)
+	}
+}

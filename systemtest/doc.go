@@ -1,0 +1,9 @@
+// Package systemtest tests the built program from the outside, with real processes, ports and disks.
+//
+// Tests without a build tag are part of "go test ./...". Tests that are slow, or that need root or other programs, have the
+// build tag "system" and a name that begins with TestSystem. scripts/check.sh runs those that begin with TestSystemQuick, and
+// "scripts/check.sh all" runs all of them.
+//
+// The folder compatibility compares the working tree with each release, migration tests scripts/migrate, and sdk runs the AWS
+// SDKs.
+package systemtest

@@ -1,0 +1,254 @@
+//go:build system
+
+package systemtest
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
+)
+
+// TestSystemMemoryStaysSmallDuringFloods sends many large requests and checks the peak memory of
+// the node.
+func TestSystemMemoryStaysSmallDuringFloods(t *testing.T) {
+	c := startCluster(t, 1)
+	node := c.nodes[0]
+	c.createQueue("jobs", 0)
+
+	t.Run("lists of all queues", func(t *testing.T) {
+		const queues, requests = 20_000, 32
+		inParallel(64, func(worker int) {
+			for i := worker; i < queues; i += 64 {
+				if status, body, err := post(node, "/v1/queues", c.Token(), fmt.Sprintf(`{"name":"queue-%d"}`, i)); err != nil || status != 201 {
+					t.Errorf("%d %s %v", status, body, err)
+					return
+				}
+			}
+		})
+		node.resetPeak()
+		var whole atomic.Int32
+		inParallel(requests, func(int) {
+			r, err := http.NewRequestWithContext(t.Context(), "GET", node.URL()+"/v1/queues", nil)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			r.Header.Set("Authorization", "Bearer "+c.Token())
+			response, err := http.DefaultClient.Do(r)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer response.Body.Close()
+			if n, err := io.Copy(io.Discard, response.Body); err == nil && response.StatusCode == 200 && n > queues*50 {
+				whole.Add(1)
+			}
+		})
+		if whole.Load() == 0 {
+			t.Error("nobody got the list")
+		}
+		node.checkPeak(256 << 20)
+	})
+
+	t.Run("slow bodies", func(t *testing.T) {
+		const connections = 5_000
+		node.resetPeak()
+		for range connections {
+			conn, err := net.Dial("tcp", strings.TrimPrefix(node.URL(), "http://"))
+			must(t, err)
+			defer conn.Close()
+			_, err = fmt.Fprintf(conn, "POST /v1/auth/login HTTP/1.1\r\nHost: x\r\nContent-Length: 8192\r\n\r\n%8000s", "")
+			must(t, err)
+		}
+		tokens := call(t, node, 200, "", "POST", "/v1/auth/login", `{"username":"admin","password":"`+testPassword+`"}`)
+		call(t, node, 200, "", "POST", "/v1/auth/refresh", fmt.Sprintf(`{"refresh_token":%q}`, tokens["refresh_token"]))
+		node.checkPeak(384 << 20)
+	})
+
+	const size = 8 << 20
+	full := fullBatch()
+	t.Run("batches of empty entries", func(t *testing.T) {
+		floodWithBatches(t, node, `{"Action":"SendMessageBatch","Entries":[{}`+strings.Repeat(",{}", (size-50)/3)+`]}`)
+	})
+	t.Run("batches of many attributes", func(t *testing.T) {
+		floodWithBatches(t, node, full+strings.Repeat(" ", size-len(full)))
+	})
+
+	t.Run("large messages that nobody reads", func(t *testing.T) {
+		const messages, requests, size = 100, 1_000, 1<<20 - 1_000
+		send := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat(`\u0001`, size) + `"}`
+		for range messages {
+			call(t, node, 200, c.Token(), "POST", "/v1/queue/jobs", send)
+		}
+		node.resetPeak()
+		const receive = `{"Action":"ReceiveMessage","VisibilityTimeout":0}`
+		conns := make([]net.Conn, requests)
+		for i := range conns {
+			conn, err := net.Dial("tcp", strings.TrimPrefix(node.URL(), "http://"))
+			must(t, err)
+			defer conn.Close()
+			conns[i] = conn
+		}
+		inParallel(requests, func(i int) {
+			_, err := fmt.Fprintf(conns[i], "POST /v1/queue/jobs HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s",
+				c.Token(), len(receive), receive)
+			if err == nil {
+				_, err = conns[i].Read(make([]byte, 1))
+			}
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		// All responses would take 6 GiB. Each request reads its message of 1 MiB before it is rejected, and the scheduler decides
+		// how many do so at the same time.
+		node.checkPeak(2 << 30)
+	})
+}
+
+// fullBatch returns a batch with as many entries and attributes as allowed. One entry is invalid.
+func fullBatch() string {
+	entries := make([]string, client.MaxBatch)
+	for i := range entries {
+		var attributes []string
+		for j := range 10 {
+			attributes = append(attributes, fmt.Sprintf(`"%d":{"DataType":"String","StringValue":"x"}`, j))
+		}
+		entries[i] = fmt.Sprintf(`{"Id":"%d","MessageBody":"x","MessageAttributes":{%s}}`, i, strings.Join(attributes, ","))
+	}
+	entries[len(entries)-1] = `{"Id":""}`
+	return `{"Action":"SendMessageBatch","Entries":[` + strings.Join(entries, ",") + `]}`
+}
+
+// floodWithBatches sends an invalid batch many times at once. The node holds at most 256 MiB of bodies, and Go collects garbage
+// when the heap has doubled.
+func floodWithBatches(t *testing.T, node *testNode, batch string) {
+	node.resetPeak()
+	var rejected atomic.Int32
+	inParallel(32, func(int) {
+		status, _, err := post(node, "/v1/queue/jobs", node.c.Token(), batch)
+		if err != nil || status != 400 && status != 503 {
+			t.Errorf("%d, %v", status, err)
+		}
+		if status == 400 {
+			rejected.Add(1)
+		}
+	})
+	if rejected.Load() == 0 {
+		t.Error("no batch was read")
+	}
+	node.checkPeak(768 << 20)
+}
+
+// TestSystemForgedAPIKeysCreateNoLogEntries sends many long polls with invalid API keys to a
+// follower. The log must not grow, and a worker must still receive its message.
+func TestSystemForgedAPIKeysCreateNoLogEntries(t *testing.T) {
+	const polls = 5_000
+	c := startCluster(t, 3)
+	c.createQueue("jobs", 0)
+	leader := c.waitLeader()
+	follower := c.others(leader)[0]
+	delay := func() time.Duration { // from send to receive, of a worker that waits at the follower
+		received := make(chan error, 1)
+		go func() {
+			_, body, err := post(follower, "/v1/queue/jobs", c.Token(), `{"Action":"ReceiveMessage","WaitTimeSeconds":20}`)
+			if err == nil && !strings.Contains(body, "ReceiptHandle") {
+				err = fmt.Errorf("received %s", body)
+			}
+			received <- err
+		}()
+		began := time.Now()
+		call(t, leader, 200, c.Token(), "POST", "/v1/queue/jobs", `{"Action":"SendMessage","MessageBody":"x"}`)
+		must(t, <-received)
+		return time.Since(began)
+	}
+	delay()
+	usual, before := delay(), leader.appliedIndex()
+	conns := make([]*bench.Conn, polls)
+	for i := range conns {
+		conn, err := bench.NewConn([]string{follower.URL()}, nil, 0)
+		must(t, err)
+		must(t, conn.Dial(t.Context()))
+		defer conn.Close()
+		conns[i] = conn
+	}
+	poll := []byte(`{"Action":"ReceiveMessage","WaitTimeSeconds":20}`)
+	inParallel(polls, func(i int) {
+		status, body, err := conns[i].Post(t.Context(), "/v1/queue/jobs", fmt.Sprintf("fqk_%042dA", i), poll)
+		if err != nil || status != 401 && status != 503 {
+			t.Errorf("%d %s %v", status, body, err)
+		}
+	})
+	if after := leader.appliedIndex(); after != before {
+		t.Errorf("%d log entries", after-before)
+	}
+	t.Logf("a message took %s, and %s after the flood", usual, delay())
+}
+
+// appliedIndex is the number of log entries that the node has applied.
+func (n *testNode) appliedIndex() int64 {
+	n.c.t.Helper()
+	for _, m := range call(n.c.t, n, 200, n.c.Token(), "GET", "/v1/cluster", "")["members"].([]any) {
+		if m := m.(map[string]any); m["name"] == n.Name {
+			return int64(m["applied_index"].(float64))
+		}
+	}
+	n.c.t.Fatalf("%s is not a member", n.Name)
+	return 0
+}
+
+// inParallel calls do n times at once and waits for all.
+func inParallel(n int, do func(i int)) {
+	var all sync.WaitGroup
+	for i := range n {
+		all.Go(func() { do(i) })
+	}
+	all.Wait()
+}
+
+// post sends one request and returns the status and the body of the response.
+func post(n *testNode, path, credential, body string) (int, string, error) {
+	r, err := http.NewRequestWithContext(n.c.t.Context(), "POST", n.URL()+path, strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	r.Header.Set("Authorization", "Bearer "+credential)
+	response, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return 0, "", err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	return response.StatusCode, string(text), err
+}
+
+// resetPeak begins a new measurement of the process's peak memory.
+func (n *testNode) resetPeak() {
+	n.c.t.Helper()
+	must(n.c.t, os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", n.Process().PID()), []byte("5"), 0)) // proc_pid_clear_refs(5)
+}
+
+// checkPeak fails the test if the process has had more resident memory since resetPeak.
+func (n *testNode) checkPeak(most int64) {
+	n.c.t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Process().PID()))
+	must(n.c.t, err)
+	_, peak, _ := strings.Cut(string(status), "VmHWM:")
+	peak, _, _ = strings.Cut(peak, "kB")
+	kilobytes, err := strconv.ParseInt(strings.TrimSpace(peak), 10, 64)
+	must(n.c.t, err)
+	n.c.t.Logf("peak: %d MiB", kilobytes>>10)
+	if kilobytes<<10 > most {
+		n.c.t.Errorf("the node took %d MiB, more than %d", kilobytes>>10, most>>20)
+	}
+}

@@ -1,0 +1,124 @@
+//go:build system && linux
+
+package systemtest
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// TestSystemIncompleteHeadersNeedLittleMemory sends the beginnings of 3,000 requests, first with
+// many short header lines and then with one long line. The node must need less than 200 MB and
+// still respond.
+func TestSystemIncompleteHeadersNeedLittleMemory(t *testing.T) {
+	const connections = 3_000
+	c := startCluster(t, 1)
+	n := c.nodes[0]
+	for _, attack := range []struct {
+		name, header string
+		rejected     int64
+	}{
+		{"short lines", strings.Repeat("a:\r\n", 8_000), connections},
+		{"a long line", "a: " + strings.Repeat("x", 32_000), connections - 1_000},
+	} {
+		var rejected atomic.Int64
+		for range connections {
+			conn := n.dial()
+			// The node may close the connection before it has read everything.
+			_, _ = io.WriteString(conn, "GET /livez HTTP/1.1\r\nHost: x\r\n"+attack.header)
+			go func() {
+				_, _ = io.Copy(io.Discard, conn)
+				rejected.Add(1)
+			}()
+		}
+		eventually(t, "the node rejects "+attack.name, func() error {
+			if got := rejected.Load(); got < attack.rejected {
+				return fmt.Errorf("%d of %d connections", got, attack.rejected)
+			}
+			return nil
+		})
+		n.checkPeak(200 << 20)
+		call(t, n, 200, "", "GET", "/readyz", "")
+	}
+}
+
+// TestSystemHealthChecksAlwaysGetAConnection opens more connections than a node allows whose
+// process can open 3,000 files. First all connections are idle, then all have a long poll.
+func TestSystemHealthChecksAlwaysGetAConnection(t *testing.T) {
+	const files, limit = 3_000, 2_000
+	binary := filepath.Join(t.TempDir(), "fastqueue")
+	script := fmt.Sprintf("#!/bin/sh\nulimit -n %d && exec %s \"$@\"\n", files, plainBinary(t))
+	must(t, os.WriteFile(binary, []byte(script), 0o700))
+	c := startClusterOf(t, binary, 1)
+	n := c.nodes[0]
+	c.createQueue("jobs", 0)
+	const account = `{"username":"grace","password":"` + testPassword + `"}`
+	call(t, n, 200, "", "POST", "/v1/auth/register", account)
+	token, _ := call(t, n, 200, "", "POST", "/v1/auth/login", account)["access_token"].(string)
+	healthy := func() {
+		t.Helper()
+		for _, path := range []string{"/livez", "/readyz"} {
+			if status := n.ask(path, ""); status != http.StatusOK {
+				t.Errorf("%s: status %d", path, status)
+			}
+		}
+		open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", n.Process().PID()))
+		must(t, err)
+		if left := files - len(open); left < 700 {
+			t.Errorf("the node can open %d more files", left)
+		}
+	}
+
+	for range limit + 500 {
+		if _, err := io.WriteString(n.dial(), "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	healthy()
+	if status := n.ask("/v1/queues", token); status != http.StatusOK {
+		t.Errorf("with idle connections: status %d", status)
+	}
+
+	// One user can have three quarters of the long polls. What is too much gets 503.
+	startPolls(t, n, c.Token(), limit*5/8)
+	startPolls(t, n, token, limit*5/8)
+	eventually(t, "every connection has a long poll", func() error {
+		if status := n.ask("/v1/queues", token); status != http.StatusServiceUnavailable {
+			startPolls(t, n, c.Token(), 50) // rejected polls do not try again
+			startPolls(t, n, token, 50)
+			return fmt.Errorf("status %d", status)
+		}
+		return nil
+	})
+	healthy()
+}
+
+// dial opens a connection to the API that the test closes at its end.
+func (n *testNode) dial() net.Conn {
+	n.c.t.Helper()
+	conn, err := net.DialTimeout("tcp", strings.TrimPrefix(n.URL(), "http://"), patience)
+	must(n.c.t, err)
+	n.c.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// ask sends a GET request on a new connection and returns the status.
+func (n *testNode) ask(path, token string) int {
+	n.c.t.Helper()
+	r, err := http.NewRequestWithContext(n.c.t.Context(), http.MethodGet, n.URL()+path, nil)
+	must(n.c.t, err)
+	r.Header.Set("Authorization", "Bearer "+token)
+	api := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	response, err := api.Do(r)
+	must(n.c.t, err)
+	must(n.c.t, response.Body.Close())
+	return response.StatusCode
+}

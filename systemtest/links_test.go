@@ -1,0 +1,69 @@
+package systemtest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	linkPattern    = regexp.MustCompile(`\]\(([^)\s#]*)#?([^)\s]*)\)`)
+	pathPattern    = regexp.MustCompile("`((?:auth|client|cluster|cmd|deploy|docs|fsm|httpd|scripts)/[^` *]*)`")
+	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$`)
+)
+
+// TestDocumentsNameExistingFiles follows the links in all documents, and looks for the files and folders that they name.
+func TestDocumentsNameExistingFiles(t *testing.T) {
+	var documents []string
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "deploy/*.md", "scripts/*/*.md"} {
+		found, err := filepath.Glob(filepath.Join("..", pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		documents = append(documents, found...)
+	}
+	for _, document := range documents {
+		text := readText(t, document)
+		for _, link := range linkPattern.FindAllStringSubmatch(text, -1) {
+			if strings.HasPrefix(link[1], "http") {
+				continue
+			}
+			target := document
+			if link[1] != "" {
+				target = filepath.Join(filepath.Dir(document), link[1])
+			}
+			if _, err := os.Stat(target); err != nil {
+				t.Errorf("%s: %v", document, err)
+			} else if link[2] != "" && !slices.Contains(anchors(readText(t, target)), link[2]) {
+				t.Errorf("%s: %s has no heading for #%s", document, target, link[2])
+			}
+		}
+		for _, path := range pathPattern.FindAllStringSubmatch(text, -1) {
+			if _, err := os.Stat(filepath.Join("..", path[1])); err != nil {
+				t.Errorf("%s: %v", document, err)
+			}
+		}
+	}
+}
+
+func readText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// anchors returns the names that GitHub gives to the headings of a document.
+func anchors(document string) []string {
+	var names []string
+	for _, heading := range headingPattern.FindAllStringSubmatch(document, -1) {
+		name := regexp.MustCompile(`[^\w\- ]`).ReplaceAllString(strings.ToLower(heading[1]), "")
+		names = append(names, strings.ReplaceAll(name, " ", "-"))
+	}
+	return names
+}

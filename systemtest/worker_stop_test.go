@@ -1,0 +1,69 @@
+package systemtest
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+// After the first signal, the worker prints that it waits. After the second one, it stops the jobs,
+// whose messages are ready again.
+func TestSecondSignalStopsTheJobsOfAWorker(t *testing.T) {
+	c := startCluster(t, 1)
+	n := c.nodes[0]
+	c.createQueue("jobs", patience)
+	if _, err := n.API().Send(t.Context(), "jobs", client.Message{Body: "go"}); err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	path := filepath.Join(dir, "pids")
+	env := []string{"XDG_CONFIG_HOME=" + dir, "FASTQUEUE_TOKEN=" + c.Token()}
+	worker := startProcess(t, "worker", c.Binary, env, []string{"receive", "jobs", "--follow", "--exec", fixture.StubbornJob(path), "--url", n.URL()})
+	pids := fixture.StubbornProcesses(t, path)
+	worker.signal(syscall.SIGINT)
+	worker.says("stopping: waiting up to 30 s for 1 job; press Ctrl-C again to stop them now")
+	worker.signal(syscall.SIGINT)
+	if code := worker.wait(); code != exitFailed {
+		t.Errorf("the worker ended with %d, want %d", code, exitFailed)
+	}
+	fixture.WaitGone(t, pids)
+	eventually(t, "the message is ready again", func() error {
+		q, err := n.API().Queue(t.Context(), "jobs")
+		if err == nil && q.Ready+q.Delayed != 1 {
+			err = errors.New("it is not")
+		}
+		return err
+	})
+}
+
+// A worker that is stopped lets its command finish and deletes the message.
+func TestStoppedWorkerDeletesFinishedMessages(t *testing.T) {
+	c := startCluster(t, 1)
+	n := c.nodes[0]
+	c.createQueue("jobs", patience)
+	if _, err := n.API().Send(t.Context(), "jobs", client.Message{Body: "go"}); err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	gate := filepath.Join(dir, "gate")
+	env := []string{"XDG_CONFIG_HOME=" + dir, "FASTQUEUE_TOKEN=" + c.Token()}
+	command := `echo began; while [ ! -e ` + gate + ` ]; do sleep 0.05; done; echo finished`
+	worker := startProcess(t, "worker", c.Binary, env, []string{"receive", "jobs", "--follow", "--exec", command, "--url", n.URL()})
+	worker.says("began")
+	worker.signal(syscall.SIGTERM)
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code := worker.wait(); code != 0 || !strings.Contains(worker.Output(), "finished") {
+		t.Errorf("the worker ended with %d: %s", code, worker.Output())
+	}
+	if q, err := n.API().Queue(t.Context(), "jobs"); err != nil || q.MessageCount != 0 {
+		t.Errorf("queue %+v, %v: the finished message was not deleted", q, err)
+	}
+}
