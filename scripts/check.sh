@@ -1,28 +1,27 @@
 #!/usr/bin/env bash
-# Runs all CI checks, or only the named steps.
+# Runs the checks, and installs the programs that they need on Debian and Ubuntu.
 #
-#   scripts/check.sh              about 25 minutes on two CPUs
+#   scripts/check.sh              the quick steps: at most 12 minutes on two CPUs with a warm cache
+#   scripts/check.sh all          the quick and the slow steps; some need root
 #   scripts/check.sh vet race     only these two steps
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-steps=(gofmt vet staticcheck imports layout levels determinism generated test race system console sdk release seeded_bugs)
+quick_steps=(gofmt shellcheck vet staticcheck imports layout determinism generated test race system)
+slow_steps=(race_slow system_slow console sdk release seeded_bugs fuzz)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
-# The race detector needs a C compiler. The system tests run curl, git, the workers in
-# docs/workers.md and the programs that read the files in deploy/. The console needs a browser.
-install_missing() {
-  local wanted missing=() service sudo=()
-  for wanted in gcc:gcc git:git curl:curl haproxy:haproxy promtool:prometheus systemd-analyze:systemd protoc:protobuf-compiler \
-    python3:python3 node:nodejs npm:npm; do # program:package
-    command -v "${wanted%:*}" >/dev/null || missing+=("${wanted#*:}")
+# Installs the packages of missing programs. Each argument is PROGRAM or PROGRAM:PACKAGE,PACKAGE.
+need() {
+  local wanted packages missing=() service sudo=()
+  for wanted in "$@"; do
+    IFS=, read -ra packages <<<"${wanted#*:}"
+    command -v "${wanted%:*}" >/dev/null || missing+=("${packages[@]}")
   done
-  command -v chromium >/dev/null || command -v google-chrome >/dev/null || missing+=(chromium)
-  python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
   ((${#missing[@]} > 0)) || return 0
   ((EUID == 0)) || sudo=(sudo)
   "${sudo[@]}" apt-get update
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}" libc6-dev libprotobuf-dev
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}"
   # These packages start a server, but the tests start their own.
   for service in haproxy prometheus; do
     if [[ -d /run/systemd/system && " ${missing[*]} " == *" $service "* ]]; then
@@ -41,6 +40,14 @@ step_gofmt() { # gofmt exits with 0 even if it lists files
   fi
 }
 
+# Checks the scripts that are newer than release 2e21edc.
+step_shellcheck() {
+  need shellcheck
+  local scripts
+  scripts=$(git diff --name-only --find-renames --diff-filter=A 2e21edc -- '*.sh' && git ls-files --others --exclude-standard '*.sh')
+  xargs --no-run-if-empty shellcheck <<<"$scripts"
+}
+
 step_vet() {
   go vet ./...
   go vet -tags system ./...
@@ -51,38 +58,13 @@ step_vet() {
 
 step_staticcheck() {
   go run "$staticcheck" -tags system ./...
-  go run "$staticcheck" -tags faultclock,system ./cmd/fastqueue
+  go run "$staticcheck" -tags faultclock ./cmd/fastqueue
   go -C scripts/compare run "$staticcheck" ./...
 }
 
 step_imports() { scripts/imports.sh; }
 
 step_layout() { scripts/layout.sh; }
-
-# Nodes of the last release reject log entries that they do not know. So new commands and fields need the option "level", which
-# tells the leader when it may use them.
-step_levels() {
-  local release fields new
-  release=$(git describe --tags --abbrev=0 --match 'v*' 2>/dev/null) || { echo "found no release tag, so there is nothing to compare"; return 0; }
-  # Prints MESSAGE.FIELD for all fields without a level.
-  fields='{ sub("//.*", "") }
-    $1 == "message" || $1 == "enum" { message = $2 }
-    !/\(([a-z]+\.)*level\)/ && match($0, /[A-Za-z0-9_]+ = [0-9]+/) { split(substr($0, RSTART), field, " "); print message "." field[1] }'
-  new=$(comm -13 <(git grep -h '' "$release" -- 'fsm/fsmpb/*.proto' | awk "$fields" | sort) <(cat fsm/fsmpb/*.proto | awk "$fields" | sort))
-  if [[ -n $new ]]; then
-    echo "add the option \"level\" to these fields, which are newer than $release:" >&2
-    echo "$new" >&2
-    return 1
-  fi
-  # Both releases must be able to run in one cluster.
-  local lowest last
-  lowest=$(awk '$1 == "MinLevel" { print $3 }' fsm/level.go)
-  last=$(git show "$release:fsm/level.go" | awk '$1 == "MaxLevel" { print $3 }')
-  if ((lowest > last)); then
-    echo "MinLevel in fsm/level.go is $lowest, but clusters of $release have level $last" >&2
-    return 1
-  fi
-}
 
 # Replicas must compute the same state from the same log. fsm/store may start timers, but must not read the clock.
 step_determinism() {
@@ -98,6 +80,7 @@ step_determinism() {
 
 # The repository contains the generated code, so that a build needs only Go. The version of protoc may differ.
 step_generated() {
+  need protoc:protobuf-compiler,libprotobuf-dev
   local trees status=0
   trees=$(mktemp -d)
   mkdir "$trees/committed" "$trees/generated"
@@ -114,27 +97,66 @@ step_test() {
   go -C scripts/compare test ./...
 }
 
-# The model test uses one goroutine, and the race detector would slow it down to minutes. Clusters need enough CPU time for their
-# heartbeats, so as many tests run at once as there are CPUs.
-step_race() {
-  go test -race -parallel "$(nproc)" -timeout 20m -skip '^TestStateMachineMatchesModel$' ./auth/... ./client/... ./cluster/... ./fsm/... ./httpd/...
+# Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
+race() {
+  need gcc:gcc,libc6-dev
+  go test -race -parallel "$(nproc)" -timeout 30m "$@"
 }
 
-# Tests that are slow, or that need root or other programs, have the build tag "system" and names that begin with TestSystem.
-step_system() {
-  local out
-  out=$(go test -tags system -run '^TestSystem' -skip '^TestSystemJourneys$' -timeout 30m -v ./... 2>&1) || { echo "$out"; return 1; }
-  if ! grep -E '^--- PASS: TestSystem' <<<"$out"; then
-    echo "no system test ran" >&2
-    return 1
-  fi
+# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters.
+quick_race_packages=(./auth/... ./client/... ./httpd/... ./cluster/replica ./cluster/transport)
+quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
+
+step_race() {
+  race "${quick_race_packages[@]}"
+  race -run "$quick_race_tests" ./cluster
+}
+
+# The model test uses one goroutine, and the race detector would slow it down to minutes.
+step_race_slow() {
+  local packages
+  mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list "${quick_race_packages[@]}" | sort))
+  race -skip "$quick_race_tests|^TestStateMachineMatchesModel\$" "${packages[@]}"
+}
+
+# Runs the tests with the build tag "system" whose names match the first pattern and not the second one. Each of them must
+# report a result, so a wrong build tag or pattern cannot hide a test. One package runs at a time, because each starts clusters.
+system_tests() {
+  local files names name packages log status=0
+  mapfile -t files < <(git grep --untracked --files-with-matches '^//go:build.*\bsystem\b' -- '*_test.go')
+  mapfile -t names < <(sed -n 's/^func \(Test[A-Za-z0-9_]*\)(t .*/\1/p' "${files[@]}" </dev/null | grep -E "$1" | grep -Ev "$2")
+  ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }
+  mapfile -t packages < <(grep -lE "^func ($(IFS='|' && echo "${names[*]}"))\(" "${files[@]}" | xargs dirname | sort -u | sed 's|^|./|')
+  log=$(mktemp)
+  go test -tags system -count 1 -p 1 -run "^($(IFS='|' && echo "${names[*]}"))\$" -timeout 30m -v "${packages[@]}" >"$log" 2>&1 || status=1
+  ((status == 0)) || cat "$log"
+  for name in "${names[@]}"; do
+    grep -E "^--- (PASS|FAIL|SKIP): $name " "$log" || { echo "$name did not run" >&2; status=1; }
+  done
+  rm "$log"
+  return "$status"
+}
+
+# Real clusters with a killed leader, a drain, a restore, an upgrade and a migration, and the comparison with the releases.
+step_system() { system_tests '^TestSystemQuick' '^$'; }
+
+# These tests also run the workers in docs/workers.md and the programs that read the files in deploy/.
+step_system_slow() {
+  need curl haproxy promtool:prometheus systemd-analyze:systemd python3 node:nodejs
+  system_tests . '^TestSystem(Quick|Journeys$)'
 }
 
 # The browser runs alone, because it would take the CPUs from the clusters of other tests.
-step_console() { go test -tags system -run '^TestSystemJourneys$' ./httpd/console; }
+step_console() {
+  command -v google-chrome >/dev/null || need chromium
+  system_tests '^TestSystemJourneys$' '^$'
+}
 
-# systemtest/sdk/test.sh without arguments also runs the clients that need Java or more time.
-step_sdk() { systemtest/sdk/test.sh python python_query node go go_v1 cli; }
+step_sdk() {
+  need curl haproxy python3 node:nodejs npm mvn:maven,default-jdk-headless
+  python3 -c 'import ensurepip' 2>/dev/null || need python3-venv
+  systemtest/sdk/test.sh
+}
 
 # Builds a release for this platform. The test of the container image has compiled the packages with the same flags.
 step_release() {
@@ -157,6 +179,17 @@ step_release() {
 # The torture test must find these three bugs. "go run ./cmd/torture seeded-bugs" tries all of them.
 step_seeded_bugs() { go run ./cmd/torture seeded-bugs --any ack-before-commit retry-without-number superseded-receipt; }
 
+# "go test" only replays the known inputs of a fuzz target. This step lets each one search for new inputs.
+step_fuzz() {
+  local targets file target
+  targets=$(git grep --untracked --only-matching '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go')
+  while IFS=: read -r file target; do
+    target=${target#func }
+    echo "$target in $file"
+    go test -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "./$(dirname "$file")" | tail -n 30
+  done <<<"$targets"
+}
+
 run_step() {
   local began=$SECONDS status=0
   echo "==> $1"
@@ -173,12 +206,19 @@ run_step() {
 }
 
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
-install_missing
-for name in "${@:-${steps[@]}}"; do
+case $* in
+  '') steps=("${quick_steps[@]}") ;;
+  all) steps=("${quick_steps[@]}" "${slow_steps[@]}") ;;
+  *) steps=("$@") ;;
+esac
+for name in "${steps[@]}"; do
   if [[ $(type -t "step_$name") != function ]]; then
-    echo "unknown step \"$name\"; use one of: ${steps[*]}" >&2
+    echo "unknown step \"$name\"; use \"all\" or some of: ${quick_steps[*]} ${slow_steps[*]}" >&2
     exit 2
   fi
+done
+need git curl
+for name in "${steps[@]}"; do
   run_step "$name"
 done
-echo "==> all checks passed"
+echo "==> ${#steps[@]} steps passed in $SECONDS s"

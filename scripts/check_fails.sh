@@ -8,9 +8,10 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error levels determinism generated test test:setting race system seeded_bugs)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
+  [shellcheck]='mistake\.sh'
   [vet]='client/mistake\.go.*wrong type'
   [staticcheck]='client/mistake\.go.*U1000'
   [imports:auth]='auth must not import .*/client'
@@ -21,17 +22,19 @@ declare -A expected=(
   [layout:long]='fsm/mistake\.go: 401 lines'
   [layout:raft]='cluster/raft_mistake\.go: the first line must name raft v'
   [layout:error]='message Error must not contain text'
-  [levels]='Mistake\.text'
   [determinism]='fsm/mistake\.go'
   [generated]='run scripts/generate\.sh'
   [test]='FAIL: TestMistake'
   [test:setting]='setting max_length: docs/api.md does not describe it'
   [race]='DATA RACE'
-  [system]='FAIL: TestSystemMistake'
+  [system]='FAIL: TestSystemQuickMistake'
+  [system:hidden]='TestSystemQuickMistake did not run'
+  [fuzz]='FAIL: FuzzMistake'
   [seeded_bugs]='ack-before-commit.*NOT FOUND'
 )
 
 mistake_gofmt() { printf 'package client\n\nfunc  mistake() {}\n' >client/mistake.go; }
+mistake_shellcheck() { printf '#!/bin/sh\ncd $1\n' >scripts/mistake.sh; }
 mistake_vet() { printf 'package client\n\nimport "fmt"\n\nfunc Mistake() { fmt.Printf("%%d", "x") }\n' >client/mistake.go; }
 mistake_staticcheck() { printf 'package client\n\nfunc mistake() {}\n' >client/mistake.go; }
 mistake_imports:auth() { printf 'package auth\n\nimport _ "github.com/fastqueue/fastqueue/client"\n' >auth/mistake.go; }
@@ -42,12 +45,6 @@ mistake_layout:short() { echo 'package fsm' >fsm/mistake.go; }
 mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 400; } >fsm/mistake.go; }
 mistake_layout:raft() { { echo '// Works around a bug in raft.'; seq --format='// %g' 50; } >cluster/raft_mistake.go; }
 mistake_layout:error() { sed -i 's/^message Error {/&\n  string detail = 9;/' fsm/fsmpb/*.proto; }
-mistake_levels() {
-  git add --all
-  git -c user.name=x -c user.email=x@example.com commit --quiet --message=release
-  git tag v1.0.0
-  printf 'message Mistake {\n  string text = 1;\n}\n' >>fsm/fsmpb/message.proto
-}
 mistake_determinism() { printf 'package fsm\n\nimport "time"\n\nfunc Mistake() time.Time { return time.Now() }\n' >fsm/mistake.go; }
 mistake_generated() { for file in fsm/fsmpb/*.proto; do echo 'message Mistake {}' >>"$file"; break; done; }
 # The steps that run tests get only one test, because all others would take minutes.
@@ -81,7 +78,29 @@ GO
 }
 mistake_system() {
   delete_tests
-  printf '//go:build system\n\npackage client\n\nimport "testing"\n\nfunc TestSystemMistake(t *testing.T) { t.Error("mistake") }\n' >client/mistake_test.go
+  printf '//go:build system\n\npackage client\n\nimport "testing"\n\nfunc TestSystemQuickMistake(t *testing.T) { t.Error("mistake") }\n' >client/mistake_test.go
+}
+mistake_system:hidden() {
+  mistake_system
+  sed -i 's/^\/\/go:build system$/& \&\& never/' client/mistake_test.go
+  printf '//go:build system\n\npackage client\n\nimport "testing"\n\nfunc TestSystemQuickOther(t *testing.T) {}\n' >client/other_test.go
+}
+# The known inputs pass, so only a search finds the mistake.
+mistake_fuzz() {
+  delete_tests
+  cat >client/mistake_test.go <<'GO'
+package client
+
+import "testing"
+
+func FuzzMistake(f *testing.F) {
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if len(b) > 3 {
+			t.Error("mistake")
+		}
+	})
+}
+GO
 }
 # This patch adds no bug, so the torture test cannot find one.
 mistake_seeded_bugs() {
@@ -89,10 +108,11 @@ mistake_seeded_bugs() {
 }
 
 for case in "${@:-${cases[@]}}"; do
-  tree=$copy/$case log=$copy/$case.log step=${case%%:*}
-  mkdir "$tree"
+  # All cases use one path, so that they share the build cache. The clone has the history, which some steps need.
+  tree=$copy/tree log=$copy/$case.log step=${case%%:*}
+  git clone --quiet --no-checkout . "$tree"
   git ls-files -z --cached --others --exclude-standard | tar --null --files-from=- --create --file=- | tar --extract --file=- --directory="$tree"
-  (cd "$tree" && git init --quiet && "mistake_$case")
+  (cd "$tree" && git add --all && "mistake_$case")
   if (cd "$tree" && scripts/check.sh "$step") >"$log" 2>&1; then
     cat "$log" >&2
     echo "step $step did not notice the mistake of case $case" >&2

@@ -29,9 +29,9 @@ func (c *testCluster) checkSource(source string) (content restoredContent) {
 	return content
 }
 
-// TestSystemClusterThatLostTwoDisks follows "Two of three nodes are lost" in docs/operations.md. All nodes are killed during
+// TestSystemQuickClusterThatLostTwoDisks follows "Two of three nodes are lost" in docs/operations.md. All nodes are killed during
 // sends, and only the disk with the highest entry is left.
-func TestSystemClusterThatLostTwoDisks(t *testing.T) {
+func TestSystemQuickClusterThatLostTwoDisks(t *testing.T) {
 	c := startPeers(t, 3)
 	c.createQueue("jobs", time.Minute)
 	var all sync.WaitGroup

@@ -14,9 +14,9 @@ import (
 
 const testDrainTime = 3 * time.Second
 
-// TestSystemSigtermDrains stops the leader under load. It must respond until its drain time is
+// TestSystemQuickSigtermDrains stops the leader under load. It must respond until its drain time is
 // over, and no request may fail for clients that know the other nodes.
-func TestSystemSigtermDrains(t *testing.T) {
+func TestSystemQuickSigtermDrains(t *testing.T) {
 	c := startCluster(t, 3, "--drain-time", testDrainTime.String())
 	c.createQueue("aside", time.Second)
 	l := startLoad(c)

@@ -23,10 +23,10 @@ const (
 	acknowledgedDelete = 1_000
 )
 
-// TestSystemConfirmedMessagesSurviveLeaderKills kills the leader again and again while clients
+// TestSystemQuickConfirmedMessagesSurviveLeaderKills kills the leader again and again while clients
 // send, receive and delete through all nodes, and checks what the clients saw against what they
 // were promised.
-func TestSystemConfirmedMessagesSurviveLeaderKills(t *testing.T) {
+func TestSystemQuickConfirmedMessagesSurviveLeaderKills(t *testing.T) {
 	surviveLeaderKills(t, startCluster(t, 3))
 }
 

@@ -61,7 +61,7 @@ func upgradeInOrder(t *testing.T, next string, order []int) {
 	u.snapshot(last) // from an old node to a new one
 	u.newFeatureWaits(first)
 	u.install(last, next)
-	u.waitLevel(2)
+	u.waitLevel(3)
 	if _, err := first.API().CreateQueue(t.Context(), "new", client.QueueSettings{DeadLetterQueue: "dead"}); err != nil {
 		t.Errorf("the new feature does not start: %v", err)
 	}

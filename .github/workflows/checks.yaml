@@ -3,23 +3,38 @@ on:
   push:
   pull_request:
   schedule:
-    - cron: 17 4 * * 1 # new vulnerabilities appear without a change here
+    - cron: 17 2 * * *
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
-  checks:
+  quick:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 45 # with a cold cache
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # one check compares the code with the last release
+        with: {fetch-depth: 0} # the checks build the released commits
       - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
+        with: {go-version: 1.26.x, check-latest: true}
       - run: .ci/run
+  all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 150
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0}
+      - uses: actions/setup-go@v5
+        with: {go-version: 1.26.x, check-latest: true}
+      # Some tests mount file systems and create network namespaces, which needs root.
+      - run: |
+          sudo git config --system --add safe.directory "$PWD"
+          sudo env "PATH=$PATH" FUZZ_TIME=1m scripts/check.sh all
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod, check-latest: true}
+        with: {go-version: 1.26.x, check-latest: true}
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -10,7 +10,7 @@ stop_nodes() { # signal: TERM by default
 }
 trap 'stop_nodes; rm -rf "$work"' EXIT
 
-CGO_ENABLED=0 go build -o "$work/fastqueue" ./cmd/fastqueue
+go build -o "$work/fastqueue" ./cmd/fastqueue
 FASTQUEUE_JOIN_TOKEN=$(head -c 32 /dev/urandom | base64)
 FASTQUEUE_ADMIN_PASSWORD=$(head -c 18 /dev/urandom | base64)
 export FASTQUEUE_JOIN_TOKEN FASTQUEUE_ADMIN_PASSWORD
