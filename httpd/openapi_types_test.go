@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // requestTypes are the Go types of the documented requests, by schema.
 var requestTypes = map[string]any{
 	"NewUser": newUser{}, "Credentials": credentials{}, "PasswordChange": passwordChange{}, "PasswordReset": passwordReset{},
 	"RefreshToken": refreshRequest{}, "Logout": logoutRequest{}, "UserChange": userChange{}, "NewAPIKey": newAPIKey{}, "APIKeyChange": apiKeyChange{},
-	"NewQueue": newQueue{}, "QueueChange": queueChange{}, "SendMessage": newMessage{}, "TypedAttribute": typedAttribute{},
+	"NewQueue": new(newQueue).object().target(), "QueueChange": new(queueChange).object().target(), "SendMessage": newMessage{}, "TypedAttribute": typedAttribute{},
 	"ReceiveMessage": receiveRequest{}, "DeleteMessage": deletion{}, "ChangeMessageVisibility": visibilityRequest{},
 	"SendMessageBatch": sendBatch{}, "SendEntry": sendEntry{}, "DeleteMessageBatch": deleteBatch{}, "DeleteEntry": deleteEntry{},
 	"ChangeMessageVisibilityBatch": visibilityBatch{}, "VisibilityEntry": visibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
@@ -26,7 +27,7 @@ var requestTypes = map[string]any{
 var responseTypes = map[string]any{
 	"Error": errorBody{}, "Confirmation": statement{}, "Username": named{}, "Tokens": tokenPair{}, "Users": userList{}, "User": userView{},
 	"UserRights": rightsOf{}, "Caller": callerView{}, "CreatedAPIKey": createdAPIKey{}, "APIKeys": apiKeyList{}, "APIKey": apiKeyView{}, "Queues": queueList{},
-	"Queue": queueView{}, "QueueDetails": queueDetails{}, "SentMessage": sentMessage{}, "ReceivedMessages": receivedMessages{},
+	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": sentMessage{}, "ReceivedMessages": receivedMessages{},
 	"Message": receivedMessage{}, "DeleteResult": deleteOutcome{}, "BatchResult": batchResponse{}, "BatchSuccess": batchSuccess{},
 	"BatchFailure": batchFailure{}, "Cluster": cluster.View{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
@@ -34,6 +35,16 @@ var responseTypes = map[string]any{
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
+}
+
+// detailsType returns a struct with the fields of queueDetails. Those that only the leader knows are optional.
+func detailsType() any {
+	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
+	all := queueDetails{info: &fsmpb.QueueInfo{LongPolls: new(uint32)}}.object()
+	for i := len(always); i < len(all); i++ {
+		all[i].name += ",omitempty"
+	}
+	return all.target()
 }
 
 // TestFieldsAreDocumented compares the fields of the Go types with openapi.yaml, also those that no
@@ -52,7 +63,7 @@ func TestFieldsAreDocumented(t *testing.T) {
 			continue
 		}
 		var fields, required []string
-		for _, f := range reflect.VisibleFields(reflect.TypeOf(value)) {
+		for _, f := range reflect.VisibleFields(pointedAt(reflect.TypeOf(value))) {
 			if field := jsonName(f); field != "" && field != "-" && field != "Action" {
 				fields = append(fields, field)
 				if !strings.Contains(f.Tag.Get("json"), ",omit") {

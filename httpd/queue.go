@@ -2,9 +2,11 @@ package httpd
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -27,19 +29,9 @@ func viewOf(q *fsmpb.QueueInfo) queueView {
 	}
 }
 
-// newQueue is the JSON of a queue to create.
-type newQueue struct {
-	Name string `json:"name"`
-	FIFO *bool  `json:"fifo"`
-	queueSettings
-}
-
 func (s *Server) createQueue(ctx context.Context, r *request) (any, error) {
 	var in newQueue
-	if err := r.decode(&in); err != nil {
-		return nil, err
-	}
-	if err := checkNewQueueName(in.Name, in.FIFO != nil && *in.FIFO); err != nil {
+	if err := r.decode(in.object().target()); err != nil {
 		return nil, err
 	}
 	settings, err := in.settings()
@@ -47,35 +39,36 @@ func (s *Server) createQueue(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
-		Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: in.Name, Settings: settings}},
+		Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: in.name, Settings: settings}},
 	})
 	return viewOf(result.GetQueue()), err
 }
 
 // queueDetails is the response to GET /v1/queues/{name}.
 type queueDetails struct {
-	queueView
-	settingsView
-	Ready   uint64    `json:"ready"`
-	Leased  uint64    `json:"leased"`
-	Delayed uint64    `json:"delayed"`
-	Dead    uint64    `json:"dead"`
-	Oldest  int64     `json:"oldest_message_age"` // seconds; 0 if no message is ready
-	Created timestamp `json:"created"`
-	Changed timestamp `json:"modified"` // last update of the settings
-
-	LongPolls *uint32 `json:"long_polls,omitempty"` // only the leader knows it
+	info   *fsmpb.QueueInfo
+	oldest int64 // age in seconds; 0 if no message is ready
 }
 
-func (s *Server) detailsOf(q *fsmpb.QueueInfo) queueDetails {
-	d := queueDetails{
-		queueView: viewOf(q), settingsView: viewOfSettings(q.GetSettings()),
-		Ready: q.GetReady(), Leased: q.GetLeased(), Delayed: q.GetDelayed(), Dead: q.GetDead(),
-		Created: timestampOf(q.GetCreatedMs()), Changed: timestampOf(q.GetModifiedMs()),
-		LongPolls: q.LongPolls,
+func (d queueDetails) object() object {
+	q := d.info
+	o := slices.Concat(object{{"name", q.GetName()}, {"message_count", viewOf(q).MessageCount}}, viewOfSettings(q.GetSettings()), object{
+		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()},
+		{"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
+	})
+	if q.LongPolls != nil { // only the leader knows it
+		o = append(o, member{"long_polls", q.GetLongPolls()})
 	}
+	return o
+}
+
+// MarshalJSONTo implements json.MarshalerTo.
+func (d queueDetails) MarshalJSONTo(e *jsontext.Encoder) error { return d.object().MarshalJSONTo(e) }
+
+func (s *Server) detailsOf(q *fsmpb.QueueInfo) queueDetails {
+	d := queueDetails{info: q}
 	if q.GetOldestMs() > 0 {
-		d.Oldest = s.ageOf(q.GetOldestMs())
+		d.oldest = s.ageOf(q.GetOldestMs())
 	}
 	return d
 }
@@ -163,7 +156,7 @@ func queueFilter(p parameters) (*fsmpb.ListQueues, error) {
 // updateQueue changes only the settings in the request.
 func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 	var in queueChange
-	if err := r.decode(&in); err != nil {
+	if err := r.decode(in.object().target()); err != nil {
 		return nil, err
 	}
 	update, err := in.update()

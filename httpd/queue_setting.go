@@ -10,133 +10,126 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// queueSettings is the JSON of the settings that a request can change. fsm.QueueSettings has the ranges of the numbers.
+// queueSettings are the settings in a request.
 type queueSettings struct {
-	MaxLength           integer `json:"max_length"`
-	VisibilityTimeout   integer `json:"visibility_timeout"`
-	MaxAttempts         integer `json:"max_attempts"`
-	RetryDelay          integer `json:"retry_delay"`
-	MaxRetryDelay       integer `json:"max_retry_delay"`
-	DeadLetterQueue     *string `json:"dead_letter_queue"`
-	Delay               integer `json:"delay"`
-	Retention           integer `json:"retention"`
-	WaitTime            integer `json:"wait_time"`
-	MaxMessageBytes     integer `json:"max_message_bytes"`
-	Paused              *bool   `json:"paused"`
-	MaxLeased           integer `json:"max_leased"`
-	MaxLeasedPerGroup   integer `json:"max_leased_per_group"`
-	MaxPerSecond        integer `json:"max_per_second"`
-	DeduplicationWindow integer `json:"deduplication_window"`
-	DeduplicateContent  *bool   `json:"deduplicate_content"`
-	DeduplicatePerGroup *bool   `json:"deduplicate_per_group"`
-	Tags                tags    `json:"tags"`
-	SQSAttributes       tags    `json:"sqs_attributes"`
+	numbers         map[string]*integer // by the names in fsm.QueueSettings
+	switches        map[string]**bool
+	deadLetterQueue *string
+	tags            tags
+	sqsAttributes   tags
 }
 
-// queueChange is the JSON of a change of the settings.
-type queueChange struct {
-	queueSettings
-	RemoveTags boundedList[string] `json:"remove_tags"`
-	FIFO       *bool               `json:"fifo"` // always an error
+// object returns the JSON of the settings, whose members point into q.
+func (q *queueSettings) object() object {
+	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}}
+	q.numbers, q.switches = map[string]*integer{}, map[string]**bool{}
+	for _, s := range fsm.QueueSettings {
+		if s.Switch {
+			q.switches[s.Name] = new(*bool)
+			o = append(o, member{s.Name, q.switches[s.Name]})
+		} else {
+			q.numbers[s.Name] = new(integer)
+			o = append(o, member{s.Name, q.numbers[s.Name]})
+		}
+	}
+	return o
+}
+
+// given returns what the request has for a setting. A switch is 1 or 0, as in the state machine.
+func (q *queueSettings) given(s fsm.QueueSetting) integer {
+	if !s.Switch {
+		return *q.numbers[s.Name]
+	}
+	on := *q.switches[s.Name]
+	i := integer{given: on != nil, valid: true}
+	if on != nil && *on {
+		i.value = 1
+	}
+	return i
 }
 
 // put checks the settings and adds the numbers and switches to a command. A new queue gets the defaults of missing ones.
-func (q *queueSettings) put(command proto.Message, fifo *bool, isNew bool) error {
-	given := map[string]integer{
-		"max_length": q.MaxLength, "visibility_timeout": q.VisibilityTimeout,
-		"max_attempts": q.MaxAttempts, "retry_delay": q.RetryDelay, "max_retry_delay": q.MaxRetryDelay,
-		"delay": q.Delay, "retention": q.Retention, "wait_time": q.WaitTime, "max_message_bytes": q.MaxMessageBytes,
-		"paused": switchOf(q.Paused), "max_leased": q.MaxLeased, "max_leased_per_group": q.MaxLeasedPerGroup,
-		"max_per_second": q.MaxPerSecond, "fifo": switchOf(fifo), "deduplication_window": q.DeduplicationWindow,
-		"deduplicate_content": switchOf(q.DeduplicateContent), "deduplicate_per_group": switchOf(q.DeduplicatePerGroup),
-	}
+func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	for _, setting := range fsm.QueueSettings {
-		value, err := given[setting.Name].between(setting.Name, setting.Min, setting.Max, setting.Default)
+		value, err := q.given(setting).between(setting.Name, setting.Min, setting.Max, setting.Default)
 		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && (err != nil || value > 0 && value < least) {
 			return invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
 		}
 		if err != nil {
 			return err
 		}
-		if isNew || given[setting.Name].given {
+		if isNew || q.given(setting).given {
 			setting.Put(command, value)
 		}
 	}
-	if q.DeadLetterQueue != nil && *q.DeadLetterQueue != "" && !isQueueName(*q.DeadLetterQueue) {
+	if q.deadLetterQueue != nil && *q.deadLetterQueue != "" && !isQueueName(*q.deadLetterQueue) {
 		return invalid("dead_letter_queue", "be empty, or the name of a queue, %s", queueNameRule)
 	}
-	if err := checkTags(q.Tags); err != nil {
+	if err := checkTags(q.tags); err != nil {
 		return err
 	}
-	return checkSQSAttributes(q.SQSAttributes)
+	return checkSQSAttributes(q.sqsAttributes)
 }
 
-// switchOf returns the number that the state machine has for a switch.
-func switchOf(on *bool) integer {
-	if on == nil {
-		return integer{}
-	}
-	i := integer{given: true, valid: true}
-	if *on {
-		i.value = 1
-	}
-	return i
+// newQueue is a request to create a queue.
+type newQueue struct {
+	name string
+	queueSettings
 }
 
-// settings returns the settings of a new queue.
+func (q *newQueue) object() object {
+	return append(q.queueSettings.object(), member{"name", &q.name})
+}
+
+// settings checks the request and returns the settings of the queue.
 func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
-	s := &fsmpb.QueueSettings{Tags: q.Tags, SqsAttributes: q.SQSAttributes.withValues()}
-	if q.DeadLetterQueue != nil {
-		s.DeadLetterQueue = *q.DeadLetterQueue
+	if err := checkNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).value == 1); err != nil {
+		return nil, err
 	}
-	return s, q.put(s, q.FIFO, true)
+	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues()}
+	replace(&s.DeadLetterQueue, q.deadLetterQueue)
+	return s, q.put(s, true)
+}
+
+// queueChange is a request to change the settings.
+type queueChange struct {
+	queueSettings
+	removeTags boundedList[string]
+}
+
+func (q *queueChange) object() object {
+	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags})
 }
 
 // update returns the command for a change, without the name of the queue.
 func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
-	if q.FIFO != nil {
-		return nil, invalid("fifo", "not be given here, because it cannot change. Create another queue")
+	for _, s := range fsm.QueueSettings {
+		if s.Fixed && q.given(s).given {
+			return nil, invalid(s.Name, "not be given here, because it cannot change. Create another queue")
+		}
 	}
-	for _, name := range q.RemoveTags {
-		if slices.ContainsFunc(q.Tags, func(t *fsmpb.Tag) bool { return t.GetName() == name }) {
+	for _, name := range q.removeTags {
+		if slices.ContainsFunc(q.tags, func(t *fsmpb.Tag) bool { return t.GetName() == name }) {
 			return nil, invalid("remove_tags", "not have the tag %s, which tags sets", clip(name))
 		}
 	}
-	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.DeadLetterQueue, Tags: q.Tags, RemoveTags: q.RemoveTags, SqsAttributes: q.SQSAttributes}
-	return u, q.put(u, nil, false)
+	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
+	return u, q.put(u, false)
 }
 
-// settingsView is the JSON of the settings that are not in queueView.
-type settingsView struct {
-	MaxAttempts         uint32 `json:"max_attempts"`      // 0: no limit
-	RetryDelay          uint32 `json:"retry_delay"`       // seconds
-	MaxRetryDelay       uint32 `json:"max_retry_delay"`   // seconds
-	DeadLetterQueue     string `json:"dead_letter_queue"` // empty: none
-	Delay               uint32 `json:"delay"`             // seconds
-	Retention           uint32 `json:"retention"`         // seconds; 0: forever
-	WaitTime            uint32 `json:"wait_time"`         // seconds
-	MaxMessageBytes     uint32 `json:"max_message_bytes"`
-	Paused              bool   `json:"paused"`
-	MaxLeased           uint64 `json:"max_leased"`
-	MaxLeasedPerGroup   uint64 `json:"max_leased_per_group"` // 0: no limit
-	MaxPerSecond        uint32 `json:"max_per_second"`       // 0: no limit
-	FIFO                bool   `json:"fifo"`
-	DeduplicationWindow uint32 `json:"deduplication_window"` // seconds; 0: while the message exists
-	DeduplicateContent  bool   `json:"deduplicate_content"`
-	DeduplicatePerGroup bool   `json:"deduplicate_per_group"`
-	Tags                tags   `json:"tags"`
-	SQSAttributes       tags   `json:"sqs_attributes"`
-}
-
-func viewOfSettings(s *fsmpb.QueueSettings) settingsView {
-	return settingsView{
-		MaxAttempts: s.GetMaxAttempts(), RetryDelay: s.GetRetryDelayS(), MaxRetryDelay: s.GetMaxRetryDelayS(),
-		DeadLetterQueue: s.GetDeadLetterQueue(), Delay: s.GetDelayS(), Retention: s.GetRetentionS(), WaitTime: s.GetWaitTimeS(),
-		MaxMessageBytes: s.GetMaxMessageBytes(), Paused: s.GetPaused() != 0, MaxLeased: s.GetMaxLeased(),
-		MaxLeasedPerGroup: s.GetMaxLeasedPerGroup(), MaxPerSecond: s.GetMaxPerSecond(), FIFO: s.GetFifo() != 0,
-		DeduplicationWindow: s.GetDeduplicationWindowS(), DeduplicateContent: s.GetDeduplicateContent() != 0,
-		DeduplicatePerGroup: s.GetDeduplicatePerGroup() != 0, Tags: s.GetTags(), SQSAttributes: s.GetSqsAttributes(),
+// viewOfSettings returns the JSON of all settings of a queue.
+func viewOfSettings(settings *fsmpb.QueueSettings) (o object) {
+	for _, s := range fsm.QueueSettings {
+		if s.Switch {
+			o = append(o, member{s.Name, s.Of(settings) != 0})
+		} else {
+			o = append(o, member{s.Name, s.Of(settings)})
+		}
+		if s.Name == "max_retry_delay" { // the last setting about failed attempts
+			o = append(o, member{"dead_letter_queue", settings.GetDeadLetterQueue()})
+		}
 	}
+	return append(o, member{"tags", tags(settings.GetTags())}, member{"sqs_attributes", tags(settings.GetSqsAttributes())})
 }
 
 // sqsAttributeNames are the names that sqs_attributes can have.
