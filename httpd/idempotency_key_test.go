@@ -250,4 +250,8 @@ func TestRequestHashIsStable(t *testing.T) {
 	if got := hex.EncodeToString(hash); got != "539ee66ce7d29262349235154893a8f5a734955972ae92998ed63207fae1f5af" {
 		t.Errorf("the hash is now %s", got)
 	}
+	hash = requestHash("SendMessage", nil, []*fsmpb.NewMessage{{Content: []byte("x"), Group: "g", Key: "k", Priority: -3}})
+	if got := hex.EncodeToString(hash); got != "f42e7d73d1730a298e52ffdee183d5fd54897a1a88ea5cf8f4d8adeb0a5a4c6a" {
+		t.Errorf("the hash with all fields of release 2e21edc is now %s", got)
+	}
 }

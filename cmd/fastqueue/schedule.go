@@ -39,17 +39,25 @@ type scheduleFlags struct {
 }
 
 func (o *scheduleFlags) add(f *pflag.FlagSet) {
-	o.messageFlags.add(f)
+	o.addMessage(f)
 	f.StringVar(&o.cron, "cron", "", "planned times, as minute, hour, day of the month, month and day of the week, such as '15 2 * * *'")
 	f.StringVar(&o.timeZone, "time-zone", "", "time zone of --cron, such as Europe/Berlin (default: UTC)")
 	f.StringVar(&o.queue, "queue", "", "queue to which the messages go")
+}
+
+// addMessage adds the flags for the message of the schedule.
+func (o *scheduleFlags) addMessage(f *pflag.FlagSet) {
+	o.messageFlags.add(f)
 	f.StringVar(&o.body, "body", "", "body of the messages")
 	f.StringVar(&o.bodyFile, "body-file", "", "file with the body of the messages; - reads standard input")
 }
 
 // changesMessage reports whether a flag changes the message of the schedule.
-func (o *scheduleFlags) changesMessage(f *pflag.FlagSet) bool {
-	return slices.ContainsFunc([]string{"body", "body-file", "attribute", "delay", "priority", "group", "key"}, f.Changed)
+func (o *scheduleFlags) changesMessage(f *pflag.FlagSet) (changes bool) {
+	var message pflag.FlagSet
+	new(scheduleFlags).addMessage(&message)
+	message.VisitAll(func(flag *pflag.Flag) { changes = changes || f.Changed(flag.Name) })
+	return changes
 }
 
 // putMessage sets the fields of the message whose flags were given.

@@ -1,0 +1,225 @@
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+var fieldsOfMessage = reflect.VisibleFields(reflect.TypeFor[client.Message]())
+
+// message returns a message without an empty field. Messages with different numbers differ in every field.
+func (f fieldTest) message(number int) (m client.Message) {
+	for _, field := range fieldsOfMessage {
+		text := field.Name + "-" + strconv.Itoa(number)
+		switch to := reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Addr().Interface().(type) {
+		case *string:
+			*to = text
+		case *int:
+			*to = number
+		case *time.Duration:
+			*to = time.Duration(number) * time.Hour
+		case *map[string]client.Attribute:
+			*to = map[string]client.Attribute{"name": client.StringAttribute(text)}
+		default:
+			f.Fatalf("this test needs a value for client.Message.%s", field.Name)
+		}
+	}
+	return m
+}
+
+// changed returns m with one field of another message.
+func changed(m client.Message, field reflect.StructField, other client.Message) client.Message {
+	reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Set(reflect.ValueOf(other).FieldByIndex(field.Index))
+	return m
+}
+
+// flagsOfMessage returns the flags that set fields as in m. A flag has the name of its field.
+func flagsOfMessage(m client.Message, fields ...reflect.StructField) (flags []string) {
+	for _, field := range fields {
+		value := reflect.ValueOf(m).FieldByIndex(field.Index)
+		if field.Name == "Attributes" {
+			flags = append(flags, "--attribute=name="+m.Attributes["name"].StringValue)
+		} else if !value.IsZero() {
+			flags = append(flags, fmt.Sprintf("--%s=%v", dashed(field.Name), value))
+		}
+	}
+	return flags
+}
+
+// dashed turns TimeToLive into time-to-live.
+func dashed(name string) string {
+	var b strings.Builder
+	for i, c := range name {
+		if i > 0 && c <= 'Z' && name[i-1] > 'Z' {
+			b.WriteByte('-')
+		}
+		b.WriteRune(c)
+	}
+	return strings.ToLower(b.String())
+}
+
+func (f fieldTest) createQueue() {
+	f.done(f.api.CreateQueue(f.Context(), f.name, client.QueueSettings{DeduplicationWindow: -1}))
+}
+
+// wantMessage compares a message with the fields or methods of the same names in got.
+func (f fieldTest) wantMessage(got any, want client.Message) {
+	f.Helper()
+	for _, field := range fieldsOfMessage {
+		value := reflect.ValueOf(got).Elem().FieldByName(field.Name)
+		if method := reflect.ValueOf(got).MethodByName(field.Name); method.IsValid() {
+			value = method.Call(nil)[0]
+		}
+		wanted := reflect.ValueOf(want).FieldByIndex(field.Index)
+		switch {
+		case !value.IsValid() && wanted.IsZero():
+		case !value.IsValid():
+			f.Errorf("%T has no %s", got, field.Name)
+		case !reflect.DeepEqual(value.Interface(), wanted.Interface()):
+			f.Errorf("%s is %v, want %v", field.Name, value, wanted)
+		}
+	}
+}
+
+// peekedMessage has the fields of a message that a peek shows in another form.
+type peekedMessage struct {
+	client.Peeked
+	Delay time.Duration
+}
+
+// wantQueued checks the only message of the queue, and deletes it.
+func (f fieldTest) wantQueued(want client.Message) {
+	f.Helper()
+	all, err := collect(f.api.Peek(f.Context(), f.name, client.Filter{}))
+	if err != nil || len(all) != 1 {
+		f.Fatalf("the queue has %+v, %v; want one message", all, err)
+	}
+	got := peekedMessage{Peeked: all[0]}
+	if got.Until != nil {
+		got.Delay = got.Until.Sub(got.Sent)
+	}
+	f.wantMessage(&got, want)
+	f.done(f.api.PurgeQueue(f.Context(), f.name))
+}
+
+// wantScheduled checks what the schedule shows and what it sends.
+func (f fieldTest) wantScheduled(want client.Message) {
+	f.Helper()
+	s, err := f.api.Schedule(f.Context(), f.name)
+	f.check(err)
+	f.wantMessage(&s.Message, want)
+	f.done(f.api.RunSchedule(f.Context(), f.name))
+	want.Delay = max(0, want.Delay)
+	f.wantQueued(want)
+}
+
+const rarely = "0 0 29 2 *"
+
+func (f fieldTest) createSchedule(m client.Message) {
+	f.createQueue()
+	f.done(f.api.CreateSchedule(f.Context(), f.name, client.ScheduleSettings{Cron: rarely, Queue: f.name, Message: m}))
+}
+
+// storedMessage uses a schedule, because it stores a message just as a command has it.
+func (f fieldTest) storedMessage() {
+	f.createSchedule(f.message(1))
+	result := f.stored(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{Name: f.name, Limit: 1}}})
+	m := result.GetSchedules().GetSchedules()[0].GetMessage()
+	f.wantFilled(m)
+	var content fsmpb.Content
+	f.check(proto.Unmarshal(m.GetContent(), &content))
+	f.wantFilled(&content)
+}
+
+func (f fieldTest) send() {
+	f.createQueue()
+	f.done(f.api.Send(f.Context(), f.name, f.message(1)))
+	f.wantQueued(f.message(1))
+}
+
+func (f fieldTest) batch() {
+	f.createQueue()
+	f.done(f.api.SendBatch(f.Context(), f.name, []client.Message{f.message(1)}))
+	f.wantQueued(f.message(1))
+}
+
+func (f fieldTest) receiveOne(m client.Message) *client.Delivery {
+	f.done(f.api.Send(f.Context(), f.name, m))
+	all, err := f.api.Receive(f.Context(), f.name, client.ReceiveOptions{SystemAttributes: true})
+	if err != nil || len(all) != 1 {
+		f.Fatalf("received %+v, %v; want one message", all, err)
+	}
+	return &all[0]
+}
+
+func (f fieldTest) receive() {
+	f.createQueue()
+	m := f.message(1)
+	m.Delay = 0
+	f.wantMessage(f.receiveOne(m), m)
+}
+
+// idempotency changes one field at a time. If requestHash in httpd lacks it, the node takes the request for a retry.
+func (f fieldTest) idempotency() {
+	f.createQueue()
+	key := client.IdempotencyKey("one")
+	f.done(f.api.Send(f.Context(), f.name, f.message(1), key))
+	f.done(f.api.Send(f.Context(), f.name, f.message(1), key))
+	for _, field := range fieldsOfMessage {
+		if _, err := f.api.Send(f.Context(), f.name, changed(f.message(1), field, f.message(2)), key); !hasCode(err, client.CodeKeyReused) {
+			f.Errorf("the same idempotency key with another %s: error %v, want %s", field.Name, err, client.CodeKeyReused)
+		}
+	}
+	f.wantQueued(f.message(1))
+}
+
+func (f fieldTest) followUp() {
+	f.createQueue()
+	first := f.receiveOne(client.Message{Body: "first"})
+	f.check(f.api.Delete(f.Context(), f.name, first.ReceiptHandle, client.FollowUp{Queue: f.name, Message: f.message(1)}))
+	f.wantQueued(f.message(1))
+}
+
+func (f fieldTest) schedule() {
+	f.createSchedule(f.message(1))
+	f.wantScheduled(f.message(1))
+	m := f.message(2)
+	m.Delay = -1 // none, unlike 0
+	f.done(f.api.UpdateSchedule(f.Context(), f.name, client.ScheduleUpdate{Message: &m}))
+	f.wantScheduled(m)
+}
+
+func (f fieldTest) sendCommand() {
+	f.createQueue()
+	send := func(m client.Message, args ...string) {
+		flags := m
+		flags.Body = ""
+		f.command(m.Body, append(args, flagsOfMessage(flags, fieldsOfMessage...)...)...)
+		f.wantQueued(m)
+	}
+	send(f.message(1), "send", f.name)
+	line := f.message(2)
+	line.Key = "" // does not work with --lines
+	send(line, "send", f.name, "--lines")
+}
+
+// scheduleCommand changes one field at a time. The others must stay.
+func (f fieldTest) scheduleCommand() {
+	f.createQueue()
+	m := f.message(1)
+	f.command("", append([]string{"schedule", "create", f.name, "--cron", rarely, "--queue", f.name}, flagsOfMessage(m, fieldsOfMessage...)...)...)
+	f.wantScheduled(m)
+	for _, field := range fieldsOfMessage {
+		m = changed(m, field, f.message(2))
+		f.command("", append([]string{"schedule", "update", f.name}, flagsOfMessage(m, field)...)...)
+		f.wantScheduled(m)
+	}
+}

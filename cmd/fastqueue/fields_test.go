@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// TestEveryFieldArrives fills each field of a message and of a queue by reflection, sends them to a real node in every way
+// that the client and the commands have, and reads them again. It fails where a new field was forgotten.
+func TestEveryFieldArrives(t *testing.T) {
+	n := startFieldNode(t)
+	for name, follow := range map[string]func(fieldTest){
+		"stored message":   fieldTest.storedMessage,
+		"send":             fieldTest.send,
+		"batch":            fieldTest.batch,
+		"receive":          fieldTest.receive,
+		"idempotency":      fieldTest.idempotency,
+		"follow-up":        fieldTest.followUp,
+		"schedule":         fieldTest.schedule,
+		"send command":     fieldTest.sendCommand,
+		"schedule command": fieldTest.scheduleCommand,
+		"queue":            fieldTest.queueSettings,
+		"queue command":    fieldTest.queueCommand,
+		"queue show":       fieldTest.queueShow,
+	} {
+		t.Run(name, func(t *testing.T) { follow(fieldTest{t, n, strings.ReplaceAll(name, " ", "-")}) })
+	}
+}
+
+// fieldNode is a node in the process of the test.
+type fieldNode struct {
+	daemon *daemon
+	api    *client.Client
+}
+
+// fieldTest follows the fields along one way.
+type fieldTest struct {
+	*testing.T
+	fieldNode
+	name string // of its queue and its schedule
+}
+
+func startFieldNode(t *testing.T) fieldNode {
+	const password = "the password of this test"
+	f := fieldTest{T: t}
+	withoutCredentials(t)
+	t.Setenv(adminVariable, password)
+	httpAddr, err := nodes.FreeAddress()
+	f.check(err)
+	clusterAddr, err := nodes.FreeAddress()
+	f.check(err)
+	var o nodeOptions
+	var flags pflag.FlagSet
+	o.addFlags(&flags)
+	f.check(flags.Parse([]string{"--data-dir", t.TempDir(), "--http-addr", httpAddr, "--cluster-addr", clusterAddr,
+		"--node-name", "n1", "--log-level", "error", "--disk-reserve", "1MiB"}))
+	f.check(o.complete())
+	d, err := openDaemon(t.Context(), o)
+	f.check(err)
+	t.Cleanup(func() { f.check(d.close(context.Background())) })
+	f.check(d.start(t.Context()))
+	f.check(d.node.WaitVoter(t.Context()))
+
+	api, err := client.New(client.Config{URLs: []string{o.apiURL()}, Username: adminName, Password: password})
+	f.check(err)
+	t.Cleanup(func() { api.Close() })
+	key, err := api.CreateAPIKey(t.Context(), "commands", []string{"manage *"}, 0)
+	f.check(err)
+	t.Setenv(apiKeyVariable, key.Key)
+	t.Setenv(variableName("url"), o.apiURL())
+	return fieldNode{d, api}
+}
+
+func (f fieldTest) check(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
+	}
+}
+
+// done is check for calls whose result does not matter.
+func (f fieldTest) done(_ any, err error) {
+	f.Helper()
+	f.check(err)
+}
+
+// command runs a command of the program.
+func (f fieldTest) command(stdin string, args ...string) {
+	f.Helper()
+	var output strings.Builder
+	root := newRootCommand()
+	root.SetArgs(args)
+	root.SetIn(strings.NewReader(stdin))
+	root.SetOut(&output)
+	root.SetErr(&output)
+	if err := root.ExecuteContext(f.Context()); err != nil {
+		f.Fatalf("%q: %v\n%s", args, err, &output)
+	}
+}
+
+// stored reads the state of the node, without the API.
+func (f fieldTest) stored(q *fsmpb.Query) *fsmpb.QueryResult {
+	f.Helper()
+	q.Principal = &fsmpb.Principal{User: 1, Version: 1, Name: adminName}
+	result, err := f.daemon.node.Read(f.Context(), q)
+	f.check(err)
+	return result
+}
+
+// wantFilled finds fields of the state machine that the client or the API cannot set.
+func (f fieldTest) wantFilled(m proto.Message) {
+	f.Helper()
+	fields := m.ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		if !m.ProtoReflect().Has(fields.Get(i)) {
+			f.Errorf("%s is empty, although the client has set all its fields", fields.Get(i).FullName())
+		}
+	}
+}
