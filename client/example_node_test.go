@@ -1,0 +1,53 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"log"
+	"net/netip"
+	"os"
+
+	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/transport"
+	"github.com/fastqueue/fastqueue/httpd"
+)
+
+// startNode runs a real node in this process, with the empty queue "orders". It returns the URL of the node, an API key and the
+// function that removes the node.
+func startNode() (url, apiKey string, stop func()) {
+	const admin, password, anyPort = "admin", "the password of the examples", "127.0.0.1:0"
+	ctx := context.Background()
+	dir := checked(os.MkdirTemp("", "fastqueue-example-"))
+	node := cluster.New(cluster.Config{
+		DataDir: dir, NodeName: "n1", LogStore: "wal", ClusterAddr: anyPort, AdvertiseCluster: anyPort, // no other node connects
+		DiskReserve: cluster.DiskReserve{Bytes: 1 << 20},
+		Exit:        func(_ int, reason string) { log.Fatal(reason) },
+		Restart:     func(reason string) { log.Fatal(reason) },
+	})
+	server := httpd.New(httpd.Config{Addr: anyPort, Auth: auth.New(auth.Config{}, node)}, node)
+	check(server.Open())
+	checked(node.Open())
+	hash := checked(auth.NewHasher().Hash(ctx, netip.Addr{}, password))
+	check(node.Bootstrap(cluster.BootstrapOptions{JoinToken: transport.NewJoinToken(), AdminName: admin, AdminPasswordHash: hash}))
+	check(node.WaitVoter(ctx))
+
+	url = "http://" + server.Addr().String()
+	c := checked(client.New(client.Config{URLs: []string{url}, Username: admin, Password: password}))
+	defer c.Close()
+	checked(c.CreateQueue(ctx, "orders", client.QueueSettings{}))
+	key := checked(c.CreateAPIKey(ctx, "examples", []string{"send orders", "receive orders"}, 0))
+	return url, key.Key, func() { check(errors.Join(server.Close(ctx), node.Close(), os.RemoveAll(dir))) }
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func checked[T any](value T, err error) T {
+	check(err)
+	return value
+}
