@@ -23,7 +23,7 @@ type QueueSetting struct {
 }
 
 // QueueSettings lists all settings of a queue but the texts. Each one also has a field in fsmpb.QueueSettings and, unless it is
-// fixed, in fsmpb.UpdateQueue.
+// fixed, in fsmpb.UpdateQueue. The API accepts every row, and shows them in this order.
 var QueueSettings = []QueueSetting{
 	{Name: "max_length", Min: 1, Max: 100_000_000, Default: 10_000},
 	{Name: "visibility_timeout", Seconds: true, Max: int64(MaxVisibilityTimeout.Seconds()), Default: 30},
