@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"regexp"
 	"runtime"
 	"slices"
@@ -121,28 +120,6 @@ func TestDashboardShowsEveryMetric(t *testing.T) {
 	for _, p := range dashboard.Panels {
 		if p.Type != "row" && (p.Description == "" || len(p.Targets) == 0) {
 			t.Errorf("panel %q explains or shows nothing", p.Title)
-		}
-	}
-}
-
-// TestEveryMetricIsDocumented, with its labels and the words of its help text.
-func TestEveryMetricIsDocumented(t *testing.T) {
-	known := families(t)
-	documented := map[string]family{}
-	for _, row := range regexp.MustCompile("(?m)^\\| `(fastqueue_\\w+)` \\| (counter|gauge|histogram) \\| ([^|]*) \\| ([^|]*) \\|$").FindAllStringSubmatch(section(t, "Metrics"), -1) {
-		documented[row[1]] = family{help: row[4], labels: strings.ReplaceAll(row[3], "`", "")}
-		if counts := strings.HasSuffix(row[1], "_total"); counts != (row[2] == "counter") {
-			t.Errorf("%s is documented as a %s", row[1], row[2])
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		if documented[name] != known[name] {
-			t.Errorf("docs/reference.md does not have this row:\n| `%s` | ... | %s | %s |", name, known[name].labels, known[name].help)
-		}
-	}
-	for name := range documented {
-		if _, ok := known[name]; !ok {
-			t.Errorf("docs/reference.md has %s, which no node shows", name)
 		}
 	}
 }

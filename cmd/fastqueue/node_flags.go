@@ -64,7 +64,7 @@ func (o *nodeOptions) addFlags(f *pflag.FlagSet) {
 	addChoice(f, &o.registration, "registration", "", "who can create users through this node: open (every client) or closed (only admins) (default: closed, except for clients on this machine if the node listens only there)",
 		registrationOpen, registrationClosed)
 	f.StringSliceVar(&o.trustedProxies, "trusted-proxies", nil, "addresses and networks of load balancers, such as 10.0.0.5 or 10.1.0.0/16; the node trusts X-Forwarded-For only from these")
-	f.StringVar(&o.diskReserve, "disk-reserve", "", "disk space to keep free, such as 10GiB or 5%; with less, the node transfers the leadership and rejects sends (default: the larger of 5% and 1GiB)")
+	f.StringVar(&o.diskReserve, "disk-reserve", "", "disk space to keep free, such as 10GiB or 5%; with less, the node transfers the leadership, and the cluster rejects sends if most voters have less (default: the larger of 5% and 1GiB)")
 	f.StringVar(&o.tls.Certificate, "tls-cert", "", "PEM file with the certificate of the HTTP API; other machines then use HTTPS")
 	f.StringVar(&o.tls.Key, "tls-key", "", "PEM file with the private key of --tls-cert")
 	f.StringVar(&o.tls.ClientCA, "tls-client-ca", "", "PEM file with an authority; other machines then need a client certificate from it, in addition to their credentials")

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+func (p *referencePage) writeExitCodes() {
+	var rows [][]string
+	for _, m := range exitMeanings() {
+		rows = append(rows, []string{backquoted(strconv.Itoa(m.code)), m.meaning})
+	}
+	p.write("## Exit codes", rows)
+}
+
+func (p *referencePage) writeQueueSettings() {
+	var rows [][]string
+	for _, s := range fsm.QueueSettings {
+		shown := thousands
+		if s.Switch {
+			shown = func(n int64) string { return strconv.FormatBool(n != 0) }
+		}
+		rows = append(rows, []string{backquoted(s.Name), shown(s.Min), shown(s.Max), shown(s.Default), byHand})
+	}
+	p.write("## Queue settings", rows)
+}
+
+// writeLimits keeps the order of the source files.
+func (p *referencePage) writeLimits() {
+	var rows [][]string
+	add := func(prefix string, limits constants) {
+		for _, name := range slices.SortedFunc(maps.Keys(limits), func(a, b string) int { return cmp.Compare(limits[a].Pos(), limits[b].Pos()) }) {
+			rows = append(rows, []string{backquoted(prefix + name), limits.shown(p.t, name), byHand})
+		}
+	}
+	add("", constantsOf(p.t, "fsm/limits.go"))
+	add("HTTP ", httpLimits(p.t))
+	p.write("## Limits", rows)
+}
+
+const labelsHeading = "### Values of labels"
+
+// writeMetrics leaves each metric in its table and place. A new one follows the metric with the most similar name.
+func (p *referencePage) writeMetrics() {
+	known := families(p.t)
+	maps.DeleteFunc(known, func(_ string, f family) bool { return strings.Contains(strings.ToLower(f.help), "deprecated") })
+	var order []string
+	headingOf, tables := map[string]string{}, map[string][][]string{}
+	for _, heading := range p.lines[p.find("## Metrics"):p.find(labelsHeading)] {
+		if !strings.HasPrefix(heading, "### ") {
+			continue
+		}
+		tables[heading] = nil
+		for _, row := range p.rows(heading) {
+			name := strings.Trim(row[0], "`")
+			if _, ok := known[name]; ok && headingOf[name] == "" {
+				order, headingOf[name] = append(order, name), heading
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(known)) {
+		if headingOf[name] == "" {
+			similar := slices.MaxFunc(order, func(a, b string) int { return sharedBytes(a, name) - sharedBytes(b, name) })
+			order, headingOf[name] = slices.Insert(order, slices.Index(order, similar)+1, name), headingOf[similar]
+		}
+	}
+	for _, name := range order {
+		kind := byHand // the description of a metric does not say whether it is a gauge or a histogram
+		if strings.HasSuffix(name, "_total") {
+			kind = "counter"
+		}
+		tables[headingOf[name]] = append(tables[headingOf[name]], []string{backquoted(name), kind, known[name].labels, known[name].help})
+	}
+	for heading, rows := range tables {
+		p.write(heading, rows)
+		for _, row := range p.rows(heading) {
+			if !strings.HasSuffix(row[0], "_total`") && !slices.Contains([]string{"gauge", "histogram", byHand}, row[1]) {
+				p.t.Errorf("docs/reference.md calls %s a %s", row[0], row[1])
+			}
+		}
+	}
+	p.checkLabels(known)
+}
+
+// sharedBytes returns the length of the common beginning of two names.
+func sharedBytes(a, b string) (n int) {
+	for n < min(len(a), len(b)) && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+// checkLabels reads first cells such as "`state`" and "`reason` of `fastqueue_http_rejected_total`".
+func (p *referencePage) checkLabels(known map[string]family) {
+	for _, row := range p.rows(labelsHeading) {
+		label, metric, _ := strings.Cut(strings.ReplaceAll(row[0], "`", ""), " of ")
+		found := false
+		for name, f := range known {
+			found = found || (metric == "" || metric == name) && slices.Contains(strings.Split(f.labels, ", "), label)
+		}
+		if !found {
+			p.t.Errorf("docs/reference.md has values for the label %s, which does not exist", row[0])
+		}
+	}
+}
+
+// shown is a limit as the document writes it.
+func (c constants) shown(t *testing.T, name string) string {
+	t.Helper()
+	n := c.number(t, name)
+	switch {
+	case c.isTime(name):
+		return documentedTime(time.Duration(n))
+	case strings.Contains(name, "Bytes") && n%(1<<20) == 0:
+		return fmt.Sprintf("%d MiB", n>>20)
+	case strings.Contains(name, "Bytes") && n%(1<<10) == 0:
+		return fmt.Sprintf("%d KiB", n>>10)
+	case strings.Contains(name, "Bytes"):
+		return fmt.Sprintf("%d bytes", n)
+	}
+	return thousands(n)
+}
+
+// thousands writes a number with commas.
+func thousands(n int64) string {
+	digits := strconv.FormatInt(n, 10)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}
+
+func documentedTime(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d%day == 0:
+		return fmt.Sprintf("%d days", d/day)
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%d h", d/time.Hour)
+	case d%time.Minute == 0:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	}
+	return fmt.Sprintf("%d s", d/time.Second)
+}
