@@ -30,10 +30,11 @@ type APIKey struct {
 }
 
 // CreateAPIKey creates an API key with these rights (admins only). 0 days means that it never expires.
+// With nil as the rights, the node chooses them, so the key may be able to manage all queues.
 func (c *Client) CreateAPIKey(ctx context.Context, name string, can []string, expiresInDays int) (APIKey, error) {
 	in := struct {
 		Name string   `json:"name"`
-		Can  []string `json:"can"`
+		Can  []string `json:"can,omitzero"`
 		Days int      `json:"expires_in_days,omitzero"`
 	}{name, can, expiresInDays}
 	var k APIKey

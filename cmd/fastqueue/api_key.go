@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -46,9 +49,6 @@ Only the key goes to standard output, so you can redirect it to a file.
 		PreRunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("expires-in-days") && days < 1 {
 				return usage(fmt.Errorf("--expires-in-days %d: use 1 or more, or leave the flag out for a key that does not expire", days))
-			}
-			if len(can) == 0 {
-				return usage(errors.New("--can is missing: say what the key can do, for example --can 'receive jobs' --can 'send emails'"))
 			}
 			return checkRights(can)
 		},
@@ -155,14 +155,22 @@ func checkKeyIDs(ids []string) error {
 	return nil
 }
 
+// apiKeyTable has a column for owners only if a key has one.
 func apiKeyTable(t *tabwriter.Writer, keys []client.APIKey) {
-	fmt.Fprintln(t, "ID\tNAME\tRIGHTS\tBEGINS WITH\tCREATED\tEXPIRES\tLAST USED")
+	owned := slices.ContainsFunc(keys, func(k client.APIKey) bool { return k.Owner != "" })
+	row := func(columns, owner string) {
+		if owned {
+			columns += "\t" + cmp.Or(owner, "-")
+		}
+		fmt.Fprintln(t, columns)
+	}
+	row("ID\tNAME\tRIGHTS\tBEGINS WITH\tCREATED\tEXPIRES\tLAST USED", "OWNER")
 	for _, k := range keys {
 		expires := shownTime(k.Expires)
 		if k.Expired {
 			expires += " (expired)"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", k.ID, k.Name, shownRights(k.Can), k.Hint, shownTime(&k.Created), expires, shownTime(k.LastUsed))
+		row(strings.Join([]string{k.ID, k.Name, shownRights(k.Can), k.Hint, shownTime(&k.Created), expires, shownTime(k.LastUsed)}, "\t"), k.Owner)
 	}
 }
 

@@ -16,14 +16,16 @@ const (
 	// originAnnotation holds the variable or the line of the configuration file from which a flag
 	// has its value.
 	originAnnotation = "fastqueue_origin"
-	configFlag       = "config"
+	// noSettingAnnotation marks a flag that ignores the setting with its name, which is for another command.
+	noSettingAnnotation = "fastqueue_no_setting"
+	configFlag          = "config"
 )
 
 // isFlagOnly reports whether only the command line sets a flag. Such flags confirm, create, delete
-// or run something, name a single send or message, or hold a secret.
+// or run something, name a single message, or hold a secret.
 func isFlagOnly(name string) bool {
 	switch name {
-	case "yes", "can", "create", "delete", "exec", "follow", "idempotency-key", "key", "token":
+	case "yes", "can", "create", "delete", "exec", "key", "token":
 		return true
 	}
 	return false
@@ -83,7 +85,7 @@ func loadConfiguration(cmd *cobra.Command) (*configuration, error) {
 func (c *configuration) resolve(cmd *cobra.Command) error {
 	var err error
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if err == nil && isSetting(f) && !f.Changed {
+		if err == nil && (isSetting(f) || isDeprecatedSetting(f.Name)) && !f.Changed {
 			err = c.set(f)
 		}
 	})
@@ -147,7 +149,7 @@ func isSetting(f *pflag.Flag) bool {
 	if f.Name == "wait" && f.Value.Type() == "bool" { // FASTQUEUE_WAIT is how long "fastqueue receive" waits
 		return false
 	}
-	return !f.Hidden && !isFlagOnly(f.Name)
+	return !f.Hidden && !isFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
 }
 
 // origin returns where the value of a flag comes from.
@@ -239,7 +241,7 @@ func unknownVariables(environment []string, settings map[string]bool) []string {
 	var warnings []string
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, variablePrefix) || slices.Contains(known, name) {
+		if !strings.HasPrefix(name, variablePrefix) || slices.Contains(known, name) || isDeprecatedSetting(flagOf(name)) {
 			continue
 		}
 		if flag := flagOf(name); isFlagOnly(flag) {

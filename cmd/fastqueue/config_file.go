@@ -96,7 +96,7 @@ func addSetting(settings map[string]fileSetting, path string, entry *ast.Mapping
 	if isFlagOnly(key) {
 		return fmt.Errorf("%s:%d: %s works only on the command line, as --%s: remove this line", path, line, key, key)
 	}
-	if !slices.Contains(known, key) {
+	if !slices.Contains(known, key) && !isDeprecatedSetting(key) {
 		return fmt.Errorf("%s:%d: %q is not a setting%s", path, line, key, didYouMean(key, known))
 	}
 	s := fileSetting{line: line}

@@ -40,7 +40,9 @@ default. The command shows which secrets are set, but not their values.`,
 			}
 			var names []cobra.Completion
 			for _, sub := range at.Commands() {
-				names = append(names, sub.Name())
+				if !sub.Hidden {
+					names = append(names, sub.Name())
+				}
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
@@ -95,14 +97,14 @@ func configured(c *cobra.Command, names []string) (*shownSettings, error) {
 		shown.Credentials = "none: " + err.Error()
 	}
 	for _, cmd := range allCommands(from) {
-		if !cmd.Runnable() || !hasSettings(cmd) {
+		if !cmd.Runnable() || !hasSettings(cmd) || cmd.Hidden && cmd != from {
 			continue
 		}
 		if err := config.resolve(cmd); err != nil {
 			return nil, usage(err)
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if isSetting(f) {
+			if isSetting(f) || isDeprecatedSetting(f.Name) && f.Changed {
 				shown.add(cmd, f)
 			}
 		})

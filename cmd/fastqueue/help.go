@@ -59,7 +59,11 @@ func flagError(c *cobra.Command, err error) error {
 	suggestion := ""
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		var names []string
-		c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				names = append(names, "--"+f.Name)
+			}
+		})
 		if len(unknown.GetSpecifiedName()) > 1 {
 			suggestion = didYouMean("--"+unknown.GetSpecifiedName(), names)
 		}
@@ -190,8 +194,8 @@ const configurationHelp = `You can set most flags in four ways. The first one in
 The variable of a flag is its name in capitals, with FASTQUEUE_ in front and _ instead of -. An empty variable has no effect. Use
 commas for several values.
 
-These flags work only on the command line: --yes, --can, --create, --delete, --exec, --follow, --idempotency-key, --key and
---token.
+These flags work only on the command line: --yes, --can, --create, --delete, --exec, --key and --token. So do
+"audit --follow" and "cluster status --wait".
 
 The configuration file is YAML, with the names of flags as keys. It can hold settings of several commands. An unknown name is an
 error. The program reads the first of these files:

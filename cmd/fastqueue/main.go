@@ -55,6 +55,7 @@ func newRootCommand() *cobra.Command {
 	addGroup(root, "Commands for messages:", newSendCommand(), newReceiveCommand(), newPeekCommand(), newReturnCommand(), newDeleteCommand(), newTaskCommand(), newQueueCommand(), newScheduleCommand())
 	root.AddCommand(newAuthCommand(), newAuditCommand(), newBenchCommand(), newConfigCommand(), newVersionCommand())
 	root.AddCommand(newHelpTopics()...)
+	addDeprecated(root)
 	completeTree(root)
 	return root
 }

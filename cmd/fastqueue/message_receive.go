@@ -47,7 +47,8 @@ When you stop the worker with SIGTERM or Ctrl-C, it waits up to 30 s for its job
 ready again. Press Ctrl-C a second time to stop them at once. Without --follow, the worker ends after --max messages or when the
 queue is empty, and the exit code tells whether jobs failed.
 
-CMD gets these variables. It does not inherit other FASTQUEUE_* variables, so it needs its own credentials to run fastqueue.
+CMD inherits the variables of the worker, except those that hold a password, a token or an API key of FastQueue. Variables that
+name a file with a secret are inherited. It also gets these:
 
   FASTQUEUE_QUEUE               name of the queue
   FASTQUEUE_MESSAGE_ID          ID of the message

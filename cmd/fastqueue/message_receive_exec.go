@@ -93,10 +93,16 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// jobEnvironment replaces the FASTQUEUE_* variables of the worker, which may hold its credentials,
-// by those that describe a message.
+// attributesVariable is missing for a message whose attributes are too long.
+const attributesVariable = "FASTQUEUE_MESSAGE_ATTRIBUTES"
+
+// jobEnvironment returns the variables of the worker without its secrets, and those that describe a
+// message. Of two entries with the same name, a command gets the last one.
 func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []string {
-	env := slices.DeleteFunc(ofWorker, func(entry string) bool { return strings.HasPrefix(entry, variablePrefix) })
+	env := slices.DeleteFunc(ofWorker, func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return name == attributesVariable || slices.Contains(secretVariables(), name)
+	})
 	env = append(env,
 		"FASTQUEUE_QUEUE="+queue,
 		"FASTQUEUE_MESSAGE_ID="+d.MessageID,
@@ -106,7 +112,7 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
 	)
 	if attributes, err := json.Marshal(d.Attributes); err == nil && len(attributes) <= maxAttributesText {
-		env = append(env, "FASTQUEUE_MESSAGE_ATTRIBUTES="+string(attributes))
+		env = append(env, attributesVariable+"="+string(attributes))
 	}
 	return env
 }

@@ -44,8 +44,9 @@ func newUserCreateCommand() *cobra.Command {
 		Short: "Create a user",
 		Long: `Create a user. Only admins can do this, unless registration is open (see "fastqueue serve --help").
 
---can says what the user can do. Without it, users can do nothing until an admin gives them rights with "fastqueue auth rights".
-Only on a node that other machines cannot reach, they can use all queues.
+--can says what the user can do. Only admins can give it. Without it, the user gets the right 'manage *' if registration is open to
+you: with --registration open, or by default on a node that other machines cannot reach. Otherwise the user can do nothing until
+an admin grants rights with "fastqueue auth rights".
 
 The command asks for the password of the new user, or takes it from --new-password-file or FASTQUEUE_NEW_PASSWORD. The flags
 --username and --password-file are the credentials of the admin.`,
@@ -118,7 +119,7 @@ func newUserDeleteCommand() *cobra.Command {
 	return newAPICommand(&cobra.Command{
 		Use:   "delete USER",
 		Short: "Delete a user with its logins (admins only)",
-		Long: `Delete a user with its logins (admins only). Queues and API keys belong to nobody, so they stay.
+		Long: `Delete a user with its logins (admins only). Queues stay, and so do API keys unless the user is their owner.
 
 The command lists the API keys that the user has created. Delete those that the user may have kept.`,
 		Example: `  fastqueue auth delete ada`,
