@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 )
@@ -31,31 +32,59 @@ const (
 	allQueuesRight = "manage *"
 )
 
-// SetRole replaces the rights of a user (admins only): by "admin" for RoleAdmin, and by "manage *" for
-// RoleUser. The last admin must stay an admin.
+// SetRole gives a user the right "admin", or gives an admin "manage *" instead (admins only). The rights
+// of a user who already has the role stay as they are. The last admin must stay an admin.
 //
 // Deprecated: Use SetRights.
 func (c *Client) SetRole(ctx context.Context, username string, role Role) error {
-	// Nodes of release 2e21edc know no roles, so the request has rights.
-	switch role {
-	case RoleAdmin:
-		return c.SetRights(ctx, username, []string{adminRight})
-	case RoleUser:
-		return c.SetRights(ctx, username, []string{allQueuesRight})
+	right, ok := map[Role]string{RoleAdmin: adminRight, RoleUser: allQueuesRight}[role]
+	if !ok {
+		return fmt.Errorf("role %q: use %s or %s", role, RoleAdmin, RoleUser)
 	}
-	return fmt.Errorf("role %q: use %s or %s", role, RoleAdmin, RoleUser)
+	// Nodes of release 2e21edc know no roles, so the requests use only rights.
+	for u, err := range c.users(ctx) {
+		if err != nil || u.Username == username && roleOf(u.Can) == role {
+			return err
+		}
+	}
+	return c.SetRights(ctx, username, []string{right})
 }
 
-// withRole derives the role from the rights if the node did not send it.
-func (u User) withRole() User {
-	switch {
-	case u.Role != "":
-	case slices.Contains(u.Can, adminRight):
-		u.Role = RoleAdmin
-	default:
-		u.Role = RoleUser
+func roleOf(can []string) Role {
+	if slices.Contains(can, adminRight) {
+		return RoleAdmin
 	}
-	return u
+	return RoleUser
+}
+
+// withRoles fills Role and APIKeys if the node did not send them.
+func (c *Client) withRoles(ctx context.Context, users iter.Seq2[User, error]) iter.Seq2[User, error] {
+	return func(yield func(User, error) bool) {
+		var keys map[string]int64
+		for u, err := range users {
+			if err == nil && u.Role == "" {
+				if keys == nil {
+					keys, err = c.countAPIKeys(ctx)
+				}
+				u.Role, u.APIKeys = roleOf(u.Can), keys[u.Username]
+			}
+			if !yield(u, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// countAPIKeys returns how many API keys each user has created.
+func (c *Client) countAPIKeys(ctx context.Context) (map[string]int64, error) {
+	created := map[string]int64{}
+	for k, err := range c.APIKeys(ctx, "") {
+		if err != nil {
+			return nil, err
+		}
+		created[k.CreatedBy]++
+	}
+	return created, nil
 }
 
 // withAge fills AgeMs if the node did not send it.

@@ -108,14 +108,20 @@ func TestChangeVisibilityBatchHasAResultForEachLease(t *testing.T) {
 	})
 }
 
-func TestSetRoleSendsRights(t *testing.T) {
+func TestSetRoleChangesRightsOnlyWithTheRole(t *testing.T) {
 	var requests []string
-	api := clientOf(t, Config{}, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	api := clientOf(t, Config{}, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			says(http.StatusOK, `{"users":[{"username":"ada","can":["look *"]},{"username":"bob","can":["admin"]}]}`)(w, r)
+			return
+		}
 		body, _ := io.ReadAll(r.Body) // it is in memory
 		requests = append(requests, r.Method+" "+r.URL.Path+" "+string(body))
 	}))
-	if err := errors.Join(api.SetRole(t.Context(), "ada", RoleAdmin), api.SetRole(t.Context(), "bob", RoleUser)); err != nil {
-		t.Fatal(err)
+	for _, role := range []Role{RoleAdmin, RoleUser} {
+		if err := errors.Join(api.SetRole(t.Context(), "ada", role), api.SetRole(t.Context(), "bob", role)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := api.SetRole(t.Context(), "ada", "boss"); err == nil || !strings.Contains(err.Error(), "use admin or user") {
 		t.Errorf("unknown role: %v", err)
@@ -127,7 +133,7 @@ func TestSetRoleSendsRights(t *testing.T) {
 }
 
 func TestDeprecatedFieldsAreFilledIfTheNodeLacksThem(t *testing.T) {
-	api := clientOf(t, Config{}, says(http.StatusOK, `{"leader_last_contact_ms":42,"users":[
+	api := clientOf(t, Config{}, says(http.StatusOK, `{"leader_last_contact_ms":42,"api_keys":[{"created_by":"b"}],"users":[
 		{"username":"a","can":["admin"]},{"username":"b","can":["look *"]},{"username":"c","role":"admin","api_keys":2}]}`))
 	var users []User
 	for u, err := range api.Users(t.Context()) {
@@ -136,7 +142,8 @@ func TestDeprecatedFieldsAreFilledIfTheNodeLacksThem(t *testing.T) {
 		}
 		users = append(users, u)
 	}
-	if len(users) != 3 || users[0].Role != RoleAdmin || users[1].Role != RoleUser || users[2].Role != RoleAdmin || users[2].APIKeys != 2 {
+	if len(users) != 3 || users[0].Role != RoleAdmin || users[1].Role != RoleUser || users[2].Role != RoleAdmin ||
+		users[0].APIKeys != 0 || users[1].APIKeys != 1 || users[2].APIKeys != 2 {
 		t.Errorf("users %+v", users)
 	}
 	for _, view := range []func(context.Context) (Cluster, error){api.Cluster, api.ClusterNow} {

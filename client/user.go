@@ -17,7 +17,7 @@ type User struct {
 
 	// Deprecated: Use Can.
 	Role Role `json:"role"`
-	// APIKeys is the number of API keys that the user owns.
+	// APIKeys is the number of API keys that the user has created.
 	//
 	// Deprecated: Use Client.APIKeys.
 	APIKeys int64 `json:"api_keys"`
@@ -103,12 +103,14 @@ func (c *Client) RemoveUser(ctx context.Context, username string) error {
 
 // Users returns all users in the order of their names (admins only). It ends after an error.
 func (c *Client) Users(ctx context.Context) iter.Seq2[User, error] {
+	return c.withRoles(ctx, c.users(ctx))
+}
+
+// users returns the users as the node sends them.
+func (c *Client) users(ctx context.Context) iter.Seq2[User, error] {
 	return pages(ctx, c, "/auth/users", nil, func(p *struct {
 		Users []User `json:"users"`
 	}) []User {
-		for i, u := range p.Users {
-			p.Users[i] = u.withRole()
-		}
 		return p.Users
 	}, func(u User) string { return u.Username })
 }

@@ -109,7 +109,7 @@ func (o *benchOptions) open() (*client.Client, error) {
 // validate returns an error for flags out of range.
 func (o *benchOptions) validate() error {
 	switch {
-	case !slices.Contains([]string{bench.ModeSend, bench.ModeLoop, bench.ModeFill}, o.Mode):
+	case !slices.Contains([]string{bench.ModeSend, bench.ModeLoop, bench.ModeFill, bench.ModeBatch}, o.Mode):
 		return fmt.Errorf("--mode %q: use send, loop or fill", o.Mode)
 	case (o.Mode == bench.ModeFill) != (o.Messages > 0) || o.Messages > bench.QueueLength:
 		return fmt.Errorf("--messages %d: use 1 to %d with --mode fill, and leave it out otherwise", o.Messages, bench.QueueLength)
@@ -117,6 +117,8 @@ func (o *benchOptions) validate() error {
 		return fmt.Errorf("--callers %d: use 1 to %d", o.Callers, maxBenchCallers)
 	case o.Size < bench.MinSize || o.Size > maxBodyBytes:
 		return fmt.Errorf("--size %d: use %d to %d bytes", o.Size, bench.MinSize, maxBodyBytes)
+	case o.Mode == bench.ModeBatch && o.Size > maxBodyBytes/bench.BatchLength:
+		return fmt.Errorf("--size %d: use at most %d bytes with --mode batch", o.Size, maxBodyBytes/bench.BatchLength)
 	case o.Duration <= 0:
 		return fmt.Errorf("--duration %s: use more than 0s", o.Duration)
 	case o.Rate < 0:

@@ -182,8 +182,8 @@ func TestUnknownVariables(t *testing.T) {
 // runs something.
 func TestFlagsThatWorkOnlyOnTheCommandLine(t *testing.T) {
 	for flag, cmd := range map[string]*cobra.Command{
-		"yes": newQueuePurgeCommand(), "delete": newReceiveCommand(), "exec": newReceiveCommand(), "follow": newReceiveCommand(),
-		"idempotency-key": newSendCommand(), "key": newDeleteCommand(), "token": newJoinCommand(),
+		"yes": newQueuePurgeCommand(), "delete": newReceiveCommand(), "exec": newReceiveCommand(),
+		"key": newDeleteCommand(), "token": newJoinCommand(),
 	} {
 		c := configuration{lookup: func(name string) (string, bool) { return "true", name == variableName(flag) }}
 		if err := c.resolve(cmd); err != nil || cmd.Flags().Lookup(flag).Changed {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
 )
 
 // addDeprecated adds the commands, flags and forms of release 5412592 that others have replaced. Scripts
@@ -64,7 +65,7 @@ func newSetRoleCommand() *cobra.Command {
 	return newAPICommand(&cobra.Command{
 		Use:     "set-role USER admin|user",
 		Hidden:  true,
-		Short:   "Replace the rights of a user by admin or by 'manage *' (deprecated: use \"fastqueue auth rights\")",
+		Short:   "Make a user an admin, or an admin a user who can 'manage *' (deprecated: use \"fastqueue auth rights\")",
 		Example: `  fastqueue auth set-role ada admin`,
 		Args:    cobra.ExactArgs(2),
 		PreRunE: func(_ *cobra.Command, args []string) error {
@@ -182,7 +183,7 @@ func addConnections(c *cobra.Command) {
 		if ok, err := prevails(connections, c.Flag("callers")); !ok {
 			return err
 		}
-		if !f.Changed("http") && c.Flag("mode").Value.String() != "fill" {
+		if !f.Changed("http") && c.Flag("mode").Value.String() != bench.ModeFill {
 			if err := f.Set("http", "true"); err != nil {
 				return err
 			}

@@ -80,8 +80,8 @@ func TestConnectionsAreCallersWithHTTP(t *testing.T) {
 			}
 			root := newRootCommand()
 			root.SetArgs(strings.Fields("bench --size 1 " + c.flags)) // this size ends the command before it connects
-			bench, err := root.ExecuteContextC(t.Context())
-			got := bench.Flag("callers").Value.String() + " " + bench.Flag("http").Value.String()
+			cmd, err := root.ExecuteContextC(t.Context())
+			got := cmd.Flag("callers").Value.String() + " " + cmd.Flag("http").Value.String()
 			if exitCode(err) != exitUsage || got != c.want && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("callers and http are %s, and the error is %v; want %s", got, err, c.want)
 			}
@@ -140,7 +140,7 @@ func TestRequestsOfDeprecatedCommands(t *testing.T) {
 		{"TOKEN=bob", "delete ada", exitDenied, []string{remove}},
 		{"", "delete ada", exitDenied, nil},
 		{"TOKEN=admin", "delete", exitUsage, nil},
-		{"TOKEN=admin", "set-role ada admin", 0, []string{`PATCH users/ada {"can":["admin"]}`}},
+		{"TOKEN=admin", "set-role ada admin", 0, []string{"GET users", `PATCH users/ada {"can":["admin"]}`}},
 		{"TOKEN=admin", "set-role ada boss", exitUsage, nil},
 		{"TOKEN=admin", "api-key create ci", 0, []string{`POST api-keys {"name":"ci"}`}},
 		{"TOKEN=admin", "api-key list --of ada", 0, []string{list}},
@@ -186,5 +186,13 @@ func TestListOfAPIKeysShowsOwnersIfThereAreAny(t *testing.T) {
 	}
 	if got := lastColumn(client.APIKey{ID: "1"}); got[0] != "USED" {
 		t.Errorf("without an owner: %q", got)
+	}
+}
+
+func TestJobsDoNotInheritTheAttributesOfAnotherMessage(t *testing.T) {
+	long := client.Delivery{Attributes: map[string]client.Attribute{"a": client.StringAttribute(strings.Repeat("x", maxAttributesText))}}
+	env := jobEnvironment([]string{attributesVariable + "={}", "FASTQUEUE_CA_FILE=ca.pem"}, "jobs", &long)
+	if slices.Contains(env, attributesVariable+"={}") || !slices.Contains(env, "FASTQUEUE_CA_FILE=ca.pem") {
+		t.Errorf("the job gets %q", env)
 	}
 }

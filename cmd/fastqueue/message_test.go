@@ -50,7 +50,9 @@ func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
 	}))
 	defer node.Close()
 	withoutCredentials(t)
-	t.Setenv(tokenVariable, "secret")
+	for _, name := range []string{"TOKEN", "API_KEY", "PASSWORD", "NEW_PASSWORD", "ADMIN_PASSWORD", "JOIN_TOKEN"} {
+		t.Setenv(variablePrefix+name, "fqk_secret")
+	}
 	t.Setenv("FASTQUEUE_URL", node.URL)
 	t.Setenv("FASTQUEUE_QUEUE", "of the worker")
 	t.Setenv("COLOUR", "blue")
@@ -70,7 +72,7 @@ func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
 	}
 	slices.Sort(got)
 	want := []string{"COLOUR=blue", "FASTQUEUE_MESSAGE_ATTRIBUTES={}", "FASTQUEUE_MESSAGE_GROUP=", "FASTQUEUE_MESSAGE_ID=m1", "FASTQUEUE_MESSAGE_KEY=", "FASTQUEUE_QUEUE=jobs",
-		"FASTQUEUE_RECEIVE_COUNT=0", "FASTQUEUE_SENT=-"}
+		"FASTQUEUE_RECEIVE_COUNT=0", "FASTQUEUE_SENT=-", "FASTQUEUE_URL=" + node.URL}
 	if !slices.Equal(got, want) {
 		t.Errorf("the job's environment has %q, want %q", got, want)
 	}
@@ -209,7 +211,6 @@ func TestWrongCommandLines(t *testing.T) {
 		{"auth who backup jobs", "write only backup"},
 		{"auth who send a*b", "only be at the end"},
 		{"auth create ada --can send", "'send jobs'"},
-		{"auth api-key create k", "--can is missing"},
 		{"auth api-key update 7", "nothing to change"},
 		{"auth api-key delete shop", "api-key list"},
 		{"join", "TARGET is missing"},

@@ -26,8 +26,11 @@ type caller struct {
 // load carries out operations until the time of the run is over.
 func (c *caller) load(ctx context.Context) {
 	operate := c.send
-	if c.b.o.Mode == ModeLoop {
+	switch c.b.o.Mode {
+	case ModeLoop:
 		operate = c.loop
+	case ModeBatch:
+		operate = c.sendBatch
 	}
 	for {
 		scheduled, ok := c.b.schedule.next(ctx)
