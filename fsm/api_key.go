@@ -13,7 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// API keys are for programs. They belong to nobody, so they outlive the admins who create them.
+// API keys are for programs. They belong to nobody, so they outlive the admins who create them (but see deprecated.go).
 // FastQueue stores only the SHA-256 hash of a key. A slow hash is unnecessary because the key has 256
 // random bits.
 
@@ -56,25 +56,28 @@ func (s *state) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
 	return &fsmpb.Result{}
 }
 
-func (s *state) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey) *fsmpb.Result {
+func (s *state) applyCreateAPIKey(by *caller, c *fsmpb.CreateAPIKey, owner string) *fsmpb.Result {
 	if c.Name == "" || len(c.Name) > MaxAPIKeyNameBytes || len(c.Hash) != sha256.Size || len(c.Hint) > maxHintBytes ||
 		c.ExpiresInDays > MaxAPIKeyDays || s.apiKeys[string(c.Hash)] != nil || !areRights(c.Can, true) {
 		return rejected(CodeInvalid)
 	}
-	if len(s.apiKeys) >= MaxAPIKeys {
-		return limitReached(CodeTooManyAPIKeys, len(s.apiKeys), MaxAPIKeys)
+	if rejection := s.checkKeyLimits(owner); rejection != nil {
+		return rejection
 	}
-	k := &fsmpb.APIKey{Id: s.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, Hint: c.Hint, CreatedMs: s.now}
+	k := &fsmpb.APIKey{Id: s.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, Hint: c.Hint, CreatedMs: s.now, Owner: owner}
 	s.cacheAPIKey(k)
 	s.expireIn(k, c.ExpiresInDays)
 	s.saveAPIKey(k)
-	return apiKeyResult(k)
+	return s.apiKeyResult(k)
 }
 
 func (s *state) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 	k := s.keyIDs[c.Id]
 	if k == nil {
 		return rejected(CodeAPIKeyNotFound)
+	}
+	if k.Owner != "" && len(c.Can) > 0 {
+		return rejected(CodeKeyHasOwner)
 	}
 	if !areRights(c.Can, true) || c.GetExpiresInDays() > MaxAPIKeyDays {
 		return rejected(CodeInvalid)
@@ -86,7 +89,7 @@ func (s *state) applyUpdateAPIKey(c *fsmpb.UpdateAPIKey) *fsmpb.Result {
 		s.expireIn(k, *c.ExpiresInDays)
 	}
 	s.saveAPIKey(k)
-	return apiKeyResult(k)
+	return s.apiKeyResult(k)
 }
 
 // expireIn sets when k expires, counted from now; 0: never.
@@ -114,32 +117,30 @@ func (s *state) applyDeleteAPIKey(c *fsmpb.DeleteAPIKey) *fsmpb.Result {
 	return &fsmpb.Result{}
 }
 
-func apiKeyResult(k *fsmpb.APIKey) *fsmpb.Result {
-	return &fsmpb.Result{Value: &fsmpb.Result_ApiKey{ApiKey: publicAPIKey(k)}}
-}
-
-// publicAPIKey returns a copy without the hash.
-func publicAPIKey(k *fsmpb.APIKey) *fsmpb.APIKey {
+// apiKeyResult returns a copy without the hash, and with the rights that the key has now.
+func (s *state) apiKeyResult(k *fsmpb.APIKey) *fsmpb.Result {
 	public := proto.CloneOf(k)
-	public.Hash = nil
-	return public
+	public.Hash, public.Can = nil, s.keyCaller(k).can
+	return &fsmpb.Result{Value: &fsmpb.Result_ApiKey{ApiKey: public}}
 }
 
-// APIKeys returns up to limit keys with IDs above after, without hashes. It also reports whether there
-// are more. createdBy is the name of a user, or empty for all keys.
-func (v *View) APIKeys(createdBy string, after uint64, limit int) (keys []*fsmpb.APIKey, more bool) {
+// listAPIKeys returns the keys that match a query, without hashes. owner is the name of a user, or empty for all keys.
+func (v *View) listAPIKeys(c *fsmpb.ListAPIKeys, owner string) *fsmpb.QueryResult {
+	var keys []*fsmpb.APIKey
 	lower, upper := store.APIKeys()
 	for _, k := range list(v, lower, upper, func() *fsmpb.APIKey { return &fsmpb.APIKey{} }, -1) {
-		if k.Id > after && (createdBy == "" || k.CreatedBy == createdBy) {
+		if k.Id > c.After && (c.CreatedBy == "" || k.CreatedBy == c.CreatedBy) && (owner == "" || k.Owner == owner) {
 			k.Hash = nil
 			keys = append(keys, k)
 		}
 	}
 	slices.SortFunc(keys, func(a, b *fsmpb.APIKey) int { return cmp.Compare(a.Id, b.Id) })
-	if len(keys) > limit {
-		keys, more = keys[:limit], true
+	more := len(keys) > int(c.Limit)
+	if more {
+		keys = keys[:c.Limit]
 	}
-	return keys, more
+	v.showRightsOfOwners(keys)
+	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKeys{ApiKeys: &fsmpb.APIKeyList{ApiKeys: keys, More: more}}}
 }
 
 // apiKey returns an API key with its hash, or nil.

@@ -118,6 +118,9 @@ func (s *state) applyOfCaller(by *caller, c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_Authorize:
 		return &fsmpb.Result{Error: by.lacks(op.Authorize.Right.GetVerb(), op.Authorize.Right.GetPattern())}
 	}
+	if owner := s.ownKeyCommand(by, c); owner != "" {
+		return s.applyOfOwner(by, owner, c)
+	}
 	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
@@ -135,7 +138,7 @@ func (s *state) applyOfAdmin(by *caller, c *fsmpb.Command) *fsmpb.Result {
 	case *fsmpb.Command_SetRights:
 		return s.applySetRights(op.SetRights)
 	case *fsmpb.Command_CreateApiKey:
-		return s.applyCreateAPIKey(by, op.CreateApiKey)
+		return s.applyCreateAPIKey(by, op.CreateApiKey, "")
 	case *fsmpb.Command_UpdateApiKey:
 		return s.applyUpdateAPIKey(op.UpdateApiKey)
 	case *fsmpb.Command_DeleteApiKey:

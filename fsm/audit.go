@@ -106,10 +106,11 @@ func (s *state) auditRecordOf(c *fsmpb.Command) *fsmpb.AuditRecord {
 		}
 	}
 	if k := s.apiKeys[string(c.Principal.GetApiKey())]; k != nil {
-		r.By, r.ApiKey = k.Name, k.Id
+		r.By, r.ApiKey = s.keyCaller(k).name, k.Id
 	} else if u := s.userIDs[c.Principal.GetUser()]; u != nil {
 		r.By = u.Name
 	}
+	s.auditOwnKeys(r, c)
 	r.TimeMs, r.Count = s.now, 1
 	r.Address, r.RequestId = c.Origin.GetAddress(), c.Origin.GetRequestId()
 	return r

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -22,6 +23,13 @@ type caller struct {
 func userCaller(u *fsmpb.User) caller { return caller{id: u.Id, name: u.Name, can: u.Can} }
 
 func keyCaller(k *fsmpb.APIKey) caller { return caller{id: k.Id, name: k.Name, can: k.Can, key: k} }
+
+func (s *state) keyCaller(k *fsmpb.APIKey) caller {
+	if k.Owner != "" {
+		return ownedKeyCaller(k, s.users[k.Owner])
+	}
+	return keyCaller(k)
+}
 
 // lacks returns an error that names the right if the caller does not have it.
 func (c *caller) lacks(verb fsmpb.Verb, name string) *fsmpb.Error {
@@ -46,7 +54,7 @@ func (s *state) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 		if k == nil || expired(k, s.now) {
 			return caller{}, unauthenticated(p)
 		}
-		return keyCaller(k), nil
+		return s.keyCaller(k), nil
 	}
 	if u := s.userOf(p); u != nil {
 		return userCaller(u), nil
@@ -94,7 +102,13 @@ func (s *state) queueFor(c *caller, verb fsmpb.Verb, name string) (*queue, *fsmp
 func (v *View) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 	if len(p.GetApiKey()) > 0 {
 		if k := get(v, store.APIKey(p.ApiKey), &fsmpb.APIKey{}); k != nil && !expired(k, v.now()) {
-			return keyCaller(k), nil
+			if k.Owner == "" {
+				return keyCaller(k), nil
+			}
+			// A view that is not frozen can see the key, and then its owner deleted, or a later user with the name.
+			if u := v.User(k.Owner); u != nil && u.Id < k.Id {
+				return ownedKeyCaller(k, u), nil
+			}
 		}
 		return caller{}, unauthenticated(p)
 	}
@@ -133,7 +147,7 @@ func (v *View) checkPrincipal(c *caller, q *fsmpb.CheckPrincipal) *fsmpb.QueryRe
 			return &fsmpb.QueryResult{Error: err}
 		}
 	}
-	out := &fsmpb.Caller{Id: c.id, Name: c.name, IsApiKey: c.key != nil, Can: c.can}
+	out := &fsmpb.Caller{Id: c.id, Name: cmp.Or(c.key.GetName(), c.name), IsApiKey: c.key != nil, Can: c.can}
 	if q.Admins && c.key == nil {
 		out.Admins = v.admins()
 	}

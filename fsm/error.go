@@ -36,6 +36,7 @@ const (
 	CodeOtherOrder        = "invalid.target_order"      // a message cannot move between a FIFO queue and another one
 	CodeQueueDelayTooLong = "invalid.queue_delay"       // the setting delay is not shorter than retention
 	CodeFIFOWaitTooLong   = "invalid.fifo_wait_too_long"
+	CodeKeyHasOwner       = "invalid.owned_api_key"
 	CodeKeyMissing        = "invalid.key_missing"
 	CodeDelayTooLong      = "invalid.delay"    // of a message, likewise
 	CodeMessageTooLong    = "message_too_long" // for the setting max_message_bytes
@@ -55,6 +56,7 @@ const (
 	CodeLimitReached      = "limit_reached"
 	CodeTooManyUsers      = "limit_reached.users"
 	CodeTooManyAPIKeys    = "limit_reached.api_keys"
+	CodeTooManyOwnKeys    = "limit_reached.own_api_keys"
 	CodeTooManyJoinTokens = "limit_reached.join_tokens"
 	CodeTooManyQueues     = "limit_reached.queues"
 	CodeTooManyTags       = "limit_reached.tags"

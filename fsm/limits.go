@@ -41,7 +41,7 @@ const (
 	MaxLeasesPerQueue = 1_000_000 // leased messages. At the limit, receives return no messages
 	MaxUsers          = 10_000
 	MaxLoginsPerUser  = 100    // another one revokes the oldest
-	MaxAPIKeys        = 10_000 // including expired ones
+	MaxAPIKeys        = 10_000 // including expired ones. Users can own as many again
 	MaxRights         = 50     // of a user or an API key
 	MaxJoinKeys       = 100
 	MaxJoinKeySeconds = 365 * 24 * 3600

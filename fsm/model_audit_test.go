@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -81,11 +82,14 @@ func (m *model) auditRecord(c *fsmpb.Command) *fsmpb.AuditRecord {
 	}
 	for _, k := range m.keys {
 		if bytes.Equal(k.Hash, c.Principal.GetApiKey()) {
-			r.By, r.ApiKey = k.Name, k.Id
+			r.By, r.ApiKey = cmp.Or(k.Owner, k.Name), k.Id
 		}
 	}
 	if u := m.byID(c.Principal.GetUser()); u != nil && r.ApiKey == 0 {
 		r.By = u.Name
+	}
+	if by := m.identify(c.Principal); by != nil && (c.GetCreateApiKey() != nil && m.createsOwnKey(by, c.GetCreateApiKey()) || c.GetDeleteApiKey() != nil && m.ownsKeys(by)) {
+		r.Target = by.name
 	}
 	return r
 }

@@ -327,6 +327,9 @@ func (s *speaker) userCommand(t *rapid.T) *fsmpb.Command {
 	case n < 65:
 		hash := hashOf(fmt.Sprint(draw(t, "key", 0, 30)))
 		c.Op = &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{Name: "key", Hash: hash, ExpiresInDays: uint32(draw(t, "days", 0, 2)), Can: s.rights(t)}}
+		if n < 57 { // a key of its own, if the user is no admin
+			c.Principal, c.GetCreateApiKey().Can = s.users[len(s.users)-1], nil
+		}
 		s.hashes = append(s.hashes, hash)
 	case n < 70:
 		c.Op = &fsmpb.Command_DeleteApiKey{DeleteApiKey: &fsmpb.DeleteAPIKey{Id: uint64(draw(t, "id", 1, 30))}}

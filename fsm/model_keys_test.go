@@ -10,17 +10,44 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
+// ownsKeys reports whether a caller is no admin, but may delete the keys of one user.
+func (m *model) ownsKeys(by *modelCaller) bool {
+	return m.level >= 2 && !isModelAdmin(by.can) && (!by.isKey || by.owner != "")
+}
+
+func (m *model) createsOwnKey(by *modelCaller, c *fsmpb.CreateAPIKey) bool {
+	return m.ownsKeys(by) && !by.isKey && len(c.Can) == 0
+}
+
+func (m *model) rightsOfKey(k *fsmpb.APIKey) []*fsmpb.Right {
+	if k.Owner == "" {
+		return k.Can
+	}
+	can := m.users[k.Owner].Can
+	if !isModelAdmin(can) {
+		return can
+	}
+	limited := []*fsmpb.Right{{Verb: fsmpb.Verb_MANAGE, Pattern: "*"}}
+	if i := slices.IndexFunc(can, func(r *fsmpb.Right) bool { return r.Verb == fsmpb.Verb_BACKUP }); i >= 0 {
+		limited = append(limited, can[i])
+	}
+	return limited
+}
+
 func (m *model) createKey(by *modelCaller, c *fsmpb.CreateAPIKey) *fsmpb.Result {
-	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
+	owner := ""
+	if m.createsOwnKey(by, c) {
+		owner = by.name
+	} else if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return err
 	}
 	if isModelAdmin(c.Can) || slices.ContainsFunc(m.keys, func(k *fsmpb.APIKey) bool { return bytes.Equal(k.Hash, c.Hash) }) {
 		return coded(CodeInvalid)
 	}
-	k := &fsmpb.APIKey{Id: m.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, CreatedMs: m.now}
+	k := &fsmpb.APIKey{Id: m.newID(), CreatedBy: by.name, Can: c.Can, Name: c.Name, Hash: c.Hash, CreatedMs: m.now, Owner: owner}
 	m.keys = append(m.keys, k)
 	m.expireKey(k, c.ExpiresInDays)
-	return showKey(k)
+	return m.showKey(k)
 }
 
 func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result {
@@ -31,7 +58,7 @@ func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result 
 	switch {
 	case k == nil:
 		return coded(CodeAPIKeyNotFound)
-	case isModelAdmin(c.Can):
+	case isModelAdmin(c.Can), k.Owner != "" && len(c.Can) > 0:
 		return coded(CodeInvalid)
 	case len(c.Can) > 0:
 		k.Can = c.Can
@@ -39,21 +66,25 @@ func (m *model) updateKey(by *modelCaller, c *fsmpb.UpdateAPIKey) *fsmpb.Result 
 	if c.ExpiresInDays != nil {
 		m.expireKey(k, *c.ExpiresInDays)
 	}
-	return showKey(k)
+	return m.showKey(k)
 }
 
 func (m *model) deleteKey(by *modelCaller, c *fsmpb.DeleteAPIKey) *fsmpb.Result {
-	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
+	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil && !m.ownsKeys(by) {
 		return err
 	}
 	k := m.key(c.Id)
-	if k == nil {
+	if k == nil || m.ownsKeys(by) && k.Owner != by.name {
 		return coded(CodeAPIKeyNotFound)
 	}
+	m.removeKey(k)
+	return &fsmpb.Result{}
+}
+
+func (m *model) removeKey(k *fsmpb.APIKey) {
 	delete(m.due, expiryDue(k))
 	m.keys = slices.DeleteFunc(m.keys, func(o *fsmpb.APIKey) bool { return o == k })
 	m.forget(func(l *modelList) bool { return l.id == k.Id })
-	return &fsmpb.Result{}
 }
 
 func (m *model) key(id uint64) *fsmpb.APIKey {
@@ -74,8 +105,8 @@ func (m *model) expireKey(k *fsmpb.APIKey, days uint32) {
 	}
 }
 
-func showKey(k *fsmpb.APIKey) *fsmpb.Result {
+func (m *model) showKey(k *fsmpb.APIKey) *fsmpb.Result {
 	public := proto.CloneOf(k)
-	public.Hash = nil
+	public.Hash, public.Can = nil, m.rightsOfKey(k)
 	return &fsmpb.Result{Value: &fsmpb.Result_ApiKey{ApiKey: public}}
 }

@@ -15,6 +15,7 @@ type modelCaller struct {
 	name  string
 	can   []*fsmpb.Right
 	isKey bool
+	owner string // of the key
 }
 
 // modelVerbs lists what each right on queues allows.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -148,7 +149,7 @@ func (m *model) identify(p *fsmpb.Principal) *modelCaller {
 			return nil
 		}
 		k := m.keys[i]
-		return &modelCaller{id: k.Id, name: k.Name, can: k.Can, isKey: true}
+		return &modelCaller{id: k.Id, name: cmp.Or(k.Owner, k.Name), can: m.rightsOfKey(k), isKey: true, owner: k.Owner}
 	}
 	if u := m.user(p); u != nil {
 		return &modelCaller{id: u.Id, name: u.Name, can: u.Can}
@@ -245,6 +246,11 @@ func (m *model) deleteUser(p *fsmpb.Principal, c *fsmpb.DeleteUser) *fsmpb.Resul
 		return coded(CodeLastAdmin)
 	}
 	m.forget(func(l *modelList) bool { return l.id == u.Id })
+	for _, k := range slices.Clone(m.keys) {
+		if k.Owner == u.Name {
+			m.removeKey(k)
+		}
+	}
 	delete(m.users, u.Name)
 	return showUser(u)
 }

@@ -212,6 +212,9 @@ func (s *scenario) describeKey(k *fsmpb.APIKey) string {
 			name = fmt.Sprintf("k%d", i+1)
 		}
 	}
+	if k.Owner != "" {
+		name += " of " + k.Owner + ":"
+	}
 	if len(k.Hash) > 0 {
 		name += " SHOWS ITS HASH"
 	}

@@ -97,7 +97,7 @@ func (s *state) applySetRights(c *fsmpb.SetRights) *fsmpb.Result {
 func (s *state) isLastAdmin(u *fsmpb.User) bool { return s.admins == 1 && isAdmin(u.Can) }
 
 // applyDeleteUser deletes a user who has confirmed it with the password, or any user for an admin. The
-// API keys that the user created stay, because programs use them.
+// API keys that the user created stay, because programs use them, unless the user owns them.
 func (s *state) applyDeleteUser(p *fsmpb.Principal, c *fsmpb.DeleteUser) *fsmpb.Result {
 	u, missing := s.userOf(c.User), reject(CodeUserChanged)
 	if c.User == nil {
@@ -112,6 +112,7 @@ func (s *state) applyDeleteUser(p *fsmpb.Principal, c *fsmpb.DeleteUser) *fsmpb.
 	if s.isLastAdmin(u) {
 		return rejected(CodeLastAdmin)
 	}
+	s.deleteKeysOf(u)
 	s.dropScope(s.scopes[u.Id])
 	s.batch.Delete(store.UserKey(u.Name))
 	delete(s.users, u.Name)

@@ -167,7 +167,7 @@ func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
 // ReadsMuch reports whether a query can read a large part of the state.
 func ReadsMuch(q *fsmpb.Query) bool {
 	list := q.GetListQueues()
-	return q.GetPeekMessages() != nil || q.GetListGroups() != nil || q.GetListAudit() != nil ||
+	return q.GetPeekMessages() != nil || q.GetListGroups() != nil || q.GetListAudit() != nil || q.GetListApiKeys() != nil ||
 		list.GetDeadLetterQueue() != "" || list.GetTag() != nil || list.GetDetails()
 }
 
@@ -239,6 +239,9 @@ func (v *View) answer(by *caller, q *fsmpb.Query) *fsmpb.QueryResult {
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Applied{Applied: v.f.Applied()}}
 	}
+	if v.listsOwnKeys(by, q.GetListApiKeys()) {
+		return v.listAPIKeys(q.GetListApiKeys(), by.keyOwner())
+	}
 	if err := by.lacks(fsmpb.Verb_ADMIN, ""); err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
@@ -248,10 +251,10 @@ func (v *View) answer(by *caller, q *fsmpb.Query) *fsmpb.QueryResult {
 func (v *View) answerAdmin(q *fsmpb.Query) *fsmpb.QueryResult {
 	switch op := q.Op.(type) {
 	case *fsmpb.Query_ListApiKeys:
-		keys, more := v.APIKeys(op.ListApiKeys.CreatedBy, op.ListApiKeys.After, int(op.ListApiKeys.Limit))
-		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKeys{ApiKeys: &fsmpb.APIKeyList{ApiKeys: keys, More: more}}}
+		return v.listAPIKeys(op.ListApiKeys, "")
 	case *fsmpb.Query_ListUsers:
 		users, more := v.Users(op.ListUsers.After, int(op.ListUsers.Limit))
+		v.countAPIKeys(users)
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Users{Users: &fsmpb.UserList{Users: users, More: more}}}
 	case *fsmpb.Query_ListJoinKeys:
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_JoinKeys{JoinKeys: &fsmpb.JoinKeyList{JoinKeys: v.JoinKeys()}}}

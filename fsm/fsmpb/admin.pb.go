@@ -5269,6 +5269,7 @@ type User struct {
 	Can           []*Right               `protobuf:"bytes,5,rep,name=can,proto3" json:"can,omitempty"`
 	Logins        []*TokenFamily         `protobuf:"bytes,6,rep,name=logins,proto3" json:"logins,omitempty"`                         // from oldest to newest. Some may have expired
 	CreatedMs     int64                  `protobuf:"varint,7,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"` // 0: unknown
+	ApiKeys       uint32                 `protobuf:"varint,8,opt,name=api_keys,json=apiKeys,proto3" json:"api_keys,omitempty"`       // that the user has created. Only in the response to ListUsers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5348,6 +5349,13 @@ func (x *User) GetLogins() []*TokenFamily {
 func (x *User) GetCreatedMs() int64 {
 	if x != nil {
 		return x.CreatedMs
+	}
+	return 0
+}
+
+func (x *User) GetApiKeys() uint32 {
+	if x != nil {
+		return x.ApiKeys
 	}
 	return 0
 }
@@ -6180,7 +6188,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fhttp_address\x18\x04 \x01(\tR\vhttpAddress\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1b\n" +
 	"\tmin_level\x18\x06 \x01(\rR\bminLevel\x12\x1b\n" +
-	"\tmax_level\x18\a \x01(\rR\bmaxLevel\"\xea\x01\n" +
+	"\tmax_level\x18\a \x01(\rR\bmaxLevel\"\x8b\x02\n" +
 	"\x04User\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -6189,7 +6197,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03can\x18\x05 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x128\n" +
 	"\x06logins\x18\x06 \x03(\v2 .fastqueue.fsm.admin.TokenFamilyR\x06logins\x12\x1d\n" +
 	"\n" +
-	"created_ms\x18\a \x01(\x03R\tcreatedMs\"\x97\x02\n" +
+	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x1f\n" +
+	"\bapi_keys\x18\b \x01(\rB\x04\x88\xb5\x18\x02R\aapiKeys\"\x97\x02\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
