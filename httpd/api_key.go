@@ -24,6 +24,7 @@ type apiKeyView struct {
 	Expires   *timestamp `json:"expires"`    // null: never
 	LastUsed  *timestamp `json:"last_used"`  // to the hour; null: never
 	Expired   bool       `json:"expired"`
+	Owner     string     `json:"owner,omitempty"` // whose rights the key has
 }
 
 func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) apiKeyView {
@@ -31,7 +32,7 @@ func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) apiKeyView {
 		ID: idOf(k.GetId()), Name: k.GetName(), Can: k.GetCan(), Hint: k.GetHint(),
 		Created: timestampOf(k.GetCreatedMs()), CreatedBy: k.GetCreatedBy(),
 		Expires: timestampOrNull(k.GetExpiresMs()), LastUsed: timestampOrNull(k.GetLastUsedMs()),
-		Expired: k.GetExpiresMs() != 0 && k.GetExpiresMs() <= now.UnixMilli(),
+		Expired: k.GetExpiresMs() != 0 && k.GetExpiresMs() <= now.UnixMilli(), Owner: k.GetOwner(),
 	}
 }
 
@@ -80,10 +81,9 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if in.Can == nil {
-		in.Can = s.defaultRights(r)
-	}
-	if in.Can == nil {
-		return nil, invalid("can", "be given: an array with the rights of the key")
+		if in.Can, err = impliedKeyRights(ctx, r); err != nil {
+			return nil, err
+		}
 	}
 	text, hash, hint := auth.NewAPIKey()
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
@@ -145,7 +145,11 @@ type apiKeyList struct {
 
 // listAPIKeys lists all keys, or with ?created_by those that a user has created.
 func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
-	p, at, read, err := s.list(r, "created_by")
+	p, at, read, err := s.list(r, "created_by", "username")
+	if err != nil {
+		return nil, err
+	}
+	creator, err := creatorIn(p)
 	if err != nil {
 		return nil, err
 	}
@@ -155,10 +159,13 @@ func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
 	keys, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.APIKey, bool, error) {
 		id, _ := parseID(after)
 		result, err := read(ctx, &fsmpb.Query{
-			Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id, Limit: limit, CreatedBy: p.Get("created_by")}},
+			Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id, Limit: limit, CreatedBy: creator}},
 		})
 		return result.GetApiKeys().GetApiKeys(), result.GetApiKeys().GetMore(), err
 	}, func(k *fsmpb.APIKey) string { return idOf(k.GetId()) })
+	if err == nil && len(keys) == 0 && p.Get("username") != "" {
+		_, err = findUser(ctx, read, creator)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -173,6 +180,9 @@ func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
 func (s *Server) deleteAPIKey(ctx context.Context, r *request) (any, error) {
 	id, err := apiKeyInPath(r)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkKeyOf(ctx, r, id); err != nil {
 		return nil, err
 	}
 	_, err = r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteApiKey{DeleteApiKey: &fsmpb.DeleteAPIKey{Id: id}}})

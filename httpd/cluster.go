@@ -24,12 +24,12 @@ func (s *Server) viewCluster(ctx context.Context, r *request) (any, error) {
 		if err := r.caller.Verify(ctx, nil); err != nil {
 			return nil, err
 		}
-		return s.node.ClusterNow(ctx), nil
+		return viewOfCluster(s.node.ClusterNow(ctx)), nil
 	case "", stale:
 	default:
 		return nil, invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)
 	}
-	return s.node.Cluster(), nil
+	return viewOfCluster(s.node.Cluster()), nil
 }
 
 // operateTime limits requests that change the members or the leader. They may have to wait for an

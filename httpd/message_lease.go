@@ -116,6 +116,7 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
+	in.preferHandle()
 	if task, err := in.task(in.messageName); err != nil {
 		return nil, err
 	} else if task != nil && len(in.Send) > 0 {

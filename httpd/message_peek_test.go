@@ -120,7 +120,6 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 		`ReturnMessage","MessageId":"550e8400-e29b-41d4-a716-446655440000"`:              id,
 		`ReturnMessage","MessageId":"1","ReceiptHandle":"x"`:                             "MessageId must not be given with ReceiptHandle. Name the message with one of them.",
 		`ReturnMessage","MessageId":"1","Error":"x"`:                                     "Error must be given only with ReceiptHandle, because only the consumer of a message can fail an attempt.",
-		`DeleteMessage","MessageId":"1","ReceiptHandle":"x"`:                             "MessageId must not be given with ReceiptHandle. Name the message with one of them.",
 		`DeleteMessageBatch","Entries":[{"Id":"a","MessageId":"1","ReceiptHandle":"x"}]`: "Entries[0].MessageId must not be given with ReceiptHandle. Name the message with one of them.",
 		`ChangeMessageVisibility","MessageId":"1","VisibilityTimeout":5`:                 "MessageId is not a field of this request. Allowed fields: Action, ReceiptHandle, VisibilityTimeout.",
 	} {

@@ -89,8 +89,7 @@ func TestNamesOfAMessage(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	for fields, want := range map[string]string{
-		`"X":1`:                               "ReceiptHandle must be given, or instead MessageId or MessageDeduplicationId, or Filter for many messages.",
-		`"ReceiptHandle":"r","MessageId":"1"`: "MessageId must not be given with ReceiptHandle. Name the message with one of them.",
+		`"X":1`: "ReceiptHandle must be given, or instead MessageId or MessageDeduplicationId, or Filter for many messages.",
 		`"ReceiptHandle":"r","MessageDeduplicationId":"k"`:  "MessageDeduplicationId must not be given with ReceiptHandle or MessageId. Name the message with one of them.",
 		`"MessageId":"1","MessageDeduplicationId":"k"`:      "MessageDeduplicationId must not be given with ReceiptHandle or MessageId. Name the message with one of them.",
 		`"MessageGroupId":"g"`:                              "MessageGroupId must be part of Filter to select a group, or be given with MessageDeduplicationId.",

@@ -29,7 +29,7 @@ tags:
   - name: Users
     description: Log in and manage users. Admins also manage the cluster and other users.
   - name: API keys
-    description: Credentials for programs. An API key acts for its user, but cannot create other credentials or admins.
+    description: Credentials for programs. Each API key has its own rights, never `admin`, and belongs to nobody.
   - name: Queues
     description: Create queues and change their settings.
   - name: Messages
@@ -186,7 +186,7 @@ paths:
       operationId: deleteUser
       tags: [Users]
       summary: Delete your user
-      description: Revokes all tokens of the user. Queues, messages and API keys stay, because they belong to nobody.
+      description: Revokes all tokens of the user. Queues, messages and API keys without an `owner` stay.
       security: []
       requestBody:
         required: true
@@ -323,6 +323,9 @@ paths:
       description: |
         API keys are for programs. They stay valid when the user who created them is deleted. Only this response contains
         the key itself, so save it. A cluster can have 10,000 API keys.
+
+        Deprecated: without `can`, other users than admins can create keys that they own, once the cluster has level 2.
+        They can list and delete these keys. A user can own 100 keys, and all users together 10,000.
       security: [{bearer: []}]
       requestBody:
         required: true
@@ -366,6 +369,7 @@ paths:
           in: query
           description: List only the API keys that this user has created.
           schema: {type: string, maxLength: 128}
+        - $ref: '#/components/parameters/UserOfKey'
       responses:
         '200':
           description: The API keys, sorted by ID. The keys themselves are not included.
@@ -387,6 +391,7 @@ paths:
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '403': {$ref: '#/components/responses/Forbidden'}
+        '404': {$ref: '#/components/responses/UserNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/auth/api-keys/{id}:
@@ -428,7 +433,7 @@ paths:
       tags: [API keys]
       summary: Delete an API key (admins only)
       description: All nodes reject the key at once.
-      parameters: [{$ref: '#/components/parameters/APIKeyInPath'}]
+      parameters: [{$ref: '#/components/parameters/APIKeyInPath'}, {$ref: '#/components/parameters/UserOfKey'}]
       responses:
         '204': {$ref: '#/components/responses/Done'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
@@ -1185,7 +1190,7 @@ paths:
                 term: 2
                 leader_last_contact_ms: 0
                 summary: Healthy. 1 of 1 voter up. You can lose 0 nodes.
-                level: 1
+                level: 2
                 members:
                   - name: node-1
                     id: node-1-5f3a...
@@ -1565,6 +1570,12 @@ components:
       description: The username.
       schema: {type: string, maxLength: 128}
       example: ada
+    UserOfKey:
+      name: username
+      in: query
+      deprecated: true
+      description: Only an API key that this user has created. Only admins can name another user.
+      schema: {type: string, maxLength: 128}
     APIKeyInPath:
       name: id
       in: path
@@ -1648,6 +1659,7 @@ components:
     APIKeyNotFound:
       description: |
         - `api_key_not_found`: There is no API key with this ID.
+        - `user_not_found`: There is no user with the name in `username`.
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     UserNotFound:
       description: |
@@ -1796,18 +1808,27 @@ components:
         username: {type: string}
         can: {$ref: '#/components/schemas/Rights'}
         created: {type: string, format: date-time, nullable: true, description: '`null` if it is not known.'}
+        role: {$ref: '#/components/schemas/Role'}
+        api_keys: {type: integer, deprecated: true, description: The number of API keys that the user has created.}
+    Role:
+      type: string
+      enum: [admin, user]
+      deprecated: true
+      description: Whether the user has the right `admin`. A new role replaces the rights with `admin` or `manage *`.
     UserChange:
       type: object
       additionalProperties: false
-      required: [can]
+      oneOf: [{required: [can]}, {required: [role]}]
       properties:
         can: {$ref: '#/components/schemas/Rights'}
+        role: {$ref: '#/components/schemas/Role'}
     UserRights:
       type: object
       required: [username, can]
       properties:
         username: {type: string}
         can: {$ref: '#/components/schemas/Rights'}
+        role: {$ref: '#/components/schemas/Role'}
     Caller:
       type: object
       required: [can]
@@ -1832,12 +1853,18 @@ components:
         expires_in_days: {$ref: '#/components/schemas/ExpiresInDays'}
     KeyRights:
       description: |
-        Like the rights of a user, but at least one and not `admin`. If a node lets everyone register, new keys have
-        `manage *` by default.
+        Like the rights of a user, but at least one and not `admin`. Deprecated: a key that an admin creates without
+        `can` has `manage *`.
       type: array
       minItems: 1
       maxItems: 50
       items: {type: string, pattern: '^((look|send|receive|manage) [A-Za-z0-9._-]{0,80}\*?|backup)$'}
+    KeyOwner:
+      type: string
+      deprecated: true
+      description: |
+        The user who owns the key. The key has the current rights of this user, with `manage *` in place of `admin`, and
+        is deleted with the user. Its `can` cannot be changed.
     ExpiresInDays:
       type: integer
       minimum: 0
@@ -1855,7 +1882,8 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
-        can: {$ref: '#/components/schemas/KeyRights'}
+        can: {$ref: '#/components/schemas/Rights'}
+        owner: {$ref: '#/components/schemas/KeyOwner'}
         key: {type: string, pattern: '^fqk_[A-Za-z0-9_-]{43}$', description: The key itself. FastQueue cannot show it again.}
         access_key_id: {type: string, description: 'The ID of the key for Amazon SQS clients, which sign their requests.'}
         secret_access_key: {type: string, description: The secret for Amazon SQS clients.}
@@ -1876,7 +1904,8 @@ components:
       properties:
         id: {type: string}
         name: {type: string}
-        can: {$ref: '#/components/schemas/KeyRights'}
+        can: {$ref: '#/components/schemas/Rights'}
+        owner: {$ref: '#/components/schemas/KeyOwner'}
         hint: {type: string, description: The first characters of the key.}
         created: {type: string, format: date-time}
         created_by: {type: string, description: 'The user who created the key, and may be deleted.'}
@@ -2281,7 +2310,11 @@ components:
     DeleteMessage:
       type: object
       required: [Action]
-      oneOf: [{required: [ReceiptHandle]}, {required: [MessageId]}, {required: [MessageDeduplicationId]}, {required: [Filter]}]
+      description: 'Deprecated: `MessageId` can be given with `ReceiptHandle`, and then has no effect.'
+      oneOf:
+        - anyOf: [{required: [ReceiptHandle]}, {required: [MessageId]}]
+        - required: [MessageDeduplicationId]
+        - required: [Filter]
       properties:
         Action: {type: string, enum: [DeleteMessage]}
         ReceiptHandle: {$ref: '#/components/schemas/ReceiptHandle'}
@@ -2671,6 +2704,7 @@ components:
         leader: {type: string, description: 'The current leader, or an empty string if the node knows none.'}
         term: {type: integer, format: int64, description: The Raft term. It grows with each election.}
         leader_last_contact_ms: {type: integer, format: int64, description: Milliseconds since the last contact with the leader.}
+        age_ms: {type: integer, format: int64, deprecated: true, description: The same as `leader_last_contact_ms`.}
         summary: {type: string, description: The health of the cluster in one or two sentences.}
         level: {type: integer, description: 'Rises after an upgrade of all nodes, when new features start.'}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}

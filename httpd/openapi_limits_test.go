@@ -130,7 +130,11 @@ func edgesOf(t *testing.T, s *openapi3.Schema, example string) []edge {
 			add(field, false, func(f map[string]any) { f[field] = value })
 		}
 		for _, value := range edgeValues(ref.Value) {
-			add(field, true, func(f map[string]any) { f[field] = value })
+			add(field, true, func(f map[string]any) {
+				if f[field] = value; field == "role" { // it takes the place of can
+					delete(f, "can")
+				}
+			})
 		}
 		if ref.Value.Items == nil || ref.Value.Items.Value.Properties == nil {
 			continue

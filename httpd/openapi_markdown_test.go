@@ -93,7 +93,7 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 	}
 }
 
-// TestMarkdownNamesEverything checks that docs/api.md contains every path, parameter and field.
+// TestMarkdownNamesEverything checks that docs/api.md contains every path, parameter and field that is not deprecated.
 func TestMarkdownNamesEverything(t *testing.T) {
 	c, text := documentOf(t), readDocs(t)
 	for path, item := range c.doc.Paths.Map() {
@@ -102,15 +102,15 @@ func TestMarkdownNamesEverything(t *testing.T) {
 				t.Errorf("docs/api.md does not have `%s %s`", method, path)
 			}
 			for _, p := range op.Parameters {
-				if p.Value.In == "query" && !strings.Contains(text, "`"+p.Value.Name+"`") {
+				if p.Value.In == "query" && !p.Value.Deprecated && !strings.Contains(text, "`"+p.Value.Name+"`") {
 					t.Errorf("docs/api.md does not have the parameter `%s`", p.Value.Name)
 				}
 			}
 		}
 	}
 	for name, s := range c.doc.Components.Schemas {
-		for field := range s.Value.Properties {
-			if !strings.Contains(text, `"`+field+`"`) && !strings.Contains(text, "`"+field+"`") {
+		for field, p := range s.Value.Properties {
+			if !p.Value.Deprecated && !strings.Contains(text, `"`+field+`"`) && !strings.Contains(text, "`"+field+"`") {
 				t.Errorf("docs/api.md does not have the field %s of %s", field, name)
 			}
 		}

@@ -196,7 +196,7 @@ func TestParametersAreThoseOfTheHandlers(t *testing.T) {
 	c := documentOf(t)
 	for _, rt := range routes() {
 		op, _, _ := c.find(rt.method, patternOf(rt.path))
-		if op == nil || rt.path == "/metrics" { // which ignores other parameters
+		if op == nil || rt.path == "/metrics" || op.OperationID == "deleteAPIKey" { // which ignore other parameters
 			continue
 		}
 		var documented []string

@@ -29,7 +29,7 @@ var responseTypes = map[string]any{
 	"UserRights": rightsOf{}, "Caller": callerView{}, "CreatedAPIKey": createdAPIKey{}, "APIKeys": apiKeyList{}, "APIKey": apiKeyView{}, "Queues": queueList{},
 	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": sentMessage{}, "ReceivedMessages": receivedMessages{},
 	"Message": receivedMessage{}, "DeleteResult": deleteOutcome{}, "BatchResult": batchResponse{}, "BatchSuccess": batchSuccess{},
-	"BatchFailure": batchFailure{}, "Cluster": cluster.View{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
+	"BatchFailure": batchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{},
@@ -66,7 +66,8 @@ func TestFieldsAreDocumented(t *testing.T) {
 		for _, f := range reflect.VisibleFields(pointedAt(reflect.TypeOf(value))) {
 			if field := jsonName(f); field != "" && field != "-" && field != "Action" {
 				fields = append(fields, field)
-				if !strings.Contains(f.Tag.Get("json"), ",omit") {
+				deprecated := ref.Value.Properties[field] != nil && ref.Value.Properties[field].Value.Deprecated // examples leave it out
+				if !strings.Contains(f.Tag.Get("json"), ",omit") && !deprecated {
 					required = append(required, field)
 				}
 			}

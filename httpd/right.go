@@ -47,11 +47,11 @@ func (l rights) MarshalJSONTo(e *jsontext.Encoder) error {
 	return json.MarshalEncode(e, texts)
 }
 
-// defaultRights returns the rights of a new user or API key if the request does not name them. On a node that only this machine
-// reaches, all queues can be used, so that the requests of the original API work.
+// defaultRights returns the rights of a new user if the request does not name them. If the caller may register without an
+// admin, all queues can be used, so that the requests of the original API work.
 func (s *Server) defaultRights(r *request) rights {
 	if s.registration.isOpenTo(r) {
-		return rights{{Verb: fsmpb.Verb_MANAGE, Pattern: fsm.AnyQueue}}
+		return allQueues()
 	}
 	return nil
 }

@@ -87,11 +87,6 @@ func TestAPIKeysAreChanged(t *testing.T) {
 		}
 	}
 	a.expectError(a.do("PATCH", "/v1/auth/api-keys/999", `{}`), 404, fsm.CodeAPIKeyNotFound)
-
-	a.server.registration = RegistrationClosed // the node can be reached from the network
-	if r := a.expectError(a.do("POST", "/v1/auth/api-keys", `{"name":"ci"}`), 400, fsm.CodeInvalid); !strings.Contains(r.text("detail"), "can must be given") {
-		t.Errorf("a key without rights: %s", r.body)
-	}
 }
 
 // The keys of programs keep working when the person who created them leaves.

@@ -203,7 +203,7 @@ func resetPassword(a *action) error {
 
 func deleteUser(a *action) error {
 	name := a.in.Get("name")
-	a.Title, a.Text = "Delete the user "+name+"?", "This ends all logins of the user. API keys stay valid."
+	a.Title, a.Text = "Delete the user "+name+"?", "This ends all logins of the user. API keys stay valid, unless the user owns them."
 	a.Button, a.Cancel, a.Danger, a.done.Text = "Delete "+name, "Keep the user", true, name+" is deleted"
 	a.sends(http.MethodDelete, apiPath("auth/users", name), nil, "auth", "delete", name)
 	return nil
