@@ -158,6 +158,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.flood }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fillAndPurge }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endLogin }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endOwnedKey }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.useSQS }},
 	}
 	for _, r := range roles {
