@@ -1,0 +1,179 @@
+//go:build system
+
+package compatibility
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+)
+
+// cluster is a cluster of real processes. Its methods end the test if they fail.
+type cluster struct {
+	*nodes.Cluster
+	t *testing.T
+}
+
+// newCluster prepares nodes without starting them. If the test fails, it prints the end of their logs, unless a single node
+// ran until the end.
+func newCluster(t *testing.T, program string, size int, flags ...string) *cluster {
+	t.Helper()
+	c, err := nodes.New(program, t.TempDir(), size, append(flags, "--drain-time=0s", "--disk-reserve=64MiB")...)
+	must(t, err)
+	t.Cleanup(func() {
+		must(t, c.Close())
+		for _, n := range c.Nodes {
+			if t.Failed() && n.Process() != nil && (size > 1 || n.Process().Result() != "signal: killed") {
+				t.Logf("log of %s:\n%s", n.Name, n.Process().LastOutput())
+			}
+		}
+	})
+	return &cluster{c, t}
+}
+
+// startNode starts a cluster of one node with flags that every release knows.
+func startNode(t *testing.T, program string) *cluster {
+	t.Helper()
+	c := newCluster(t, program, 1)
+	n := c.Nodes[0]
+	cmd := command(t, program, append([]string{"serve", "--data-dir", n.DataDir, "--http-addr", n.HTTP, "--cluster-addr", n.Peer}, n.Flags...)...)
+	cmd.Env = append(cmd.Env, nodes.Environment()...)
+	must(t, n.StartCommand(cmd))
+	must(t, n.WaitReady(t.Context()))
+	return c
+}
+
+// connect returns a client for all nodes.
+func (c *cluster) connect(config client.Config) *client.Client {
+	c.t.Helper()
+	config.URLs, config.RetryTimeout = c.URLs(0), nodes.Timeout
+	api, err := c.NewClient(config)
+	must(c.t, err)
+	return api
+}
+
+// admin returns a client with the login of the admin.
+func (c *cluster) admin() *client.Client { return c.connect(client.Config{Token: c.Token()}) }
+
+// request sends a request of the admin to the first node, and returns the body of its response. It retries during an election,
+// so the request must be a read.
+func (c *cluster) request(method, path, body string) (text string) {
+	c.t.Helper()
+	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, method+" "+path, func() error {
+		r, err := http.NewRequestWithContext(c.t.Context(), method, c.Nodes[0].URL()+path, strings.NewReader(body))
+		must(c.t, err)
+		if token := c.Token(); token != "" {
+			r.Header.Set("Authorization", "Bearer "+token)
+		}
+		var status int
+		if status, text = exchange(c.t, r); status == http.StatusOK {
+			return nil
+		}
+		if err = fmt.Errorf("%d %s", status, text); status != http.StatusServiceUnavailable {
+			return nodes.Permanent(err)
+		}
+		return err
+	}))
+	return text
+}
+
+// exchange sends a request on a new connection, because nodes restart.
+func exchange(t *testing.T, r *http.Request) (status int, body string) {
+	t.Helper()
+	r.Close = true
+	response, err := (&http.Client{Timeout: nodes.Timeout}).Do(r)
+	must(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	must(t, err)
+	return response.StatusCode, string(text)
+}
+
+// stop stops nodes with SIGTERM.
+func (c *cluster) stop(some ...*nodes.Node) {
+	c.t.Helper()
+	for _, n := range some {
+		must(c.t, n.Terminate())
+	}
+	for _, n := range some {
+		code, err := n.Process().Wait(c.t.Context())
+		must(c.t, err)
+		if code != 0 {
+			c.t.Fatalf("%s ended with code %d", n.Name, code)
+		}
+	}
+}
+
+// kill stops nodes with SIGKILL.
+func (c *cluster) kill(some ...*nodes.Node) {
+	c.t.Helper()
+	for _, n := range some {
+		must(c.t, n.Kill())
+	}
+}
+
+// start starts stopped nodes with a program, and waits until they are ready.
+func (c *cluster) start(program string, some ...*nodes.Node) {
+	c.t.Helper()
+	for _, n := range some {
+		n.Binary = program
+		must(c.t, n.Start())
+	}
+	for _, n := range some {
+		must(c.t, n.WaitReady(c.t.Context()))
+	}
+}
+
+// shortenLevelDelay lets the level rise a second after the next start of all nodes, instead of an hour.
+func (c *cluster) shortenLevelDelay() {
+	for _, n := range c.Nodes {
+		n.Flags = append(slices.Clone(n.Flags), "--level-delay=1s")
+	}
+}
+
+// waitLevel waits until all nodes report a level.
+func (c *cluster) waitLevel(level uint32) {
+	c.t.Helper()
+	for _, n := range c.Nodes {
+		must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, fmt.Sprintf("%s has level %d", n.Name, level), func() error {
+			v, err := n.View(c.t.Context())
+			if err == nil && v.Level != level {
+				err = fmt.Errorf("level %d: %s", v.Level, v.Summary)
+			}
+			return err
+		}))
+	}
+}
+
+// waitSameState waits until all nodes report the same hash for their last log entry. They compare earlier hashes themselves.
+func (c *cluster) waitSameState() {
+	c.t.Helper()
+	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, "all nodes have the same state", func() error {
+		hashes := map[client.StateHash]bool{}
+		for _, n := range c.Nodes {
+			v, err := n.View(c.t.Context())
+			if err != nil || len(v.StateHashes) == 0 {
+				return fmt.Errorf("%s reports no hash: %w", n.Name, err)
+			}
+			hashes[v.StateHashes[len(v.StateHashes)-1]] = true
+		}
+		if len(hashes) > 1 {
+			return fmt.Errorf("hashes %v", hashes)
+		}
+		return nil
+	}))
+	for _, n := range c.Nodes {
+		log, err := os.ReadFile(n.LogPath)
+		must(c.t, err)
+		if strings.Contains(string(log), "replicas differ") {
+			c.t.Errorf("%s had another state than the other nodes", n.Name)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+//go:build system
+
+package compatibility
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// changing are the fields that change with time or by reading.
+var changing = []string{"oldest_message_age", "long_polls", "last_used", "count"}
+
+// contents returns everything that the API shows of the stored data, with a fact for each value. A later version can show more.
+func (c *cluster) contents() facts {
+	c.t.Helper()
+	f := facts{}
+	read := func(method, path, body string) map[string]any {
+		var response map[string]any
+		must(c.t, json.Unmarshal([]byte(c.request(method, path, body)), &response))
+		f.addJSON(path+" ", response)
+		return response
+	}
+	for _, path := range []string{"/v1/auth/users", "/v1/auth/api-keys", "/v1/cluster/join-tokens", "/v1/schedules", "/v1/tasks", "/v1/audit"} {
+		read(http.MethodGet, path, "")
+	}
+	for _, q := range read(http.MethodGet, "/v1/queues?details=true&prefix="+stockPrefix, "")["queues"].([]any) {
+		name := q.(map[string]any)["name"].(string)
+		read(http.MethodGet, "/v1/queues/"+name+"/groups", "")
+		read(http.MethodPost, "/v1/queue/"+name, `{"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}`)
+	}
+	return f.requireSome(c.t, 500)
+}
+
+// addJSON adds all values in a JSON value. It names the items of a list by their IDs or names, or else by their positions.
+func (f facts) addJSON(at string, value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, field := range value {
+			if !slices.Contains(changing, name) {
+				f.addJSON(at+"."+name, field)
+			}
+		}
+	case []any:
+		named := false
+		for i, item := range value {
+			var key any = i
+			object, _ := item.(map[string]any)
+			for _, field := range []string{"id", "username", "name"} {
+				if object[field] != nil {
+					key, named = object[field], true
+				}
+			}
+			f.addJSON(fmt.Sprintf("%s[%v]", at, key), item)
+		}
+		if !named {
+			f.add("%s has %d items", at, len(value))
+		}
+	default:
+		f.add("%s = %v", at, value)
+	}
+}
+
+// particulars are the parts of a fact that differ between two items of the same kind.
+var particulars = regexp.MustCompile(`(?s)` + stockPrefix + `\w+-|\[[^]]*\]| = .*| has \d+ items`)
+
+// onlyFieldsOf returns the facts about fields that other contents have, too.
+func (f facts) onlyFieldsOf(other facts) facts {
+	fields, kept := facts{}, facts{}
+	for fact := range other {
+		fields[particulars.ReplaceAllString(fact, "")] = true
+	}
+	for fact := range f {
+		if fields[particulars.ReplaceAllString(fact, "")] {
+			kept[fact] = true
+		}
+	}
+	return kept
+}
+
+// requireContents ends the test unless the cluster still has all of its earlier contents.
+func (c *cluster) requireContents(when string, before facts) {
+	c.t.Helper()
+	if lost := before.without(c.contents()); len(lost) > 0 {
+		c.t.Fatalf("%s, %d stored values are lost or changed, such as:\n%s", when, len(lost), strings.Join(lost[:min(len(lost), 20)], "\n"))
+	}
+}

@@ -1,0 +1,107 @@
+//go:build system
+
+package compatibility
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+// The directories of older releases go through scripts/migrate, which systemtest/migration tests.
+
+func TestSystemQuickDirectoryAfterKill(t *testing.T) {
+	t.Parallel()
+	openDirectories(t, "wal", (*cluster).kill)
+}
+
+func TestSystemDirectoryAfterKillWithBolt(t *testing.T) { openDirectories(t, "bolt", (*cluster).kill) }
+
+func TestSystemDirectoryAfterStop(t *testing.T) { openDirectories(t, "wal", (*cluster).stop) }
+
+func TestSystemDirectoryAfterStopWithBolt(t *testing.T) { openDirectories(t, "bolt", (*cluster).stop) }
+
+// startReleased starts nodes of the latest release.
+func startReleased(t *testing.T, size int, flags ...string) *cluster {
+	t.Helper()
+	c := newCluster(t, release.Program(t, release.Latest), size, flags...)
+	must(t, c.Open(t.Context()))
+	return c
+}
+
+// openDirectories ends all nodes of the release at once, and starts today's program in their directories.
+func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes.Node)) {
+	today := todaysProgram(t)
+	c := startReleased(t, 3, "--log-store="+logStore)
+	flushed := c.newStock("flushed")
+	c.stop(c.Nodes...) // writes the state to disk
+	c.start(c.Binary, c.Nodes...)
+	logged := c.newStock("logged") // after a kill, only the Raft log has it
+	before := c.contents()
+	end(c, c.Nodes...)
+
+	c.start(today, c.Nodes...)
+	c.requireContents("after the upgrade", before)
+	c.waitLevel(releasedLevel(t))
+	logged.use()
+
+	before = c.contents()
+	end(c, c.Nodes...)
+	c.shortenLevelDelay()
+	c.start(today, c.Nodes...)
+	c.waitLevel(fsm.MaxLevel)
+	c.requireContents("after the level has risen", before)
+	flushed.use()
+	flushed.join(today)
+	c.waitSameState()
+}
+
+func TestSystemQuickBackup(t *testing.T) {
+	t.Parallel()
+	restoreBackup(t, "wal")
+}
+
+func TestSystemBackupWithBolt(t *testing.T) { restoreBackup(t, "bolt") }
+
+func restoreBackup(t *testing.T, logStore string) {
+	old := startReleased(t, 1, "--log-store="+logStore)
+	s := old.newStock("saved")
+	before := old.contents()
+	file := get(os.Create(filepath.Join(t.TempDir(), "cluster.fqb")))(t)
+	must(t, s.api.Backup(t.Context(), file, false))
+	must(t, file.Close())
+	old.kill(old.Nodes...)
+	restore(s, before, file.Name(), "--log-store="+logStore)
+}
+
+// After the loss of a majority, the directory of a stopped node is the source of a restore.
+func TestSystemRestoreDirectory(t *testing.T) {
+	for _, logStore := range []string{"wal", "bolt"} {
+		t.Run(logStore, func(t *testing.T) {
+			old := startReleased(t, 1, "--log-store="+logStore)
+			s := old.newStock("saved")
+			before := old.contents()
+			old.kill(old.Nodes...)
+			restore(s, before, old.Nodes[0].DataDir)
+		})
+	}
+}
+
+// restore starts a new cluster of today's program from a source that holds a stock.
+func restore(s *stock, before facts, source string, flags ...string) {
+	t := s.t
+	c := newCluster(t, todaysProgram(t), 1)
+	n := c.Nodes[0]
+	output(t, "", c.Binary, append([]string{"restore", source, "--data-dir", n.DataDir, "--node-name", n.Name}, flags...)...)
+	must(t, c.Open(t.Context()))
+	maps.DeleteFunc(before, func(fact string, _ bool) bool { return strings.HasPrefix(fact, "/v1/cluster/join-tokens ") })
+	c.requireContents("after the restore", before)
+	s.c, s.api = c, c.admin()
+	s.useRestored()
+}

@@ -1,0 +1,161 @@
+//go:build system
+
+package compatibility
+
+import (
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/fault"
+	"github.com/fastqueue/fastqueue/cmd/torture/load"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+func TestSystemQuickRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	u := startUpgrade(t, "wal", load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond})
+	u.run(func() {})
+}
+
+// At night, the load uses every feature, and each version also installs a snapshot of the other.
+func TestSystemRollingUpgrade(t *testing.T) {
+	for _, logStore := range []string{"wal", "bolt"} {
+		t.Run(logStore, func(t *testing.T) {
+			u := startUpgrade(t, logStore, load.Everything())
+			u.run(u.sendSnapshot)
+		})
+	}
+}
+
+// upgrade is a cluster of the latest release under load.
+type upgrade struct {
+	*cluster
+	load            *load.Load
+	released, today string // programs
+}
+
+func startUpgrade(t *testing.T, logStore string, o load.Options) *upgrade {
+	today := todaysProgram(t)
+	c := startReleased(t, 3, "--log-store="+logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug") // faults read the log
+	o.Seed, o.Logf = 1, t.Logf
+	o.Clients = func(worker int, base http.RoundTripper) (*client.Client, error) {
+		return c.NewClient(client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base})
+	}
+	l := get(load.Start(t.Context(), c.Cluster, o))(t)
+	t.Cleanup(l.Stop)
+	return &upgrade{cluster: c, load: l, released: c.Binary, today: today}
+}
+
+// run upgrades all nodes, goes back with all of them, and upgrades them until the level has risen. It calls mixed while the leader
+// runs another version than both followers.
+func (u *upgrade) run(mixed func()) {
+	t := u.t
+	first, others := u.Nodes[0], u.Nodes[1:]
+	ofRelease := u.newStock("release")
+	shown := u.stockContents()
+	u.install(u.today, first)
+	u.lead(first)
+	ofMixed := u.newStock("mixed") // today's leader writes, and old followers apply
+	mixed()
+	u.install(u.today, others...)
+	ofToday := u.newStock("today")
+	u.waitLevel(releasedLevel(t))
+
+	before := u.stockContents().onlyFieldsOf(shown).requireSome(t, 2*len(shown))
+	u.install(u.released, first)
+	u.lead(first)
+	u.requireContents("after going back", before)
+	ofToday.use()
+	mixed()
+	u.install(u.released, others...)
+
+	before = u.stockContents()
+	u.shortenLevelDelay()
+	u.install(u.today, u.Nodes...)
+	u.waitLevel(fsm.MaxLevel)
+	u.waitProgress()
+	u.requireContents("after the level has risen", before)
+	ofRelease.use()
+	ofMixed.use()
+	u.releaseCannotReturn(first)
+	u.finish()
+}
+
+// stockContents returns the contents without those of the load.
+func (u *upgrade) stockContents() facts {
+	f := u.contents()
+	maps.DeleteFunc(f, func(fact string, _ bool) bool { return !strings.Contains(fact, stockPrefix) })
+	return f.requireSome(u.t, 500)
+}
+
+// install restarts nodes with a program, one after the other.
+func (u *upgrade) install(program string, some ...*nodes.Node) {
+	u.t.Helper()
+	for _, n := range some {
+		u.stop(n)
+		u.start(program, n)
+		u.waitProgress()
+	}
+}
+
+func (u *upgrade) waitProgress() {
+	u.t.Helper()
+	must(u.t, u.load.WaitAcknowledged(u.t.Context(), 50, 10))
+}
+
+func (u *upgrade) lead(n *nodes.Node) {
+	u.t.Helper()
+	must(u.t, nodes.Until(u.t.Context(), nodes.Timeout, n.Name+" leads", func() error {
+		_, err := n.API().TransferLeadership(u.t.Context(), n.Name)
+		return err
+	}))
+}
+
+// sendSnapshot pauses a follower until it needs a snapshot of the first node. Sometimes it finds all entries in the log instead.
+func (u *upgrade) sendSnapshot() {
+	u.t.Helper()
+	lag := get(fault.Named([]string{"lag-leads"}))(u.t)[0]
+	scene := &fault.Scene{Cluster: u.Cluster, Load: u.load, Random: rand.New(rand.NewPCG(1, 1)), Logf: u.t.Logf}
+	for range 5 {
+		u.lead(u.Nodes[0])
+		if get(lag.Inject(u.t.Context(), scene))(u.t).Effective {
+			return
+		}
+	}
+	u.t.Error("the leader has sent no snapshot")
+}
+
+// releaseCannotReturn checks that the old program rejects a directory of a higher level, and leaves it usable.
+func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
+	u.t.Helper()
+	if fsm.MaxLevel == releasedLevel(u.t) {
+		return
+	}
+	u.stop(n)
+	n.Binary = u.released
+	must(u.t, n.Start())
+	if code := get(n.Process().Wait(u.t.Context()))(u.t); code != 1 || !strings.Contains(n.Process().Output(), "install version") {
+		u.t.Errorf("the release ended with code %d:\n%s", code, n.Process().LastOutput())
+	}
+	u.start(u.today, n)
+}
+
+// finish empties the queues of the load, and checks that no confirmed message was lost.
+func (u *upgrade) finish() {
+	u.t.Helper()
+	must(u.t, u.load.Finish(u.t.Context()))
+	findings, undecided := u.load.History().Findings()
+	for _, finding := range findings {
+		u.t.Error(finding)
+	}
+	if len(undecided) > 0 {
+		u.t.Errorf("undecided: %q", undecided)
+	}
+	u.waitSameState()
+}
