@@ -220,9 +220,9 @@ func (s *state) received(q *queue, r *fsmpb.Receipt) (message, *fsmpb.Error) {
 	default:
 		return message{}, reject(CodeMessageNotFound)
 	}
-	m, ok := s.stored(q, r.Number)
+	m, ok := s.stored(q, s.numberOf(r))
 	switch {
-	case !ok && s.isDeadLetter(q, r.Number):
+	case !ok && s.isDeadLetter(q, s.numberOf(r)):
 		return m, reject(CodeReceiptSuperseded)
 	case !ok || m.deliveries == 0:
 		return m, reject(CodeMessageNotFound)

@@ -74,8 +74,14 @@ func (c *Receipts) sum(fields []byte) []byte {
 
 // MessageID returns the ID of a message, which is its number in the format of a UUID.
 func MessageID(number uint64) string {
+	queue, number := partsOfID(number)
 	b := binary.BigEndian.AppendUint64(nil, number)
 	id := []byte("00000000-0000-0000-0000-000000000000")
+	if queue != 0 {
+		q := binary.BigEndian.AppendUint32(nil, uint32(queue))
+		hex.Encode(id[9:], q[:2])
+		hex.Encode(id[14:], q[2:])
+	}
 	hex.Encode(id[19:], b[:2])
 	hex.Encode(id[24:], b[2:])
 	return string(id)
@@ -101,8 +107,17 @@ func ParseMessageID(id string) (number uint64, ok bool) {
 	if len(id) > maxMessageIDBytes {
 		return 0, false
 	}
-	number, err := strconv.ParseUint(strings.TrimLeft(strings.ReplaceAll(id, "-", ""), "0"), 16, 64)
-	return number, err == nil
+	digits := strings.TrimLeft(strings.ReplaceAll(id, "-", ""), "0")
+	half := max(0, len(digits)-16)
+	number, err := strconv.ParseUint(digits[half:], 16, 64)
+	if err != nil || half == 0 {
+		return number, err == nil
+	}
+	queue, err := strconv.ParseUint(digits[:half], 16, 64) // of a migrated message
+	if err != nil || queue > maxMigratedID || number > maxMigratedSeq {
+		return 0, false
+	}
+	return MigratedNumber(queue, number), true
 }
 
 // SentMessage is the result for one message of a send.
