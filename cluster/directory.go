@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/transport"
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -70,16 +71,54 @@ func readDirectory(dir string) (d directory, ok bool, err error) {
 	if err != nil {
 		return d, false, fmt.Errorf("read data directory: %w", err)
 	}
+	if err := checkFormat(dir, b); err != nil {
+		return d, false, err
+	}
 	if err := json.Unmarshal(b, &d); err != nil {
-		return d, false, fmt.Errorf("%s is damaged (%w): restore it from a copy, or move the directory away and join again", path, err)
+		return d, false, fmt.Errorf("%s is damaged (%w). %s", path, err, identityAdvice(dir))
 	}
-	if d.Format != directoryFormat {
-		return d, false, fmt.Errorf("%s has format %d and this version reads format %d: run the version that wrote it", path, d.Format, directoryFormat)
-	}
-	if len(d.Key) != ed25519.SeedSize || d.ID != transport.NodeID(d.Name, d.privateKey()) || d.ClusterID == "" || d.Checksum != d.checksum() {
-		return d, false, fmt.Errorf("%s is damaged (it does not say who the node is): restore it from a copy, or move the directory away and join again", path)
+	if d.Format != directoryFormat || len(d.Key) != ed25519.SeedSize || d.ID != transport.NodeID(d.Name, d.privateKey()) ||
+		d.ClusterID == "" || d.Checksum != d.checksum() {
+		return d, false, fmt.Errorf("%s is damaged (it does not say who the node is). %s", path, identityAdvice(dir))
 	}
 	return d, true, nil
+}
+
+// checkFormat returns an error if node.json is that of another version, whose other fields can have any type.
+func checkFormat(dir string, content []byte) error {
+	var d struct {
+		Format                 int
+		Incarnation, Migration any // only in the files of 5412592 and of MigrationMarker
+	}
+	switch err := json.Unmarshal(content, &d); {
+	case err != nil: // damaged
+	case d.Format != 0 && d.Format != directoryFormat:
+		return fmt.Errorf("%s has format %d and this version reads format %d: run the version that wrote it",
+			filepath.Join(dir, directoryFile), d.Format, directoryFormat)
+	case d.Incarnation != nil:
+		return fmt.Errorf("%s %w. Keep the directory, stop all nodes, and run \"scripts/migrate/run.sh %[1]s\" in a clone of FastQueue. "+
+			"docs/upgrading.md has the steps", dir, ErrNeedsMigration)
+	case d.Migration != nil:
+		return fmt.Errorf("%s %w: run \"scripts/migrate/run.sh %[1]s\" again", dir, ErrUnfinishedMigration)
+	}
+	return nil
+}
+
+// CheckDirectory returns an error if the node.json of a directory is damaged or belongs to another version.
+func CheckDirectory(dir string) error {
+	_, _, err := readDirectory(dir)
+	return err
+}
+
+// checkState rejects a state before the log and the state are opened, which writes to both.
+func (n *Node) checkState() error {
+	lock, err := logstore.Lock(filepath.Join(n.config.DataDir, logDir))
+	if err == nil {
+		defer lock.Close()
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("open log: %w", err)
+	}
+	return fsm.Check(filepath.Join(n.config.DataDir, stateDir), fsm.Options{Logger: n.config.Logger.Named("state"), Fatal: n.exitAfter})
 }
 
 // rejectRemains rejects a directory with a log or a state but without node.json. No crash leaves
@@ -87,7 +126,7 @@ func readDirectory(dir string) (d directory, ok bool, err error) {
 func rejectRemains(dir string) error {
 	for _, name := range []string{logDir, stateDir} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			return fmt.Errorf("%s holds %s of a member but no %s: restore that file, or move the directory away and join again", dir, name, directoryFile)
+			return fmt.Errorf("%s holds %s of a member but no %s. %s", dir, name, directoryFile, identityAdvice(dir))
 		}
 	}
 	return nil

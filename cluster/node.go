@@ -117,6 +117,9 @@ func (n *Node) Open() (member bool, err error) {
 
 // Start runs a node that is a member.
 func (n *Node) Start() error {
+	if err := n.checkState(); err != nil {
+		return storageError(n.config.DataDir, err)
+	}
 	first, err := n.pendingBootstrap()
 	if err != nil {
 		return err

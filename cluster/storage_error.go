@@ -52,8 +52,18 @@ func writeError(dataDir string, err error) error {
 
 // storageAdvice returns the error and what to do about it.
 func storageAdvice(dataDir string, err error) string {
-	dir := filepath.Clean(dataDir)
-	return fmt.Sprintf("%v. If the disk is full or fails, fix that and restart the node. If a file is damaged and a majority of the other "+
-		"members is up, no data is lost: move the data directory away (mv %s %s.damaged) and join again with an empty one (fastqueue join). "+
-		"Nothing was deleted.", err, dir, dir)
+	return fmt.Sprintf("%v. If the disk is full or fails, fix that and restart the node. If a file is damaged and %s", err, rejoinAdvice(dataDir))
+}
+
+// identityAdvice says what to do without a valid node.json.
+func identityAdvice(dataDir string) string {
+	return "Restore that file from a copy if you have one. If " + rejoinAdvice(dataDir)
+}
+
+// rejoinAdvice says when and how a damaged directory can be replaced. It follows "if".
+func rejoinAdvice(dataDir string) string {
+	return fmt.Sprintf("a majority of the other members is up, no data is lost: move the data directory away (mv %s %[1]s.damaged) and "+
+		"join again with an empty one (fastqueue join). Otherwise keep the directory, and use \"fastqueue restore\" with a backup or with the "+
+		"directory of another node. Do not run \"fastqueue serve\" on an empty directory, because that starts an empty cluster. "+
+		"Nothing was deleted.", filepath.Clean(dataDir))
 }

@@ -94,6 +94,14 @@ func Open(dir string, o Options) (*FSM, error) {
 	return f, nil
 }
 
+// Check returns the error of Open for a state that is damaged or belongs to another version, but changes no file.
+func Check(dir string, o Options) error {
+	return store.Inspect(dir, store.Options{Schema: schema, FS: o.FS, Logger: o.Logger, Fatal: o.Fatal}, func(i *store.Inspection) error {
+		_, err := load(i, defaultReadyWindow)
+		return err
+	})
+}
+
 // Close waits for open views, flushes and closes the store. Shut Raft down first.
 func (f *FSM) Close() error {
 	f.views.Lock()

@@ -32,7 +32,7 @@ func Reconcile(log Store, a Applied) error {
 	}
 	if a.Index != a.InstalledIndex || a.Term != a.InstalledTerm || a.Index == 0 || first > a.Index {
 		return fmt.Errorf("the log and the state do not match: %s. One of the two directories has lost data or comes from "+
-			"elsewhere: restore both together, or move both away and let the node join again", reason)
+			"elsewhere: restore both together", reason)
 	}
 	if err := checkTerm(log, last, a); err != nil {
 		return err

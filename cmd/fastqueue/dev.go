@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 )
 
@@ -153,6 +154,11 @@ func (d *devCluster) checkDirectory() error {
 	}
 	if err := checkDataDir(d.dataDir); err != nil {
 		return err
+	}
+	for i := range d.nodes { // before any of them starts and writes
+		if err := cluster.CheckDirectory(filepath.Join(d.dataDir, d.name(i))); err != nil {
+			return err
+		}
 	}
 	if fileExists(filepath.Join(d.dataDir, "node.json")) {
 		return fmt.Errorf("--data-dir %s is the directory of a single node: use it with \"fastqueue serve\", or choose another one", d.dataDir)
