@@ -1,0 +1,211 @@
+//go:build system
+
+package migration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+const (
+	repository = "../.."
+	dataDir    = "/var/lib/fastqueue" // in the guide
+	script     = "scripts/migrate/run.sh"
+)
+
+var binDir string // has today's program
+
+func TestMain(m *testing.M) {
+	var err error
+	if binDir, err = os.MkdirTemp("", "fastqueue-migration-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(binDir)
+	m.Run()
+}
+
+// build builds today's program and the migration.
+var build = sync.OnceValue(func() error {
+	if out, err := exec.Command(filepath.Join(repository, script), "--help").CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	return nodes.Build(context.Background(), filepath.Join(binDir, "fastqueue"))
+})
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// cluster begins with nodes of 5412592, which generate their own secrets.
+type cluster struct {
+	*nodes.Cluster
+	t               *testing.T
+	token, password string
+}
+
+func startOld(t *testing.T, size int, logStore string) *cluster {
+	program := release.Program(t, release.Schema2)
+	must(t, build())
+	all, err := nodes.New(program, t.TempDir(), size, "--log-store", logStore, "--disk-reserve", "10MiB")
+	must(t, err)
+	c := &cluster{Cluster: all, t: t}
+	t.Cleanup(func() {
+		must(t, c.Close())
+		for _, n := range c.Nodes {
+			if t.Failed() && n.Process() != nil {
+				t.Logf("%s:\n%s", n.Name, n.Process().LastOutput())
+			}
+		}
+	})
+	first := c.Nodes[0]
+	c.runOld(first, first.DataDir, "serve")
+	must(t, first.WaitReady(t.Context()))
+	c.token, c.password = c.read(first.DataDir, "join-token"), c.read(first.DataDir, "admin-password")
+	for _, n := range c.Nodes[1:] {
+		c.runOld(n, n.DataDir, "join", first.Peer, "--token", c.token)
+	}
+	for _, n := range c.Nodes[1:] {
+		must(t, n.Process().WaitOutput(t.Context(), "joined"))
+	}
+	return c
+}
+
+func (c *cluster) read(path ...string) string {
+	b, err := os.ReadFile(filepath.Join(path...))
+	must(c.t, err)
+	return strings.TrimSpace(string(b))
+}
+
+func flagsOf(n *nodes.Node) []string {
+	return append([]string{"--node-name", n.Name, "--http-addr", n.HTTP, "--cluster-addr", n.Peer}, n.Flags...)
+}
+
+func (c *cluster) runOld(n *nodes.Node, dir string, args ...string) {
+	must(c.t, n.StartCommand(exec.Command(c.Binary, append(append(args, "--data-dir", dir), flagsOf(n)...)...)))
+}
+
+// guide returns the only command of the migration in docs/upgrading.md that matches a pattern.
+func (c *cluster) guide(pattern string) string {
+	_, text, _ := strings.Cut(c.read(repository, "docs/upgrading.md"), "## Migrate from")
+	found := regexp.MustCompile(`(?m)^ *(`+pattern+`)$`).FindAllStringSubmatch(text, -1)
+	if len(found) != 1 {
+		c.t.Fatalf("the guide has %d commands like %s", len(found), pattern)
+	}
+	return found[0][1]
+}
+
+// command returns a command line for the machine of a node.
+func (c *cluster) command(n *nodes.Node, line string) *exec.Cmd {
+	cmd := exec.Command("bash", "-c", strings.ReplaceAll(line, dataDir, n.DataDir))
+	cmd.Dir = repository
+	cmd.Env = append(os.Environ(), "PATH="+binDir+":"+os.Getenv("PATH"), "FLAGS="+strings.Join(flagsOf(n), " "), "FASTQUEUE_CONFIG="+os.DevNull)
+	return cmd
+}
+
+// run runs a command line, and checks its exit code and a part of its output.
+func (c *cluster) run(n *nodes.Node, line string, code int, want string) string {
+	c.t.Helper()
+	cmd := c.command(n, line)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+		c.t.Fatalf("on %s, %s\nshould exit with %d and print %q: %v\n%s", n.Name, line, code, want, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// rejects is run for a command that must change nothing in the directory of the node.
+func (c *cluster) rejects(n *nodes.Node, line string, code int, want string) {
+	c.t.Helper()
+	before := c.files(n.DataDir)
+	c.run(n, line, code, want)
+	if !maps.Equal(before, c.files(n.DataDir)) {
+		c.t.Fatalf("%s has changed the directory of %s", line, n.Name)
+	}
+}
+
+// files returns the content of everything below a directory.
+func (c *cluster) files(dir string) map[string]string {
+	files := map[string]string{}
+	must(c.t, fs.WalkDir(os.DirFS(dir), ".", func(path string, e fs.DirEntry, err error) error {
+		var b []byte
+		if err == nil && !e.IsDir() {
+			b, err = os.ReadFile(filepath.Join(dir, path))
+		}
+		files[path] = string(b)
+		return err
+	}))
+	return files
+}
+
+func (c *cluster) position(n *nodes.Node) string {
+	return c.run(n, c.guide(script+" --position .*"), 0, n.Name+"-")
+}
+
+// migration returns the command of the guide with other positions.
+func (c *cluster) migration(positions ...string) string {
+	return regexp.MustCompile(`( n\d-\S+)+`).ReplaceAllString(c.guide(script+` \S+ n1-.*`), " "+strings.Join(positions, " "))
+}
+
+// migrate runs steps 2 and 3 of the guide, and returns the migrated node.
+func (c *cluster) migrate() (migrated *nodes.Node) {
+	var positions []string
+	for _, n := range c.Nodes {
+		positions = append(positions, c.position(n))
+	}
+	for _, n := range c.Nodes {
+		before := c.files(n.DataDir)
+		out, err := c.command(n, c.migration(positions...)).CombinedOutput()
+		kept := n.DataDir
+		switch {
+		case err == nil && migrated == nil:
+			migrated, kept = n, filepath.Join(n.DataDir, "old-5412592")
+		case !strings.Contains(string(out), "run this command on that node") || err == nil:
+			c.t.Fatalf("migration of %s: %v\n%s", n.Name, err, out)
+		}
+		if !maps.Equal(before, c.files(kept)) {
+			c.t.Fatalf("%s does not have the old files", kept)
+		}
+	}
+	if migrated == nil {
+		c.t.Fatalf("no node accepts the positions %s", positions)
+	}
+	return migrated
+}
+
+func (c *cluster) serve(n *nodes.Node) {
+	must(c.t, n.StartCommand(c.command(n, "exec "+c.guide("fastqueue serve .*"))))
+	must(c.t, n.WaitReady(c.t.Context()))
+}
+
+// restart runs steps 4 to 6 of the guide.
+func (c *cluster) restart(migrated *nodes.Node) {
+	c.serve(migrated)
+	must(c.t, os.WriteFile(filepath.Join(c.Dir, "join-token"), []byte(c.token), 0o600))
+	for _, n := range c.Others(migrated) {
+		c.run(n, c.guide("mkdir .*"), 0, "")
+		join := c.command(n, "exec "+strings.Replace(c.guide("fastqueue join .*"), "n2:9081", migrated.Peer, 1))
+		join.Dir = c.Dir
+		must(c.t, n.StartCommand(join))
+	}
+	for _, n := range c.Others(migrated) {
+		must(c.t, errors.Join(n.Process().WaitOutput(c.t.Context(), "joined"), n.WaitReady(c.t.Context())))
+	}
+	login := fmt.Sprintf("XDG_CONFIG_HOME=%s FASTQUEUE_URL=%s FASTQUEUE_USERNAME=admin FASTQUEUE_PASSWORD=%s ", c.Dir, migrated.URL(), c.password)
+	c.run(migrated, login+c.guide("fastqueue cluster status .*"), 0, "3 of 3 voters up")
+}
