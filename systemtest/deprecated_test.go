@@ -19,6 +19,7 @@ func TestScriptsOfTheFirstRelease(t *testing.T) {
 	admin := newShell(t, c.nodes[0])
 	admin.env = append(admin.env, "FASTQUEUE_TOKEN="+c.Token())
 	useRoles(admin)
+	useOwnedKeys(admin, newShell(t, c.nodes[0]))
 	useOwnPassword(admin, newShell(t, c.nodes[0]))
 	useOldSettings(admin)
 	useOldBench(admin)
@@ -55,6 +56,33 @@ func useRoles(admin *shell) {
 	}
 	admin.refused(exitConflict, "last_admin", "auth", "set-role", adminName, "user")
 	admin.refused(exitNotFound, "user_not_found", "auth", "set-role", "nobody", "user")
+}
+
+func useOwnedKeys(admin, bob *shell) {
+	t := admin.t
+	bob.env = append(bob.env, "FASTQUEUE_USERNAME=bob", "FASTQUEUE_PASSWORD_FILE="+admin.createUser("bob"))
+	create := func(s *shell, name string) (k client.APIKey) {
+		must(t, json.Unmarshal([]byte(s.ok("auth", "api-key", "create", name, "-o", "json")), &k))
+		admin.ok("queue", "create", name, "--api-key-file", admin.file(name, k.Key))
+		return k
+	}
+	first, second, third, shared := create(bob, "first"), create(bob, "second"), create(bob, "third"), create(admin, "shared")
+	if first.Owner != "bob" || shared.Owner != "" || admin.users()["bob"].APIKeys != 3 {
+		t.Errorf("the owners are %q and %q, and the users %+v", first.Owner, shared.Owner, admin.users())
+	}
+	for _, list := range []string{bob.ok("auth", "api-key", "list"), bob.ok("auth", "api-key", "list", "--of", "bob"), admin.ok("auth", "api-key", "list", "--of", "bob")} {
+		if !strings.Contains(list, "OWNER") || strings.Count(list, " bob\n") != 3 || strings.Contains(list, "shared") {
+			t.Errorf("keys of bob:\n%s", list)
+		}
+	}
+	admin.refused(exitNotFound, "nothing was deleted", "auth", "api-key", "delete", first.ID, shared.ID, "--of", "bob")
+	admin.ok("auth", "api-key", "delete", first.ID, "--of", "bob")
+	bob.ok("auth", "api-key", "delete", second.ID)
+	bob.ok("auth", "delete")
+	for _, k := range []client.APIKey{first, second, third} {
+		admin.refused(exitDenied, "unauthenticated", "queue", "list", "--api-key-file", admin.file(k.Name, k.Key))
+	}
+	admin.ok("queue", "list", "--api-key-file", admin.file(shared.Name, shared.Key))
 }
 
 func useOwnPassword(admin, anonymous *shell) {
