@@ -199,10 +199,11 @@ run_step() {
   status=$?
   set -e
   if ((status != 0)); then
-    echo "==> $1 FAILED" >&2
-    exit 1
+    echo "==> $1 FAILED after $((SECONDS - began)) s" >&2
+    failed+=("$1")
+  else
+    echo "==> $1 passed in $((SECONDS - began)) s"
   fi
-  echo "==> $1 passed in $((SECONDS - began)) s"
 }
 
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
@@ -218,7 +219,9 @@ for name in "${steps[@]}"; do
   fi
 done
 need git curl
+failed=()
 for name in "${steps[@]}"; do
-  run_step "$name"
+  run_step "$name" # a failure does not hide the results of the later steps
 done
+((${#failed[@]} == 0)) || { echo "==> these steps failed: ${failed[*]}" >&2; exit 1; }
 echo "==> ${#steps[@]} steps passed in $SECONDS s"
