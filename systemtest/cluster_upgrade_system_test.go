@@ -50,14 +50,14 @@ func TestSystemUpgradeKeepsAQuorum(t *testing.T) {
 	l.finish()
 }
 
-// runUpgrade runs the loop of docs/operations.md and returns its output. restart replaces the ssh
+// runUpgrade runs the loop of docs/upgrading.md and returns its output. restart replaces the ssh
 // command.
 func runUpgrade(c *testCluster, restart func(host string)) string {
 	t := c.t
 	t.Helper()
-	loop := regexp.MustCompile(`(?m)^for n in n1 n2 n3; do ssh .*$`).FindString(fixture.RepositoryFile(t, "docs/operations.md"))
+	loop := regexp.MustCompile(`(?m)^for n in n1 n2 n3; do ssh .*$`).FindString(fixture.RepositoryFile(t, "docs/upgrading.md"))
 	if loop == "" {
-		t.Fatal("docs/operations.md has no loop for upgrades")
+		t.Fatal("docs/upgrading.md has no loop for upgrades")
 	}
 	dir := t.TempDir()
 	must(t, os.Symlink(c.Binary, filepath.Join(dir, "fastqueue")))
