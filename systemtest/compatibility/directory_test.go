@@ -77,7 +77,7 @@ func restoreBackup(t *testing.T, logStore string) {
 	must(t, s.api.Backup(t.Context(), file, false))
 	must(t, file.Close())
 	old.kill(old.Nodes...)
-	restore(s, before, file.Name(), "--log-store="+logStore)
+	restore(s, before, file.Name(), logStore)
 }
 
 // After the loss of a majority, the directory of a stopped node is the source of a restore.
@@ -88,17 +88,17 @@ func TestSystemRestoreDirectory(t *testing.T) {
 			s := old.newStock("saved")
 			before := old.contents()
 			old.kill(old.Nodes...)
-			restore(s, before, old.Nodes[0].DataDir)
+			restore(s, before, old.Nodes[0].DataDir, logStore)
 		})
 	}
 }
 
 // restore starts a new cluster of today's program from a source that holds a stock.
-func restore(s *stock, before facts, source string, flags ...string) {
+func restore(s *stock, before facts, source, logStore string) {
 	t := s.t
-	c := newCluster(t, todaysProgram(t), 1)
+	c := newCluster(t, todaysProgram(t), 1, "--log-store="+logStore)
 	n := c.Nodes[0]
-	output(t, "", c.Binary, append([]string{"restore", source, "--data-dir", n.DataDir, "--node-name", n.Name}, flags...)...)
+	output(t, "", c.Binary, "restore", source, "--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", logStore)
 	must(t, c.Open(t.Context()))
 	maps.DeleteFunc(before, func(fact string, _ bool) bool { return strings.HasPrefix(fact, "/v1/cluster/join-tokens ") })
 	c.requireContents("after the restore", before)

@@ -62,6 +62,9 @@ func (c *cluster) newStock(name string) *stock {
 // n returns the full name of a queue, user or schedule.
 func (s *stock) n(name string) string { return s.prefix + name }
 
+// producer returns a client with the stock's API key. It has its own idempotency keys, which no load of the admin displaces.
+func (s *stock) producer() *client.Client { return s.c.connect(client.Config{APIKey: s.key.Key}) }
+
 func (s *stock) storeCredentials() {
 	ctx := s.t.Context()
 	must(s.t, s.api.Register(ctx, s.n("ada"), "her first password", "look *"))
@@ -129,7 +132,7 @@ func (s *stock) storeStates() {
 	must(s.t, s.api.Delete(ctx, s.n("jobs"), s.receive("jobs", "done")[0].ReceiptHandle, followUp))
 	s.send("jobs", client.Message{Body: "delayed", Delay: 24 * time.Hour})
 	s.send("jobs", client.Message{Body: strings.Repeat("large ", 10_000), Priority: -9})
-	s.idempotent = get(s.api.Send(ctx, s.n("jobs"), richMessage, client.IdempotencyKey("once")))(s.t)
+	s.idempotent = get(s.producer().Send(ctx, s.n("jobs"), richMessage, client.IdempotencyKey("once")))(s.t)
 	s.unique = s.send("unique", client.Message{Body: "unique", Key: "name"})
 	s.last = s.send("unique", client.Message{Body: "cancelled", Key: "other"})
 	must(s.t, s.api.Cancel(ctx, s.n("unique"), client.ByKey("other")))

@@ -53,7 +53,7 @@ func (s *stock) useCredentials() {
 	ada := s.c.connect(client.Config{Username: s.n("ada"), Password: userPassword})
 	get(ada.CreateQueue(ctx, s.n("her-queue"), client.QueueSettings{}))(s.t)
 	equal(s.t, "request without its right", codeOf(ada.DeleteQueue(ctx, s.n("jobs"))), client.CodeForbidden)
-	must(s.t, s.c.connect(client.Config{APIKey: s.key.Key}).DeleteQueue(ctx, s.n("her-queue")))
+	must(s.t, s.producer().DeleteQueue(ctx, s.n("her-queue")))
 	s.sqs("GetQueueAttributes", map[string]any{"AttributeNames": []string{"All"}})
 	_, err := s.c.connect(client.Config{APIKey: s.deletedKey.Key}).Queues(ctx)
 	equal(s.t, "deleted API key", codeOf(err), client.CodeUnauthenticated)
@@ -61,8 +61,8 @@ func (s *stock) useCredentials() {
 
 func (s *stock) useKeys() {
 	ctx := s.t.Context()
-	equal(s.t, "send with the same idempotency key", get(s.api.Send(ctx, s.n("jobs"), richMessage, client.IdempotencyKey("once")))(s.t), s.idempotent)
-	_, err := s.api.Send(ctx, s.n("jobs"), client.Message{Body: "another"}, client.IdempotencyKey("once"))
+	equal(s.t, "send with the same idempotency key", get(s.producer().Send(ctx, s.n("jobs"), richMessage, client.IdempotencyKey("once")))(s.t), s.idempotent)
+	_, err := s.producer().Send(ctx, s.n("jobs"), client.Message{Body: "another"}, client.IdempotencyKey("once"))
 	equal(s.t, "another send with this key", codeOf(err), client.CodeKeyReused)
 	equal(s.t, "deduplication key of a deleted message", s.send("jobs", client.Message{Body: "again", Key: "done"}),
 		client.Sent{MessageID: s.done.MessageID, Duplicate: true})

@@ -23,11 +23,13 @@ func TestSystemQuickRollingUpgrade(t *testing.T) {
 	u.run(func() {})
 }
 
-// At night, the load uses every feature, and each version also installs a snapshot of the other.
+// At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
 func TestSystemRollingUpgrade(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
-			u := startUpgrade(t, logStore, load.Everything())
+			o := load.Everything()
+			o.Scenarios = 0 // they use features that the release lacks
+			u := startUpgrade(t, logStore, o)
 			u.run(u.sendSnapshot)
 		})
 	}
