@@ -196,3 +196,12 @@ func TestJobsDoNotInheritTheAttributesOfAnotherMessage(t *testing.T) {
 		t.Errorf("the job gets %q", env)
 	}
 }
+
+// The worker's API key file or user name would override the credentials that a job sets for itself.
+func TestJobsDoNotInheritTheCredentialsOfTheWorker(t *testing.T) {
+	credentials := []string{"FASTQUEUE_API_KEY=a", "FASTQUEUE_API_KEY_FILE=b", "FASTQUEUE_USERNAME=c", "FASTQUEUE_PASSWORD_FILE=d"}
+	env := jobEnvironment(append([]string{"FASTQUEUE_URL=n1"}, credentials...), "jobs", &client.Delivery{})
+	if slices.ContainsFunc(env, func(entry string) bool { return slices.Contains(credentials, entry) }) || !slices.Contains(env, "FASTQUEUE_URL=n1") {
+		t.Errorf("the job gets %q", env)
+	}
+}

@@ -47,8 +47,8 @@ When you stop the worker with SIGTERM or Ctrl-C, it waits up to 30 s for its job
 ready again. Press Ctrl-C a second time to stop them at once. Without --follow, the worker ends after --max messages or when the
 queue is empty, and the exit code tells whether jobs failed.
 
-CMD inherits the variables of the worker, except those that hold a password, a token or an API key of FastQueue. Variables that
-name a file with a secret are inherited. It also gets these:
+CMD inherits the variables of the worker, except its credentials for FastQueue: user name, password, tokens and API key,
+also if a variable names their file. It also gets these:
 
   FASTQUEUE_QUEUE               name of the queue
   FASTQUEUE_MESSAGE_ID          ID of the message

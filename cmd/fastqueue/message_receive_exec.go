@@ -96,12 +96,13 @@ func isClosed(c <-chan struct{}) bool {
 // attributesVariable is missing for a message whose attributes are too long.
 const attributesVariable = "FASTQUEUE_MESSAGE_ATTRIBUTES"
 
-// jobEnvironment returns the variables of the worker without its secrets, and those that describe a
+// jobEnvironment returns the variables of the worker without its credentials, and those that describe a
 // message. Of two entries with the same name, a command gets the last one.
 func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []string {
+	withheld := append(secretVariables(), attributesVariable, variableName("api-key-file"), variableName("username"), variableName("password-file"))
 	env := slices.DeleteFunc(ofWorker, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
-		return name == attributesVariable || slices.Contains(secretVariables(), name)
+		return slices.Contains(withheld, name)
 	})
 	env = append(env,
 		"FASTQUEUE_QUEUE="+queue,
