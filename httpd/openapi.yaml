@@ -261,7 +261,7 @@ paths:
       operationId: removeUser
       tags: [Users]
       summary: Delete a user (admins only)
-      description: Revokes all tokens of the user. Queues, messages and API keys stay, because they belong to nobody.
+      description: Revokes all tokens of the user. Queues, messages and API keys stay, except keys that the user owns.
       parameters: [{$ref: '#/components/parameters/UserInPath'}]
       responses:
         '204': {$ref: '#/components/responses/Done'}
