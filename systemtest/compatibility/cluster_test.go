@@ -62,18 +62,24 @@ func (c *cluster) connect(config client.Config) *client.Client {
 // admin returns a client with the login of the admin.
 func (c *cluster) admin() *client.Client { return c.connect(client.Config{Token: c.Token()}) }
 
-// request sends a request of the admin to the first node, and returns the body of its response. It retries during an election,
-// so the request must be a read.
-func (c *cluster) request(method, path, body string) (text string) {
+// request sends a request of the admin to the first node, and returns the body of its response.
+func (c *cluster) request(method, path, body string) string {
 	c.t.Helper()
-	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, method+" "+path, func() error {
-		r, err := http.NewRequestWithContext(c.t.Context(), method, c.Nodes[0].URL()+path, strings.NewReader(body))
-		must(c.t, err)
+	return c.retry(method+" "+path, func() *http.Request {
+		r := get(http.NewRequestWithContext(c.t.Context(), method, c.Nodes[0].URL()+path, strings.NewReader(body)))(c.t)
 		if token := c.Token(); token != "" {
 			r.Header.Set("Authorization", "Bearer "+token)
 		}
+		return r
+	})
+}
+
+// retry sends a request again after status 503, as clients do during an election. So it must be safe to repeat.
+func (c *cluster) retry(what string, request func() *http.Request) (text string) {
+	c.t.Helper()
+	must(c.t, nodes.Until(c.t.Context(), nodes.Timeout, what, func() (err error) {
 		var status int
-		if status, text = exchange(c.t, r); status == http.StatusOK {
+		if status, text = exchange(c.t, request()); status == http.StatusOK {
 			return nil
 		}
 		if err = fmt.Errorf("%d %s", status, text); status != http.StatusServiceUnavailable {

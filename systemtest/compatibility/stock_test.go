@@ -87,7 +87,7 @@ func (s *stock) storeQueues() {
 		s.create(name, client.QueueSettings{VisibilityTimeout: hour})
 	}
 	s.create("jobs", client.QueueSettings{VisibilityTimeout: hour, RetryDelay: hour, MaxRetryDelay: 2 * hour, DeduplicationWindow: hour})
-	s.create("mortal", client.QueueSettings{MaxAttempts: 1, DeadLetterQueue: s.n("letters")})
+	s.create("mortal", client.QueueSettings{VisibilityTimeout: hour, MaxAttempts: 1, DeadLetterQueue: s.n("letters")})
 	s.create("unique", client.QueueSettings{DeduplicationWindow: -1})
 	s.create("fifo", client.QueueSettings{FIFO: true, VisibilityTimeout: hour, DeduplicateContent: true, DeduplicationWindow: hour})
 	s.create("settings", client.QueueSettings{
@@ -190,15 +190,14 @@ func (s *stock) sqs(action string, in map[string]any) []sqsMessage {
 		in["QueueUrl"] = node + "/000000000000/" + s.sqsQueue()
 	}
 	body := get(json.Marshal(in))(s.t)
-	r := get(http.NewRequestWithContext(s.t.Context(), http.MethodPost, node+"/", bytes.NewReader(body)))(s.t)
-	r.Header.Set("Content-Type", "application/x-amz-json-1.0")
-	r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
-	key := aws.Credentials{AccessKeyID: s.key.AccessKeyID, SecretAccessKey: s.key.SecretAccessKey}
-	must(s.t, v4.NewSigner().SignHTTP(s.t.Context(), key, r, fmt.Sprintf("%x", sha256.Sum256(body)), "sqs", "us-east-1", time.Now()))
-	status, text := exchange(s.t, r)
-	if status != http.StatusOK {
-		s.t.Fatalf("SQS %s: %d %s", action, status, text)
-	}
+	text := s.c.retry("SQS "+action, func() *http.Request {
+		r := get(http.NewRequestWithContext(s.t.Context(), http.MethodPost, node+"/", bytes.NewReader(body)))(s.t)
+		r.Header.Set("Content-Type", "application/x-amz-json-1.0")
+		r.Header.Set("X-Amz-Target", "AmazonSQS."+action)
+		key := aws.Credentials{AccessKeyID: s.key.AccessKeyID, SecretAccessKey: s.key.SecretAccessKey}
+		must(s.t, v4.NewSigner().SignHTTP(s.t.Context(), key, r, fmt.Sprintf("%x", sha256.Sum256(body)), "sqs", "us-east-1", time.Now()))
+		return r
+	})
 	var out struct{ Messages []sqsMessage }
 	if text != "" {
 		must(s.t, json.Unmarshal([]byte(text), &out))

@@ -44,7 +44,7 @@ func (s *stock) useReceipts() {
 
 	equal(s.t, "repeated receive of SQS", s.sqs("ReceiveMessage", map[string]any{"ReceiveRequestAttemptId": "attempt"})[0].Body, "leased")
 	s.sqs("DeleteMessage", map[string]any{"ReceiptHandle": s.sqsReceipt})
-	next := s.sqs("ReceiveMessage", map[string]any{"MessageSystemAttributeNames": []string{"All"}})[0]
+	next := s.sqs("ReceiveMessage", map[string]any{"ReceiveRequestAttemptId": "next", "MessageSystemAttributeNames": []string{"All"}})[0]
 	equal(s.t, "next message of SQS", []string{next.Body, next.Attributes["AWSTraceHeader"]}, []string{"ready", "Root=1-2-3"})
 }
 
