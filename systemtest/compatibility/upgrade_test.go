@@ -29,7 +29,8 @@ func TestSystemRollingUpgrade(t *testing.T) {
 		t.Run(logStore, func(t *testing.T) {
 			o := load.Everything()
 			o.Scenarios = 0 // they use features that the release lacks
-			u := startUpgrade(t, logStore, o)
+			// raft-wal serves compacted entries until their whole segment is deleted.
+			u := startUpgrade(t, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
 			u.run(u.sendSnapshot)
 		})
 	}
@@ -42,9 +43,10 @@ type upgrade struct {
 	released, today string // programs
 }
 
-func startUpgrade(t *testing.T, logStore string, o load.Options) *upgrade {
+func startUpgrade(t *testing.T, logStore string, o load.Options, flags ...string) *upgrade {
 	today := todaysProgram(t)
-	c := startReleased(t, 3, "--log-store="+logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug") // faults read the log
+	defaults := []string{"--log-store=" + logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug"} // faults read the log
+	c := startReleased(t, 3, append(defaults, flags...)...)
 	o.Seed, o.Logf = 1, t.Logf
 	o.Clients = func(worker int, base http.RoundTripper) (*client.Client, error) {
 		return c.NewClient(client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base})
@@ -126,9 +128,11 @@ func (u *upgrade) sendSnapshot() {
 	scene := &fault.Scene{Cluster: u.Cluster, Load: u.load, Random: rand.New(rand.NewPCG(1, 1)), Logf: u.t.Logf}
 	for range 5 {
 		u.lead(u.Nodes[0])
-		if get(lag.Inject(u.t.Context(), scene))(u.t).Effective {
+		e := get(lag.Inject(u.t.Context(), scene))(u.t)
+		if e.Effective {
 			return
 		}
+		u.t.Log(e.Details)
 	}
 	u.t.Error("the leader has sent no snapshot")
 }
