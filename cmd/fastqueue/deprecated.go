@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -190,4 +191,13 @@ func addConnections(c *cobra.Command) {
 		}
 		return f.Set("callers", connections.Value.String())
 	})
+}
+
+// MarshalJSON also writes the commands of a setting under their old name.
+func (s shownSetting) MarshalJSON() ([]byte, error) {
+	type fields shownSetting // without this method
+	return json.Marshal(struct {
+		fields
+		Verbs []string `json:"verbs"`
+	}{fields(s), s.Commands})
 }

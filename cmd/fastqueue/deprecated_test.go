@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -203,5 +204,16 @@ func TestJobsDoNotInheritTheCredentialsOfTheWorker(t *testing.T) {
 	env := jobEnvironment(append([]string{"FASTQUEUE_URL=n1"}, credentials...), "jobs", &client.Delivery{})
 	if slices.ContainsFunc(env, func(entry string) bool { return slices.Contains(credentials, entry) }) || !slices.Contains(env, "FASTQUEUE_URL=n1") {
 		t.Errorf("the job gets %q", env)
+	}
+}
+
+func TestConfigShowHasVerbs(t *testing.T) {
+	withoutCredentials(t)
+	var shown struct {
+		Settings []struct{ Commands, Verbs []string }
+	}
+	must(t, json.Unmarshal([]byte(printed(t, "config", "show", "serve", "-o", "json")), &shown))
+	if first := shown.Settings[0]; !slices.Equal(first.Verbs, []string{"serve"}) || !slices.Equal(first.Verbs, first.Commands) {
+		t.Errorf("the first setting is %+v", first)
 	}
 }
