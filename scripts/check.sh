@@ -138,7 +138,10 @@ system_tests() {
 }
 
 # Real clusters with a killed leader, a drain, a restore, an upgrade and a migration, and the comparison with the releases.
-step_system() { system_tests '^TestSystemQuick' '^$'; }
+step_system() {
+  need protoc:protobuf-compiler,libprotobuf-dev
+  system_tests '^TestSystemQuick' '^$'
+}
 
 # These tests also run the workers in docs/workers.md and the programs that read the files in deploy/.
 step_system_slow() {
@@ -219,6 +222,8 @@ for name in "${steps[@]}"; do
   fi
 done
 need git curl
+# Some steps build the released commits.
+[[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch --quiet --unshallow
 failed=()
 for name in "${steps[@]}"; do
   run_step "$name" # a failure does not hide the results of the later steps

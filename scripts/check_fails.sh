@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden system:level system:client system:flag seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -29,6 +29,9 @@ declare -A expected=(
   [race]='DATA RACE'
   [system]='FAIL: TestSystemQuickMistake'
   [system:hidden]='TestSystemQuickMistake did not run'
+  [system:level]='Result\.mistake is newer than 2e21edc'
+  [system:client]='MaxFollowUps: value changed'
+  [system:flag]='flag --metrics-open of fastqueue serve'
   [fuzz]='FAIL: FuzzMistake'
   [seeded_bugs]='ack-before-commit.*NOT FOUND'
 )
@@ -84,6 +87,20 @@ mistake_system:hidden() {
   mistake_system
   sed -i 's/^\/\/go:build system$/& \&\& never/' client/mistake_test.go
   printf '//go:build system\n\npackage client\n\nimport "testing"\n\nfunc TestSystemQuickOther(t *testing.T) {}\n' >client/other_test.go
+}
+# Keeps one of the quick system tests.
+only_system_test() { git grep -l '^func TestSystemQuick' -- '*_test.go' | xargs sed -i "/^func $1(/!s/^func TestSystemQuick/func TestSystemLeftOut/"; }
+mistake_system:level() {
+  only_system_test TestSystemQuickProtobufLevels
+  sed -i 's/^message Result {/&\n  string mistake = 9;/' fsm/fsmpb/command.proto
+}
+mistake_system:client() {
+  only_system_test TestSystemQuickClientNames
+  sed -i 's/MaxFollowUps = 10/MaxFollowUps = 11/' client/message.go
+}
+mistake_system:flag() {
+  only_system_test TestSystemQuickCommandsAndFlags
+  sed -i 's/"metrics-open"/"metrics-public"/' cmd/fastqueue/node_flags.go
 }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
