@@ -184,13 +184,14 @@ step_seeded_bugs() { go run ./cmd/torture seeded-bugs --any ack-before-commit re
 
 # "go test" only replays the known inputs of a fuzz target. This step lets each one search for new inputs.
 step_fuzz() {
-  local targets file target
+  local targets file target status=0
   targets=$(git grep --untracked --only-matching '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go')
   while IFS=: read -r file target; do
     target=${target#func }
     echo "$target in $file"
-    go test -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "./$(dirname "$file")" | tail -n 30
+    go test -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "./$(dirname "$file")" | tail -n 30 || status=1
   done <<<"$targets"
+  return "$status"
 }
 
 run_step() {
