@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // for machines without time zones
@@ -17,8 +18,9 @@ import (
 
 const (
 	maxExpressionBytes = 200
-	// searchYears reaches from one 29 February to the next, also around the year 2100.
-	searchYears = 8
+	// searchYears reaches from one 29 February to the next on the same day of the week, also around the year 2100.
+	searchYears = 41
+	starBit     = 1 << 63 // the library's mark for a field that is *
 	allHours    = 1<<24 - 1
 	day         = 24 * time.Hour
 )
@@ -62,6 +64,7 @@ func Parse(expression string, zone *time.Location) (*Plan, error) {
 			return nil, fmt.Errorf("have %s from %s, or a list (1,2), a range (1-5), a step (*/2) or *; it has %s", f.name, f.values, given[i])
 		}
 	}
+	given[4] = listWeekdays(given[4])
 	parsed, err := parser.Parse(strings.Join(given, " "))
 	if err != nil {
 		return nil, err
@@ -70,7 +73,38 @@ func Parse(expression string, zone *time.Location) (*Plan, error) {
 	if !ok {
 		return nil, errors.New("it has no fields")
 	}
+	// In crontab, both fields of the day must match if one of them begins with *, also as */2.
+	if given[2][0] == '*' || given[4][0] == '*' {
+		clock.Dom |= starBit
+	}
 	return &Plan{clock: clock, zone: zone, everyHour: clock.Hour&allHours == allHours}, nil
+}
+
+// listWeekdays replaces each range with a step in a valid field by its days. The library would count Sunday twice, as 7 and as 0.
+func listWeekdays(field string) string {
+	var items []string
+	for item := range strings.SplitSeq(field, ",") {
+		days, stepText, _ := strings.Cut(item, "/")
+		firstText, lastText, _ := strings.Cut(days, "-")
+		step, _ := strconv.Atoi(stepText)
+		first, last := weekday(firstText), weekday(lastText)
+		if step < 1 || first < 0 || last < 0 || first == last {
+			items = append(items, item)
+			continue
+		}
+		for i := 0; i <= (last-first+7)%7; i += step {
+			items = append(items, strconv.Itoa((first+i)%7))
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+// weekday returns 0 to 6 for the name or number of a day, and -1 for other texts.
+func weekday(text string) int {
+	if n, err := strconv.Atoi(text); err == nil {
+		return n % 7
+	}
+	return slices.Index([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, strings.ToLower(text))
 }
 
 // Next parses a valid expression and returns the first planned time after t.
@@ -95,44 +129,49 @@ func Next(expression, zone string, t time.Time) (time.Time, error) {
 // When clocks go forward, the times that they skip move on by as much. When clocks go back, the repeated times count once, unless
 // the plan includes every hour of the day.
 func (p *Plan) Next(t time.Time) time.Time {
-	t = t.UTC().Truncate(time.Second)
-	if p.everyHour {
-		digits := t.Add(p.offset(t))
-		next := t.Add(p.clock.Next(digits).Sub(digits))
-		if next.Sub(t) <= time.Hour && p.includes(next) {
-			return next.In(p.zone)
+	// Each round searches a period in which the zone has one offset.
+	for from := t.Truncate(time.Second).Add(time.Second).In(p.zone); ; {
+		start, end := from.ZoneBounds()
+		if !end.IsZero() && !end.After(from) { // Go can end the period a day early in a leap year
+			end = from.Add(day)
 		}
-	}
-	digits := t.Add(min(p.offset(t), p.offset(t.Add(-day)))) // skipped times can still come
-	for {
-		if digits = p.clock.Next(digits); digits.IsZero() {
-			return digits
+		next := p.nextInPeriod(from, start)
+		if next.IsZero() || end.IsZero() || next.Before(end) {
+			return next
 		}
-		if next := p.moment(digits); next.After(t) {
-			return next.In(p.zone)
-		}
+		from = end
 	}
 }
 
-// includes reports whether the clocks in the time zone show planned digits at t.
-func (p *Plan) includes(t time.Time) bool {
-	digits := t.Add(p.offset(t))
-	return p.clock.Next(digits.Add(-time.Second)).Equal(digits)
+// nextInPeriod returns the first planned time at or after from, if the clocks do not change again. They last changed at start.
+func (p *Plan) nextInPeriod(from, start time.Time) time.Time {
+	now, before := offset(from), offset(start.Add(-time.Second))
+	if start.IsZero() {
+		before = now
+	}
+	if repeatedUntil := start.Add(before - now); !p.everyHour && from.Before(repeatedUntil) {
+		from = repeatedUntil
+	}
+	next := p.nextAtOffset(from, now)
+	if skippedUntil := start.Add(now - before); from.Before(skippedUntil) {
+		if skipped := p.nextAtOffset(from, before); skipped.Before(skippedUntil) && skipped.Before(next) {
+			return skipped
+		}
+	}
+	return next
 }
 
-// offset returns how far the clocks in the time zone are ahead of UTC at t.
-func (p *Plan) offset(t time.Time) time.Duration {
-	_, seconds := t.In(p.zone).Zone()
+// nextAtOffset returns the first time at or after from at which a clock with this offset shows planned digits.
+func (p *Plan) nextAtOffset(from time.Time, offset time.Duration) time.Time {
+	digits := p.clock.Next(from.UTC().Add(offset - time.Second))
+	if digits.IsZero() {
+		return digits
+	}
+	return digits.Add(-offset).In(p.zone)
+}
+
+// offset returns how far the clocks in the time zone of t are ahead of UTC.
+func offset(t time.Time) time.Duration {
+	_, seconds := t.Zone()
 	return time.Duration(seconds) * time.Second
-}
-
-// moment returns when clocks in the time zone show these digits for the first time. If they skip them, it is the time at which old
-// clocks would show them.
-func (p *Plan) moment(digits time.Time) time.Time {
-	before, after := p.offset(digits.Add(-day)), p.offset(digits.Add(day))
-	first, second := digits.Add(-before), digits.Add(-after)
-	if p.offset(first) != before && p.offset(second) == after {
-		return second
-	}
-	return first
 }
