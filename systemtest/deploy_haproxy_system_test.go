@@ -30,13 +30,13 @@ type proxy struct {
 	address string
 }
 
-// startProxy starts HAProxy on a free port in front of three addresses.
-func startProxy(t *testing.T, nodes [3]string) *proxy {
+// startProxy starts HAProxy on a free port in front of three addresses. changes are pairs of old and new text for its file.
+func startProxy(t *testing.T, nodes [3]string, changes ...string) *proxy {
 	t.Helper()
 	p := &proxy{address: freeAddress(t)}
 	config := fixture.RepositoryFile(t, "deploy/haproxy.cfg")
 	// The limit of open files may be low where tests run.
-	replace := []string{"bind :9080", "bind " + p.address, "maxconn 20000", "maxconn 1000"}
+	replace := append(changes, "bind :9080", "bind "+p.address, "maxconn 20000", "maxconn 1000")
 	for i, address := range nodes {
 		replace = append(replace, fmt.Sprintf(" n%d:9080", i+1), " "+address)
 	}

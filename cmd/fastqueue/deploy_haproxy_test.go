@@ -41,7 +41,7 @@ func (h haproxyFile) value(section string, setting ...string) string {
 	return ""
 }
 
-// servers are the addresses of a backend, sorted.
+// servers are the different addresses of a backend, sorted.
 func (h haproxyFile) servers(backend string) []string {
 	var all []string
 	for _, words := range h["backend "+backend] {
@@ -50,7 +50,7 @@ func (h haproxyFile) servers(backend string) []string {
 		}
 	}
 	slices.Sort(all)
-	return all
+	return slices.Compact(all)
 }
 
 // duration is a time of the defaults section.
