@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // BackupSchedule says where and when a node stores backups. All nodes can have the same schedule: in
@@ -65,7 +66,7 @@ func (n *Node) storeBackup(ctx context.Context, planned time.Time) error {
 		return err
 	}
 	if !slices.ContainsFunc(stored, planned.Equal) {
-		b, err := n.Backup(ctx, 0)
+		b, err := n.currentBackup(ctx)
 		if err != nil {
 			return err
 		}
@@ -86,6 +87,26 @@ func (n *Node) storeBackup(ctx context.Context, planned time.Time) error {
 		}
 	}
 	return nil
+}
+
+// currentBackup returns a backup with every write that was confirmed before the call. This node can lag far behind them.
+func (n *Node) currentBackup(ctx context.Context) (Backup, error) {
+	ctx, cancel := context.WithTimeout(ctx, scheduleInterval)
+	defer cancel()
+	r := n.replica.Load()
+	term, leader := r.Term(), r.Leader()
+	// After any read, the leader has applied all confirmed writes.
+	if _, err := n.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetKeys{GetKeys: &fsmpb.GetKeys{}}}); err != nil {
+		return Backup{}, err
+	}
+	status := n.status(r)
+	if leader != n.directory.ID {
+		status = n.poll(ctx, leader)
+	}
+	if status.GetLeaderId() != leader || status.GetTerm() != term {
+		return Backup{}, errors.New("the leader has changed or does not respond")
+	}
+	return n.Backup(ctx, status.GetAppliedIndex())
 }
 
 // checkArchiveSpace returns an error if a backup could fill the disk of a local archive, which can

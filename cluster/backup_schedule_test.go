@@ -4,11 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
 )
@@ -62,4 +66,40 @@ func TestScheduledBackups(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node that returns must not store its old state under the name of the current backup.
+func TestScheduledBackupWaitsForMissedEntries(t *testing.T) {
+	t.Parallel()
+	const away, missed = 2, 300
+	dir := t.TempDir()
+	returned := false
+	change := func(c *Config) {
+		if returned {
+			c.Backups = BackupSchedule{To: archive.Directory(dir), Every: time.Minute, Keep: 100}
+		}
+	}
+	virtual(t, "wal", 3, change, func(c *virtualCluster) {
+		t := c.t
+		c.lead(0)
+		c.createQueue(0, "q")
+		time.Sleep(time.Second)
+		c.crash(away)
+		for range missed {
+			c.send(0, "q", strings.Repeat("x", 1000))
+		}
+		time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(70 * time.Second)))
+		c.network.slow(address(0), address(away), 50_000)
+		returned = true
+		c.restart(away)
+		time.Sleep(45 * time.Second)
+		backups, err := filepath.Glob(filepath.Join(dir, "*.fqb"))
+		if err != nil || len(backups) != 1 {
+			t.Fatalf("the backups are %q, %v; want one", backups, err)
+		}
+		found, err := CheckBackup(func(string) (io.ReadCloser, error) { return os.Open(backups[0]) }, hclog.NewNullLogger())
+		if err != nil || found.Ready != missed {
+			t.Errorf("the backup has %d of %d messages, %v", found.Ready, missed, err)
+		}
+	})
 }
