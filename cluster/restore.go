@@ -194,7 +194,8 @@ func keepOwner(dir string) error {
 		return err
 	}
 	owner := info.Sys().(*syscall.Stat_t)
-	return filepath.WalkDir(dir, func(path string, _ os.DirEntry, err error) error {
+	// With the slash, the walk enters a directory that is a symbolic link.
+	return filepath.WalkDir(dir+"/", func(path string, _ os.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
