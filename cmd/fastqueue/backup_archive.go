@@ -15,6 +15,9 @@ import (
 // variables that all AWS tools use.
 func openArchive(location string) (archive.Archive, error) {
 	if !strings.HasPrefix(location, archive.S3Scheme) {
+		if scheme, _, isURL := strings.Cut(location, "://"); isURL && !strings.Contains(scheme, "/") {
+			return nil, fmt.Errorf("%s:// is not supported: use a directory or s3://BUCKET/PREFIX, with $AWS_ENDPOINT_URL for other services than Amazon S3", scheme)
+		}
 		return archive.Directory(location), nil
 	}
 	return archive.NewS3(location, archive.S3Options{
