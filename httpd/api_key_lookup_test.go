@@ -88,6 +88,7 @@ func TestKnownAPIKeysNeedNoLookup(t *testing.T) {
 	for range 3 {
 		send(200, "")
 	}
+	<-state.used // the use of the key is recorded in the background, which changes state.index
 	if node.lookups != 1 || node.questions != 0 {
 		t.Errorf("%d lookups and %d questions to the leader", node.lookups, node.questions)
 	}
