@@ -7,8 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick_steps=(gofmt shellcheck vet staticcheck imports layout determinism generated test race system)
-slow_steps=(race_slow system_slow console sdk release seeded_bugs fuzz)
+quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race system)
+slow_steps=(release console seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # Installs the packages of missing programs. Each argument is PROGRAM or PROGRAM:PACKAGE,PACKAGE.
@@ -73,6 +73,9 @@ step_staticcheck() {
 }
 
 step_imports() { scripts/imports.sh; }
+
+# A release needs the license of every module.
+step_licenses() { scripts/licenses.sh >/dev/null; }
 
 step_layout() { scripts/layout.sh; }
 

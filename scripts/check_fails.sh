@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden system:level system:client system:flag seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden system:level system:client system:flag seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -17,6 +17,7 @@ declare -A expected=(
   [imports:auth]='auth must not import .*/client'
   [imports:raft]='fastqueue/cluster must not import github.com/hashicorp/raft'
   [imports:sqs]='httpd/console must not import .*/httpd/sqs'
+  [licenses]='coder/websocket .* has a license that'
   [layout:name]='fsm: no file name begins with queue'
   [layout:short]='fsm/mistake\.go: 1 lines'
   [layout:long]='fsm/mistake\.go: 401 lines'
@@ -43,6 +44,7 @@ mistake_staticcheck() { printf 'package client\n\nfunc mistake() {}\n' >client/m
 mistake_imports:auth() { printf 'package auth\n\nimport _ "github.com/fastqueue/fastqueue/client"\n' >auth/mistake.go; }
 mistake_imports:raft() { printf 'package cluster\n\nimport _ "github.com/hashicorp/raft"\n' >cluster/mistake.go; }
 mistake_imports:sqs() { printf 'package console\n\nimport _ "github.com/fastqueue/fastqueue/httpd/sqs"\n' >httpd/console/mistake.go; }
+mistake_licenses() { sed -i '/echo ISC/d' scripts/licenses.sh; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:short() { echo 'package fsm' >fsm/mistake.go; }
 mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 400; } >fsm/mistake.go; }

@@ -13,6 +13,7 @@ kind() {
     *"Apache License"*"Version 2.0"*) echo Apache-2.0 ;;
     *"Permission is hereby granted, free of charge"*) echo MIT ;;
     *"Redistribution and use in source and binary forms"*) echo BSD ;;
+    *"Permission to use, copy, modify, and"*"distribute this software for any purpose with or without fee"*) echo ISC ;;
     *) echo unknown ;;
   esac
 }
