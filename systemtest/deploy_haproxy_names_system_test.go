@@ -65,6 +65,7 @@ func startEcho(t *testing.T, ip, port string) {
 	s := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, ip, r.Header.Get("X-Forwarded-Proto"))
 	})}}
+	s.Config.SetKeepAlivesEnabled(false) // HAProxy would go on using an open connection to an old address
 	s.Start()
 	t.Cleanup(s.Close)
 }
