@@ -23,7 +23,7 @@ const maxHintBytes = 16
 // the hour.
 func hourOf(ms int64) int64 { return ms - ms%time.Hour.Milliseconds() }
 
-func expired(k *fsmpb.APIKey, now int64) bool { return k.ExpiresMs != 0 && k.ExpiresMs <= now }
+func keyHasExpired(k *fsmpb.APIKey, now int64) bool { return k.ExpiresMs != 0 && k.ExpiresMs <= now }
 
 // signedForSQS is the signing key of a principal whose request was signed with the SQS credential of an API key. Nodes of level 1
 // ignore it, so a node sends it without knowing the level.
@@ -36,7 +36,7 @@ func SQSPrincipal(hash []byte) *fsmpb.Principal {
 
 // admits reports whether a principal can use the key k, which may be nil.
 func admits(k *fsmpb.APIKey, p *fsmpb.Principal, now int64) bool {
-	return k != nil && !expired(k, now) && !(k.NoSqs && p.SigningKey == signedForSQS)
+	return k != nil && !keyHasExpired(k, now) && !(k.NoSqs && p.SigningKey == signedForSQS)
 }
 
 func expiryDue(k *fsmpb.APIKey) store.Due {
@@ -63,7 +63,7 @@ func (s *state) loadAPIKeys(r scanner) (err error) {
 
 // applyRecordKeyUse records the hour in which an API key is used. The key may have been deleted or have expired.
 func (s *state) applyRecordKeyUse(c *fsmpb.RecordKeyUse) *fsmpb.Result {
-	if k := s.keyIDs[c.Id]; k != nil && k.LastUsedMs < hourOf(s.now) && !expired(k, s.now) {
+	if k := s.keyIDs[c.Id]; k != nil && k.LastUsedMs < hourOf(s.now) && !keyHasExpired(k, s.now) {
 		k.LastUsedMs = hourOf(s.now)
 		s.saveAPIKey(k)
 	}

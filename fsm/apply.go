@@ -21,8 +21,9 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 	if entryFields.level(data) > MaxLevel {
 		s.corrupt(fmt.Errorf("log entry %d: %w", index, errNewer))
 	}
-	s.moved = 0
+	s.moved, s.sets.sent = 0, 0
 	s.advance(entry.NowMs)
+	s.endSets()
 	results := make([]*fsmpb.Result, len(entry.Commands))
 	command := &fsmpb.Command{}
 	for i, data := range entry.Commands {
@@ -74,6 +75,8 @@ func (s *state) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return s.applyRecordKeyUse(op.RecordKeyUse)
 	case *fsmpb.Command_StepTask:
 		return s.applyStepTask(op.StepTask)
+	case *fsmpb.Command_TrimFinished:
+		return s.applyTrimFinished(op.TrimFinished)
 	case *fsmpb.Command_FireSchedule:
 		return s.applyFireSchedule(c.Principal, op.FireSchedule)
 	}
@@ -119,6 +122,12 @@ func (s *state) applyOfCaller(by *caller, c *fsmpb.Command) *fsmpb.Result {
 		return s.applyUpdateSchedule(by, op.UpdateSchedule)
 	case *fsmpb.Command_DeleteSchedule:
 		return s.applyDeleteSchedule(by, op.DeleteSchedule)
+	case *fsmpb.Command_CreateSet:
+		return s.applyCreateSet(by, op.CreateSet)
+	case *fsmpb.Command_SealSet:
+		return s.applySealSet(by, op.SealSet)
+	case *fsmpb.Command_DeleteSet:
+		return s.applyDeleteSet(by, op.DeleteSet)
 	case *fsmpb.Command_Authorize:
 		return &fsmpb.Result{Error: by.lacks(op.Authorize.Right.GetVerb(), op.Authorize.Right.GetPattern())}
 	}

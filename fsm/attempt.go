@@ -77,15 +77,20 @@ func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageSta
 	if died {
 		q.countDeath()
 	}
+	m.output = ""
+	s.memberReturns(q, to, m, died)
 	if to != q || next == dead {
 		s.freeUnique(q, m)
 	}
 	if to != q {
-		m.source = ""
-		if died {
+		before := *m
+		if m.source = ""; died {
 			m.source = q.rec.Name
 		}
 		s.move(q, to, m)
+		s.leaveNote(q, to, m, before, died)
+	} else if died && keepOf(q.rec, m) > 0 {
+		s.changes.Subjects = append(s.changes.Subjects, Subject{Number: m.number})
 	}
 	s.enter(to, m, next, at)
 }

@@ -16,7 +16,7 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_SendMessage, *fsmpb.Command_ChangeVisibility, *fsmpb.Command_StepTask, *fsmpb.Command_RecordKeyUse,
 		*fsmpb.Command_RegisterSession, *fsmpb.Command_Login, *fsmpb.Command_RefreshToken, *fsmpb.Command_Logout,
-		*fsmpb.Command_ChangePassword, *fsmpb.Command_MergedSends, *fsmpb.Command_Merged:
+		*fsmpb.Command_ChangePassword, *fsmpb.Command_MergedSends, *fsmpb.Command_Merged, *fsmpb.Command_CreateSet, *fsmpb.Command_SealSet:
 		return nil
 	case *fsmpb.Command_ReceiveMessage:
 		return byID("delete_messages", op.ReceiveMessage.Queue, op.ReceiveMessage.Delete...)
@@ -47,6 +47,12 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return onQueue("update_task", "")
 	case *fsmpb.Command_CancelTask:
 		return onQueue("cancel_task", "")
+
+	case *fsmpb.Command_DeleteSet:
+		if !op.DeleteSet.Cancel {
+			return nil
+		}
+		return on("cancel_set", op.DeleteSet.Name)
 
 	case *fsmpb.Command_CreateSchedule:
 		return on("create_schedule", op.CreateSchedule.Schedule.GetName())

@@ -77,10 +77,11 @@ func (v *View) Recount() (c Contents, err error) {
 		found := [...]uint64{
 			v.count(store.Ready(q.Id)), v.count(store.Timeline(q.Id, byte(delayed))),
 			v.count(store.Timeline(q.Id, byte(leased))), v.count(store.Timeline(q.Id, byte(dead))), v.count(store.Messages(q.Id)),
-			v.count(store.Keys(q.Id)),
+			v.count(store.Keys(q.Id)), v.count(store.Timeline(q.Id, byte(finishedLine))),
 		}
-		if want := [...]uint64{q.Ready, q.Delayed, q.Leased, q.Dead, q.Ready + q.Delayed + q.Leased + q.Dead, q.Keys}; found != want {
-			err = errors.Join(err, fmt.Errorf("the queue %s has %d ready, delayed, leased, dead and all messages and keys, but its record says %d", q.Name, found, want))
+		contents := q.Ready + q.Delayed + q.Leased + q.Dead + q.Finished.GetCount() - q.Finished.GetNotes()
+		if want := [...]uint64{q.Ready, q.Delayed, q.Leased, q.Dead, contents, q.Keys, q.Finished.GetCount()}; found != want {
+			err = errors.Join(err, fmt.Errorf("the queue %s has %d ready, delayed, leased, dead and all messages, keys and finished jobs, but its record says %d", q.Name, found, want))
 		}
 		c.Ready, c.Delayed, c.Leased, c.Dead = c.Ready+q.Ready, c.Delayed+q.Delayed, c.Leased+q.Leased, c.Dead+q.Dead
 	}

@@ -255,12 +255,8 @@ func readResults(b []byte, floor uint64) (results []clientResult, ok bool) {
 	last := clientResult{number: floor}
 	for len(b) > 0 {
 		var fields [3]uint64
-		for i := range fields {
-			v, n := binary.Uvarint(b)
-			if n <= 0 {
-				return nil, false
-			}
-			fields[i], b = v, b[n:]
+		if b, ok = cutNumbers(b, fields[:]); !ok {
+			return nil, false
 		}
 		number := last.number + fields[0]
 		if number < last.number || number == last.number && len(results) > 0 {

@@ -17,7 +17,7 @@
 //	     +---------+                                | dead |
 //	          | delete                              +------+
 //	          v
-//	       deleted
+//	       deleted, or kept as done. From every state: cancelled or expired
 //
 // Messages are numbered for the whole cluster. The number is the ID and the position of a message, so a
 // message that becomes ready again returns to its position. The function next picks the message that a
@@ -36,6 +36,9 @@
 // function restart then gives it new attempts. To look at messages, they need no log entry (peek.go).
 //
 // A deduplication key prevents a job from being sent twice, and names the message for its producer (key.go).
+//
+// The function finish ends a message. A job that is kept stays as a finished job with its result (finished.go), and callers can
+// wait for that (wait.go). A set counts its members on every way out, and sends a message after the last one (set.go).
 //
 // # Credentials
 //

@@ -34,12 +34,12 @@ func (m *message) voided() uint32 {
 }
 
 // deleteEarlier deletes the message of a receipt that was rejected with err, if the receipt is lenient and valid.
-func (s *state) deleteEarlier(q *queue, r *fsmpb.Receipt, err *fsmpb.Error) *fsmpb.Error {
+func (s *state) deleteEarlier(q *queue, r *fsmpb.Receipt, result string, err *fsmpb.Error) *fsmpb.Error {
 	in, m := s.earlier(q, r, err)
 	if in == nil {
 		return err
 	}
-	s.delete(in, &m)
+	s.finish(in, &m, done, result)
 	s.countEnd(in, &m, &in.activity.Deleted)
 	return noError
 }

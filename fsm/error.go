@@ -55,6 +55,14 @@ const (
 	CodeScheduleNotFound  = "schedule_not_found"
 	CodeScheduleChanged   = "schedule_changed"         // only for the node, which reads the schedule again
 	CodeScheduleNoQueue   = "queue_not_found.schedule" // of the message of a schedule
+	CodeNotKept           = "invalid.not_kept"         // nobody can wait for a job that leaves nothing behind
+	CodeSetExists         = "set_exists"
+	CodeSetNotFound       = "set_not_found"
+	CodeSetSealed         = "set_sealed"
+	CodeSetExpired        = "set_expired"
+	CodeSetNoQueue        = "queue_not_found.set" // of the message of a set
+	CodeTooManySets       = "limit_reached.sets"
+	CodeTooManyWaits      = "limit_reached.waits"
 	CodeLimitReached      = "limit_reached"
 	CodeTooManyUsers      = "limit_reached.users"
 	CodeTooManyAPIKeys    = "limit_reached.api_keys"

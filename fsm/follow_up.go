@@ -32,20 +32,20 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if i, err := s.checkFollowUps(q, &m, c.Send); err != nil {
+	if i, err := s.checkFollowUps(by, q, &m, c.Send); err != nil {
 		return followUpRejected(i, err)
 	}
-	s.delete(q, &m)
+	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 	for _, f := range c.Send {
-		result.Sent = append(result.Sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}).GetSend())
+		result.Sent = append(result.Sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, &m).GetSend())
 	}
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}
 }
 
 // checkFollowUps returns the first follow-up job that cannot be sent after the message m of q is deleted, and the reason.
-func (s *state) checkFollowUps(q *queue, m *message, jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
+func (s *state) checkFollowUps(by *caller, q *queue, m *message, jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
 	type name struct {
 		queue *queue
 		key   string
@@ -66,6 +66,9 @@ func (s *state) checkFollowUps(q *queue, m *message, jobs []*fsmpb.QueuedMessage
 				continue // a duplicate needs no room
 			}
 			taken[one] = true
+		}
+		if _, err := s.setToJoin(by, f.Message.Set, m); err != nil {
+			return i, err
 		}
 		if _, known := length[to]; !known {
 			length[to] = to.length()

@@ -31,6 +31,7 @@ type Options struct {
 	Logger      hclog.Logger   // nil: none
 	Fatal       func(error)    // ends the process after a storage error or an entry that cannot be applied
 	OnCommit    func([]string) // receives the queues with ready messages and the deleted queues of each batch. It must not block
+	OnChange    func(Changes)  // receives what each batch has changed for waiting callers. It must neither block nor keep the slice
 	Restart     func(string)   // see store.Options
 	Log         store.Log      // see store.Options
 	ReadyWindow int            // ready messages of a queue in memory; 0: 4,096. It never changes a result
@@ -59,6 +60,9 @@ type FSM struct {
 	keys    atomic.Pointer[fsmpb.Keys]
 	level   atomic.Uint32
 	history atomic.Pointer[history.History]
+
+	kept        atomic.Uint64
+	setCounters atomic.Pointer[SetCounters]
 
 	started, finished atomic.Uint64 // calls of ApplyBatch
 
@@ -184,6 +188,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	s.tidyWindows(touched)
 	f.publishQueues(touched)
 	f.publish(position.Index)
+	f.publishChanges()
 	return results
 }
 
@@ -224,6 +229,8 @@ func (f *FSM) publish(applied uint64) {
 	f.nextDue.Store(next)
 	f.publishTasks()
 	f.publishSchedules()
+	f.publishSets()
+	f.kept.Store(f.state.kept)
 	f.now.Store(f.state.now)
 	if f.state.cluster != nil {
 		f.level.Store(f.state.cluster.Level)

@@ -91,7 +91,7 @@ func (s *state) enterGroup(q *queue, m *message) {
 	if holds {
 		g.hold(m, 1)
 	} else {
-		item := readyMessage{number: m.number, size: m.size, priority: m.priority, stored: m.stored}
+		item := m.ready()
 		s.batch.Add(store.ReadyKey(q.rec.Id, g.hash, m.priority, m.number), item.encode())
 		if g.hash == 0 {
 			q.insertPlain(item)

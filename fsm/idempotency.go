@@ -28,10 +28,10 @@ func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 		return rejected(CodeKeyMissing)
 	}
 	if c.IdempotencyKey == nil {
-		return s.send(by, q, c.Messages)
+		return s.send(by, q, c.Messages, nil)
 	}
 	return s.once(by, q, c.IdempotencyKey, func() (*fsmpb.Result, bool) {
-		result := s.send(by, q, c.Messages)
+		result := s.send(by, q, c.Messages, nil)
 		return result, result.GetSend().Stored > 0 || hasDuplicate(result.GetSend())
 	})
 }

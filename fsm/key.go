@@ -119,6 +119,7 @@ func (s *state) takeKey(q *queue, m *message, key string) {
 	}
 	s.batch.Add(store.KeyKey(q.rec.Id, text), k.encode())
 	q.rec.Keys++
+	s.changes.Subjects = append(s.changes.Subjects, Subject{Name: key})
 }
 
 // freeUnique frees the key that belongs to a message, if there is one.

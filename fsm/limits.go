@@ -67,6 +67,20 @@ const (
 
 	MaxFollowUps = 10 // messages that a delete sends
 
+	MaxResultBytes     = 256 << 10
+	MaxProgressBytes   = 1 << 10
+	MaxKeep            = maxKeepSeconds * time.Second // of a finished job
+	maxKeepSeconds     = 30 * 24 * 3_600
+	defaultMaxFinished = 1_000_000
+	MaxWaits           = 100_000 // for jobs and sets, on all nodes together. The leader checks it
+
+	// MaxSets is the number of sets. Another one deletes the one that has ended first.
+	MaxSets         = 100_000
+	MaxSetBytes     = 16 << 10           // body and attributes of the message of a set
+	SetIdleTime     = 24 * time.Hour     // a set expires after this time without a new member or its seal
+	SetLifetime     = 7 * 24 * time.Hour // how long a set is listed after its end
+	maxSetsPerEntry = 100                // sets that end right after their last members. Timers end the others
+
 	// The audit trail keeps this many records, and each of them no longer than AuditLifetime. Equal requests within auditWindow
 	// share a record, if it is one of the last maxAuditRecent.
 	MaxAuditRecords = 100_000

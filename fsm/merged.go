@@ -89,7 +89,7 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 		}
 	case isDelivery(o.Delete):
 		result = s.applyDeleteMessage(by, &fsmpb.DeleteMessage{
-			Queue: queue, Receipts: []*fsmpb.Receipt{o.Delete}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
+			Queue: queue, Receipts: []*fsmpb.Receipt{o.Delete}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
 		})
 		failed, out.Sent = only(result.GetDelete().GetErrors()), result.GetDelete().GetSent()
 	case isDelivery(o.Change.GetReceipt()):
@@ -104,6 +104,7 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 	default:
 		result = rejected(CodeInvalid)
 	}
+	s.endSets()
 	out.Replayed = result.Replayed == fsmpb.Replayed_BY_IDEMPOTENCY_KEY
 	if out.Error = result.Error; out.Error == nil && failed.GetCode() != "" {
 		out.Error = failed

@@ -1,59 +1,9 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-)
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
 // noError is the result for one message of a command that succeeded. Results share it, so do not change it.
 var noError = &fsmpb.Error{}
-
-// send stores messages until the queue reaches max_length. The remaining ones get an error, except for
-// duplicates and messages that are invalid in this queue.
-func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage) *fsmpb.Result {
-	r := &struct { // one allocation instead of three
-		result fsmpb.Result
-		value  fsmpb.Result_Send
-		send   fsmpb.SendResult
-	}{}
-	r.value.Send, r.result.Value = &r.send, &r.value
-	r.send.Queue, r.send.First = q.rec.Id, s.nextNumber
-	limit := q.rec.Settings.GetMaxLength()
-	for i, m := range messages {
-		key := q.keyOf(m)
-		if e := s.exception(q, m, key); e != nil {
-			e.Index = uint32(i)
-			r.send.Exceptions = append(r.send.Exceptions, e)
-			continue
-		}
-		if q.length() >= limit {
-			r.send.Error = &fsmpb.Error{Code: CodeQueueFull, Count: q.length(), Limit: limit}
-			continue
-		}
-		s.push(by.id, q, m, key)
-		r.send.Stored++
-	}
-	return &r.result
-}
-
-// exception returns why a message is not stored, even if the queue has room. It returns nil for others.
-func (s *state) exception(q *queue, n *fsmpb.NewMessage, key string) *fsmpb.SendException {
-	if err := s.unsendable(q, n); err != nil {
-		return &fsmpb.SendException{Error: err}
-	}
-	if key == "" {
-		return nil
-	}
-	if first := s.takenBy(q, keyText(q.rec.Settings, n.Group, key)); first != 0 {
-		return &fsmpb.SendException{Duplicate: first}
-	}
-	return nil
-}
-
-func hasDuplicate(r *fsmpb.SendResult) bool {
-	return slices.ContainsFunc(r.Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate != 0 })
-}
 
 // applyReceiveMessage first deletes the messages that the request names. At the limit of leases, it
 // returns no messages.
@@ -76,7 +26,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	result.Queue, result.Deliveries = q.rec.Id, all.first[:0]
 	all.value.Receive, all.result.Value = result, &all.value
 	for _, r := range c.Delete {
-		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r))
+		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r, ""))
 	}
 	if result.Repeatable = c.AttemptId != ""; result.Repeatable {
 		if again := s.receiveAgain(by, q, c.AttemptId, s.now+visibility*1000); again != nil {
@@ -94,7 +44,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 
 // lease adds the next messages of a queue to the result of a receive. visibility is in seconds.
 func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, result *fsmpb.ReceiveResult) {
-	var expired []message // received with a visibility timeout of 0. Their leases expire after this receive
+	var unleased []message // received with a visibility timeout of 0. Their leases expire after this receive
 	var g *group
 	bytes, room := 0, q.room(s.now)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) {
@@ -111,6 +61,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		s.leave(q, &m)
 		until := s.now + visibility*1000
 		d := s.deliver(&m, c.Worker, until)
+		d.KeepS, d.Member = keepOf(q.rec, &m), m.set != 0
 		if c.Pushed {
 			s.pushed(q, &m, d)
 		}
@@ -118,12 +69,12 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		if visibility == 0 {
 			m.state = leased
 			s.enterGroup(q, &m)
-			expired = append(expired, m)
+			unleased = append(unleased, m)
 		} else {
 			s.enter(q, &m, leased, until)
 		}
 	}
-	for i, m := range expired {
+	for i, m := range unleased {
 		result.Deliveries[i].DeadLetterQueue = s.deadLetterQueueOf(q, &m)
 		s.leaveGroup(q, &m)
 		s.expire(q, &m, nil)
@@ -154,23 +105,39 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 	}
 	errors := make([]*fsmpb.Error, len(c.Receipts))
 	for i, r := range c.Receipts {
-		errors[i] = s.deleteMessage(q, r)
+		errors[i] = s.deleteMessage(q, r, resultOf(c, i))
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: &fsmpb.DeleteResult{Errors: errors}}}
 }
 
+// resultOf returns the result for one receipt of a delete.
+func resultOf(c *fsmpb.DeleteMessage, i int) string {
+	if i >= len(c.Results) {
+		return ""
+	}
+	return c.Results[i]
+}
+
+// endBy returns the state in which a delete with this receipt leaves a job.
+func endBy(r *fsmpb.Receipt) fsmpb.MessageState {
+	if isID(r) {
+		return cancelled
+	}
+	return done
+}
+
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
 // and the message may be dead.
-func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt) *fsmpb.Error {
+func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string) *fsmpb.Error {
 	r, err := s.withoutKey(q, r)
 	if err != nil {
 		return err
 	}
 	m, err := s.named(q, r)
 	if err != nil {
-		return s.deleteEarlier(q, r, err)
+		return s.deleteEarlier(q, r, result, err)
 	}
-	s.delete(q, &m)
+	s.finish(q, &m, endBy(r), result)
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return noError
 }
@@ -272,7 +239,9 @@ func (s *state) changeVisibility(q *queue, c *fsmpb.VisibilityChange) *fsmpb.Err
 		until = max(until, m.at)
 	}
 	s.leave(q, &m)
-	m.unconfirmed = false
+	if m.unconfirmed = false; c.Progress != nil {
+		m.output = *c.Progress
+	}
 	if c.VisibilityTimeoutS == 0 && !c.Renewal {
 		s.expire(q, &m, &fsmpb.MessageReturn{Error: LeaseExpired, DelayS: new(uint32)})
 	} else {

@@ -17,7 +17,7 @@ func (s *state) unsendable(q *queue, m *fsmpb.NewMessage) *fsmpb.Error {
 // invalid returns an error if a queue cannot store a message because of its settings. Nodes check everything else.
 func (q *queue) invalid(m *fsmpb.NewMessage) *fsmpb.Error {
 	switch {
-	case m == nil, m.Priority < -MaxPriority, m.Priority > MaxPriority: // nodes check it before, but a wrong one would stop all replicas
+	case m == nil, m.Priority < -MaxPriority, m.Priority > MaxPriority, m.GetKeepS() > maxKeepSeconds: // nodes check it before, but a wrong one would stop all replicas
 		return reject(CodeInvalid)
 	case q.isFIFO() && m.Group == "":
 		return reject(CodeGroupMissing)

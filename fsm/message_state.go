@@ -13,6 +13,12 @@ const (
 	delayed = fsmpb.MessageState_DELAYED
 	leased  = fsmpb.MessageState_LEASED
 	dead    = fsmpb.MessageState_DEAD
+
+	// See finished.go.
+	done      = fsmpb.MessageState_DONE
+	cancelled = fsmpb.MessageState_CANCELLED
+	expired   = fsmpb.MessageState_EXPIRED
+	moved     = fsmpb.MessageState_MOVED
 )
 
 // message is the part of a message that changes. It is stored apart from the content, so a receive
@@ -21,7 +27,7 @@ type message struct {
 	number uint64
 	size   uint32             // bytes of the content. A receive limits its response without reading bodies
 	state  fsmpb.MessageState // changed by enter
-	at     int64              // when the lease or delay expires, or when the message died, in ms; 0 while ready
+	at     int64              // when the lease or delay expires, when the message died, or when a finished job is removed, in ms; 0 while ready
 
 	deliveries uint32 // all receives. A receipt must match it
 	attempts   uint32 // like deliveries, but without the receives whose messages were returned without an error
@@ -41,7 +47,27 @@ type message struct {
 
 	unconfirmed bool // it was pushed, and its worker has not renewed the lease (see pushed.go)
 
+	extras
+
 	left *group // that it has just left; nil: none. It is not stored
+}
+
+// extras are the parts of a message that only results, progress and sets use. They exist from level 2.
+type extras struct {
+	set    uint64 // Set.id of the set of which it is a member; 0: none
+	sender uint64 // of a note, which has no content
+	output string // progress of a leased message, small result of a finished job, or the queue that a note names
+	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says
+	flags  finishedFlags
+}
+
+// extrasOf returns the extras of a new message.
+func extrasOf(content *fsmpb.Message) extras {
+	e := extras{set: content.SetId}
+	if content.KeepS != nil {
+		e.keep = *content.KeepS + 1
+	}
+	return e
 }
 
 // hasOrder reports whether a message has a group, a priority or a unique key.
@@ -51,9 +77,9 @@ func (m *message) hasOrder() bool { return m.group != "" || m.priority != 0 || m
 const maxContentRead = 4 << 10
 
 // needsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
-// priority are only stored with the content. To find a message by its ID, that must not be large.
+// priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *message) needsRecord() bool {
-	return m.uniqueKey != "" || m.size > maxContentRead && m.hasOrder()
+	return m.uniqueKey != "" || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
 }
 
 // Bits of the first byte, which also has the state.
@@ -64,12 +90,14 @@ const (
 	keptBit        = 1 << 4
 	unconfirmedBit = 1 << 3 // from level 2
 
-	stateBits = 1<<3 - 1
+	stateBits = 1<<3 - 1 // if all are set, the state and the extras come before the priority. From level 2
 )
 
 func (m *message) encode() []byte {
-	b := make([]byte, 1, 24+len(m.worker))
-	b[0] = byte(m.state)
+	b, hasExtras := make([]byte, 1, 40+len(m.worker)+len(m.output)), m.extras != extras{} || m.state > dead
+	if b[0] = byte(m.state); hasExtras {
+		b[0] = stateBits
+	}
 	if m.failed {
 		b[0] |= failedBit
 	}
@@ -84,6 +112,12 @@ func (m *message) encode() []byte {
 		uint64(m.since - m.received), // 0 for most messages, which is one byte
 	} {
 		b = binary.AppendUvarint(b, v)
+	}
+	if hasExtras {
+		for _, v := range [...]uint64{uint64(m.state), uint64(m.flags), uint64(m.keep), m.set, m.sender} {
+			b = binary.AppendUvarint(b, v)
+		}
+		b = appendText(b, m.output)
 	}
 	if m.hasOrder() {
 		b[0] |= orderBit
@@ -110,26 +144,44 @@ func cutText(b []byte) (text string, rest []byte, ok bool) {
 	return string(b[n : n+int(size)]), b[n+int(size):], true
 }
 
+// cutNumbers fills numbers from the beginning of b, and returns the rest.
+func cutNumbers(b []byte, numbers []uint64) (rest []byte, ok bool) {
+	for i := range numbers {
+		v, n := binary.Uvarint(b)
+		if n <= 0 {
+			return nil, false
+		}
+		numbers[i], b = v, b[n:]
+	}
+	return b, true
+}
+
 // decodeMessage reads what encode wrote. It returns false if b is damaged.
 func decodeMessage(number uint64, b []byte) (m message, ok bool) {
 	if len(b) == 0 {
 		return m, false
 	}
 	bits := b[0]
-	b = b[1:]
 	var fields [7]uint64
-	for i := range fields {
-		v, n := binary.Uvarint(b)
-		if n <= 0 {
-			return m, false
-		}
-		fields[i], b = v, b[n:]
+	if b, ok = cutNumbers(b[1:], fields[:]); !ok {
+		return m, false
 	}
 	m = message{
 		number: number, size: uint32(fields[0]), state: fsmpb.MessageState(bits & stateBits), at: int64(fields[1]),
 		deliveries: uint32(fields[2]), attempts: uint32(fields[3]),
 		first: int64(fields[4]), received: int64(fields[5]), since: int64(fields[5] + fields[6]),
 		stored: true, failed: bits&failedBit != 0, kept: bits&keptBit != 0, unconfirmed: bits&unconfirmedBit != 0,
+	}
+	highest := dead
+	if bits&stateBits == stateBits {
+		if b, ok = cutNumbers(b, fields[:5]); !ok {
+			return m, false
+		}
+		m.state, highest = fsmpb.MessageState(min(fields[0], 0xff)), moved
+		m.extras = extras{flags: finishedFlags(fields[1]), keep: uint32(fields[2]), set: fields[3], sender: fields[4]}
+		if m.output, b, ok = cutText(b); !ok {
+			return m, false
+		}
 	}
 	if bits&orderBit != 0 {
 		if len(b) == 0 {
@@ -149,12 +201,18 @@ func decodeMessage(number uint64, b []byte) (m message, ok bool) {
 		}
 	}
 	m.worker = string(b)
-	return m, m.state <= dead
+	return m, m.state <= highest
 }
 
-// stored reads the state of a message. It returns false if the message does not exist, or if it is
+// stored reads the state of a message. It returns false if the message does not exist, if it is finished, or if it is
 // ready and was never received or delayed.
 func (s *state) stored(q *queue, number uint64) (message, bool) {
+	m, ok := s.storedOrFinished(q, number)
+	return m, ok && m.state <= dead
+}
+
+// storedOrFinished is stored, but it also finds finished jobs and notes.
+func (s *state) storedOrFinished(q *queue, number uint64) (message, bool) {
 	key := store.StateKey(q.rec.Id, number)
 	value, ok := s.batch.Get(key)
 	if !ok {
@@ -179,9 +237,19 @@ func (s *state) listed(q *queue, number uint64) message {
 // readyMessage is an item of the ready messages of a group.
 type readyMessage struct {
 	number   uint64
+	set      uint64 // as in extras, unless it is stored
 	size     uint32
+	keep     uint32 // likewise
 	priority int8
 	stored   bool // as in message
+}
+
+func (m *message) ready() readyMessage {
+	r := readyMessage{number: m.number, size: m.size, priority: m.priority, stored: m.stored}
+	if !m.stored {
+		r.set, r.keep = m.set, m.keep
+	}
+	return r
 }
 
 func readyBefore(a, b readyMessage) bool {
@@ -193,16 +261,25 @@ func (r readyMessage) encode() []byte {
 	if r.stored {
 		v |= 1
 	}
-	return binary.AppendUvarint(make([]byte, 0, 4), v)
+	if r.set == 0 && r.keep == 0 {
+		return binary.AppendUvarint(make([]byte, 0, 4), v)
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(make([]byte, 0, 12), v), r.set), uint64(r.keep))
 }
 
 // readyMessage reads an item under store.ReadyKey.
 func (s *state) readyMessage(key, value []byte) readyMessage {
-	v, n := binary.Uvarint(value)
-	if n <= 0 {
+	var v [3]uint64
+	rest, ok := cutNumbers(value, v[:1])
+	if len(rest) > 0 {
+		_, ok = cutNumbers(rest, v[1:])
+	}
+	if !ok {
 		s.corrupt(fmt.Errorf("ready message under %q is damaged", string(key)))
 	}
-	return readyMessage{number: store.Number(key), size: uint32(v >> 1), priority: store.ReadyPriority(key), stored: v&1 == 1}
+	return readyMessage{
+		number: store.Number(key), size: uint32(v[0] >> 1), priority: store.ReadyPriority(key), stored: v[0]&1 == 1, set: v[1], keep: uint32(v[2]),
+	}
 }
 
 // moment is an item of the delayed or of the leased messages of a queue.

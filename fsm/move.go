@@ -74,6 +74,11 @@ func moveCost(m *message) int { return max(int(m.size), maxMovedBytes/maxMoved) 
 // move takes a message that has left its old state to another queue, with its content and failures.
 func (s *state) move(from, to *queue, m *message) {
 	s.moved += moveCost(m)
+	if to.rec.Finished.GetNotes() > 0 { // it may have been there before
+		if note, ok := s.storedOrFinished(to, m.number); ok {
+			s.removeFinished(to, note.finishedJob())
+		}
+	}
 	s.rename(store.MessageKey(from.rec.Id, m.number), store.MessageKey(to.rec.Id, m.number))
 	s.moveRetention(from, to, m)
 	if m.failed {
@@ -83,6 +88,24 @@ func (s *state) move(from, to *queue, m *message) {
 		s.batch.Delete(store.StateKey(from.rec.Id, m.number))
 		m.stored = false // enter stores the state in the new queue
 	}
+}
+
+// leaveNote records where a kept job has moved, so that callers can go on waiting for it. note is the job before its move. From now on,
+// it is kept for the same time in every queue.
+func (s *state) leaveNote(from, to *queue, m *message, note message, died bool) {
+	keep := keepOf(from.rec, m)
+	if keep == 0 {
+		return
+	}
+	m.keep, note.sender = keep+1, s.content(to, m.number).Sender
+	if note.failed = note.failed && died; note.failed { // the dead-letter queue may delete it
+		failures, _ := s.batch.Get(store.FailuresKey(to.rec.Id, m.number))
+		s.batch.Add(store.FailuresKey(from.rec.Id, m.number), bytes.Clone(failures))
+	}
+	if died {
+		note.flags = diedHere
+	}
+	s.keepFinished(from, note, moved, to.rec.Name)
 }
 
 // isDeadLetter reports whether a message that was in q is in its dead-letter queue now. Without this, a

@@ -14,7 +14,7 @@ import (
 // page collects the messages for one response to PeekMessages.
 type page struct {
 	v      *View
-	queue  uint64
+	queue  *fsmpb.Queue
 	query  *fsmpb.PeekMessages
 	result *fsmpb.PeekResult
 
@@ -24,67 +24,91 @@ type page struct {
 	size     int // bytes of the result
 }
 
-// peek returns one message, or a page of those that match a filter. Dead messages come first, then
-// leased, delayed and ready ones.
+// peek returns one message, or a page of those that match a filter.
 func (v *View) peek(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
+	if isSingle(c) {
+		return v.peekOne(by, c)
+	}
 	v.freeze() // all records must match
 	q, err := v.queueFor(by, fsmpb.Verb_RECEIVE, c.Queue)
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	number, err := v.numberOf(q, c)
-	if err != nil {
-		return &fsmpb.QueryResult{Error: err}
-	}
-	p := &page{v: v, queue: q.Id, query: c, result: &fsmpb.PeekResult{}, last: c.After}
-	if number == 0 {
-		p.fill()
-	} else if m := p.find(number); m != nil {
-		p.result.Messages = append(p.result.Messages, m)
-	} else {
-		return &fsmpb.QueryResult{Error: reject(CodeMessageNotFound)}
-	}
+	p := &page{v: v, queue: q, query: c, result: &fsmpb.PeekResult{}, last: c.After}
+	p.fill()
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: p.result}}
+}
+
+// listsOf returns the lists with the messages that a filter can match, in the order of a peek. Finished jobs match only a filter that
+// names their state.
+func listsOf(f *fsmpb.MessageFilter) []fsmpb.MessageState {
+	switch {
+	case f == nil || f.State == nil:
+		return []fsmpb.MessageState{dead, leased, delayed, ready}
+	case isFinished(*f.State):
+		return []fsmpb.MessageState{finishedLine}
+	case *f.State >= ready && *f.State <= dead:
+		return []fsmpb.MessageState{*f.State}
+	}
+	return nil
+}
+
+// hasState reports whether a message in this state can match a filter.
+func hasState(f *fsmpb.MessageFilter, state fsmpb.MessageState) bool {
+	if f == nil || f.State == nil {
+		return state <= dead
+	}
+	return *f.State == state || *f.State == fsmpb.MessageState_FINISHED && isFinished(state)
+}
+
+// isListed reports whether an item of a list has the state of the filter. Only the list of finished jobs has several states.
+func (p *page) isListed(list fsmpb.MessageState, value []byte) bool {
+	return list != finishedLine || len(value) > 0 && hasState(p.query.Filter, finishedFlags(value[0]).state())
 }
 
 // fill examines the messages after the position of the query until the page is full.
 func (p *page) fill() {
-	first, after := dead, p.query.After
-	if after != nil {
-		first = min(after.State, dead)
-	}
-	for state := first; state >= ready && p.result.Next == nil; state-- {
-		if wanted := p.query.Filter; wanted == nil || wanted.State == nil || *wanted.State == state {
-			p.scan(state, after)
+	after := p.query.After
+	for _, list := range listsOf(p.query.Filter) {
+		switch {
+		case p.result.Next != nil, after != nil && after.State < list:
+		case after.GetState() == list:
+			p.scan(list, after)
+		default:
+			p.scan(list, nil)
 		}
-		after = nil
 	}
 }
 
 // scan examines the messages in one state. Ready messages come in the order of delivery, but one group after
-// the other. Delayed and leased ones come by the end of their delay or lease, and dead ones from newest to
-// oldest.
+// the other. Delayed and leased ones come by the end of their delay or lease, and dead and finished ones from
+// newest to oldest.
 func (p *page) scan(state fsmpb.MessageState, after *fsmpb.PeekPosition) {
-	examine := func(key, _ []byte) bool {
+	examine := func(key, value []byte) bool {
 		at := &fsmpb.PeekPosition{State: state, Number: store.Number(key)}
 		if state == ready {
 			at.Group, at.Priority = store.ReadyGroup(key), int32(store.ReadyPriority(key))
 		} else {
 			at.AtMs = store.TimelineTime(key)
 		}
-		return p.examine(at)
+		if state == finishedLine {
+			at.UntilMs = store.SecondTime(key)
+		}
+		return p.examine(at, p.isListed(state, value))
 	}
 	lower, upper := p.bounds(state)
 	switch {
 	case after == nil:
+	case state == finishedLine:
+		upper = store.FinishedKey(p.queue.Id, byte(state), after.AtMs, after.UntilMs, after.Number)
 	case state == dead:
-		upper = store.TimelineKey(p.queue, byte(state), after.AtMs, after.Number)
+		upper = store.TimelineKey(p.queue.Id, byte(state), after.AtMs, after.Number)
 	case state == ready:
-		lower = append(store.ReadyKey(p.queue, after.Group, int8(after.Priority), after.Number), 0)
+		lower = append(store.ReadyKey(p.queue.Id, after.Group, int8(after.Priority), after.Number), 0)
 	default:
-		lower = append(store.TimelineKey(p.queue, byte(state), after.AtMs, after.Number), 0)
+		lower = append(store.TimelineKey(p.queue.Id, byte(state), after.AtMs, after.Number), 0)
 	}
-	if state == dead {
+	if state >= dead {
 		p.v.r.ScanBack(lower, upper, examine)
 	} else {
 		p.v.r.Scan(lower, upper, examine)
@@ -96,20 +120,23 @@ func (p *page) scan(state fsmpb.MessageState, after *fsmpb.PeekPosition) {
 func (p *page) bounds(state fsmpb.MessageState) (lower, upper []byte) {
 	switch group := p.query.Filter.GetGroup(); {
 	case state != ready:
-		return store.Timeline(p.queue, byte(state))
+		return store.Timeline(p.queue.Id, byte(state))
 	case group != "":
-		return store.ReadyAfter(p.queue, hashOfGroup(group), MaxPriority, 0)
+		return store.ReadyAfter(p.queue.Id, hashOfGroup(group), MaxPriority, 0)
 	}
-	return store.Ready(p.queue)
+	return store.Ready(p.queue.Id)
 }
 
 // examine adds a message to the page if it matches. It returns false if the page is full.
-func (p *page) examine(at *fsmpb.PeekPosition) bool {
+func (p *page) examine(at *fsmpb.PeekPosition, hasState bool) bool {
 	if len(p.result.Messages) >= int(p.query.Limit) || p.examined == MaxPeekExamined || p.read >= maxPeekBytes {
 		p.result.Next = p.last
 		return false
 	}
-	p.examined++
+	if p.examined++; !hasState {
+		p.last = at
+		return true
+	}
 	if m := p.find(at.Number); m != nil {
 		size := proto.Size(m)
 		if p.size > 0 && p.size+size > MaxReceiveBytes {
@@ -130,23 +157,24 @@ func (p *page) find(number uint64) *fsmpb.PeekedMessage {
 	if !ok {
 		return nil
 	}
-	content := p.v.Message(p.queue, number)
+	content := p.v.Message(p.queue.Id, number)
 	p.read += len(content.GetContent())
 	if content == nil || !p.matches(content) {
 		return nil
 	}
-	return peeked(&m, content, failures)
+	return p.v.peeked(p.queue, &m, content, failures)
 }
 
 // attempted returns the changing part of a message, and whether it matches the filter.
 func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, ok bool) {
-	m, f := p.v.messageState(p.queue, number), p.query.Filter
-	other := m.state != ready && f.GetGroup() != "" && f.GetGroup() != m.group
+	m, f := p.v.messageState(p.queue.Id, number), p.query.Filter
+	other := m.state != ready && f.GetGroup() != "" && f.GetGroup() != m.group ||
+		m.stored && f.GetOpenIn() != 0 && (m.set != f.GetOpenIn() || m.state >= dead)
 	if other || m.attempts < f.GetMinAttempts() || f.GetWorker() != "" && f.GetWorker() != m.worker {
 		return m, nil, false
 	}
 	if m.failed {
-		failures = get(p.v, store.FailuresKey(p.queue, number), &fsmpb.Failures{}).GetFailures()
+		failures = get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
 	matches := f.GetError() == "" || len(failures) > 0 && strings.HasPrefix(failures[len(failures)-1].Error, f.GetError())
 	return m, failures, matches
@@ -156,6 +184,9 @@ func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, o
 func (p *page) matches(m *fsmpb.Message) bool {
 	f := p.query.Filter
 	if f.GetSentBeforeMs() != 0 && m.SentMs >= f.GetSentBeforeMs() {
+		return false
+	}
+	if f.GetSet() != "" && f.GetSet() != m.Set || f.GetOpenIn() != 0 && f.GetOpenIn() != m.SetId {
 		return false
 	}
 	if f.GetText() == "" && len(f.GetAttributes()) == 0 {
@@ -180,17 +211,27 @@ func hasValue(a, wanted *fsmpb.Attribute) bool {
 		a.GetStringValue() == wanted.GetStringValue() && string(a.GetBinaryValue()) == string(wanted.GetBinaryValue())
 }
 
-func peeked(m *message, content *fsmpb.Message, failures []*fsmpb.Failure) *fsmpb.PeekedMessage {
+func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failures []*fsmpb.Failure) *fsmpb.PeekedMessage {
+	if !m.stored {
+		m.extras = extrasOf(content)
+	}
 	p := &fsmpb.PeekedMessage{
 		Number: m.number, Message: content, State: m.state, SinceMs: m.since, Attempts: m.attempts, Failures: failures, Source: m.source,
+		KeepS: keepOf(q, m),
 	}
 	switch m.state {
 	case delayed:
 		p.UntilMs = m.at
 	case leased:
-		p.UntilMs, p.Worker = m.at, m.worker
+		p.UntilMs, p.Worker, p.Progress = m.at, m.worker, m.output
 		if p.SinceMs = m.received; m.since > m.received {
 			p.RenewedMs = m.since
+		}
+	case done, cancelled, expired:
+		p.UntilMs, p.Worker, p.ReceivedMs, p.Result = m.at, m.worker, m.received, m.output
+		if m.flags&largeResult != 0 {
+			result, _ := v.get(store.OutputKey(q.Id, m.number))
+			p.Result = string(result)
 		}
 	}
 	if p.SinceMs == 0 {

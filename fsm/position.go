@@ -11,13 +11,16 @@ import (
 // delayed, leased and dead messages. Only enter, leave and deleteMessages change these lists.
 
 // push stores a new message, which is ready at once or after a delay. Its key is free, or empty. sender is the ID of a user or an
-// API key.
-func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string) {
-	m := message{number: s.nextNumber, size: uint32(len(n.Content)), group: n.Group, priority: int8(n.Priority)}
+// API key. joined is its set, or nil.
+func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string, joined *set) {
+	content := &fsmpb.Message{SentMs: s.now, Content: n.Content, Group: n.Group, Key: key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS}
+	if joined != nil {
+		content.Set, content.SetId = joined.rec.Name, joined.rec.Id
+		s.join(joined, q)
+	}
+	m := readySinceSent(s.nextNumber, content)
 	s.nextNumber++
-	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(&fsmpb.Message{
-		SentMs: s.now, Content: n.Content, Group: n.Group, Key: key, Priority: n.Priority, Sender: sender,
-	}))
+	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
 	if key != "" {
 		s.takeKey(q, &m, key)
 	}
@@ -89,12 +92,29 @@ func (s *state) leave(q *queue, m *message) {
 	}
 }
 
-// delete deletes a message with everything that is stored about it.
-func (s *state) delete(q *queue, m *message) {
+// finish ends a message as done, cancelled or expired. If it is kept, it becomes a finished job with this result.
+func (s *state) finish(q *queue, m *message, how fsmpb.MessageState, result string) {
+	s.memberEnds(q, m, how)
+	if keepOf(q.rec, m) == 0 {
+		s.delete(q, m)
+		return
+	}
+	s.unlist(q, m)
+	s.keepFinished(q, *m, how, result)
+}
+
+// unlist removes a message from all lists, and frees its unique key.
+func (s *state) unlist(q *queue, m *message) {
 	s.leave(q, m)
 	if m.source != "" && q.isFIFO() {
 		s.forgetRestart(q, m.number, s.content(q, m.number))
 	}
+	s.freeUnique(q, m)
+}
+
+// delete deletes a message with everything that is stored about it. The caller counts it for its set.
+func (s *state) delete(q *queue, m *message) {
+	s.unlist(q, m)
 	s.batch.Delete(store.MessageKey(q.rec.Id, m.number))
 	if m.stored {
 		s.batch.Delete(store.StateKey(q.rec.Id, m.number))
@@ -102,10 +122,9 @@ func (s *state) delete(q *queue, m *message) {
 	if m.failed {
 		s.batch.Delete(store.FailuresKey(q.rec.Id, m.number))
 	}
-	s.freeUnique(q, m)
 }
 
-// deleteMessages deletes all messages of a queue and frees its deduplication keys. If there are many, it
+// deleteMessages deletes all messages and finished jobs of a queue and frees its deduplication keys. If there are many, it
 // reads none of them, so its cost does not depend on their number.
 func (s *state) deleteMessages(q *queue) {
 	s.touch(q)
@@ -114,7 +133,10 @@ func (s *state) deleteMessages(q *queue) {
 	s.unschedule(q, store.DueKey)
 	s.unschedule(q, store.DueRetention)
 	q.rec.ExpireLow = s.nextNumber // none of the deleted messages must be found
-	if q.length()+q.rec.Keys <= maxSingleDeletes {
+	s.cancelMembers(q)
+	s.changes.All = true
+	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= maxSingleDeletes
+	if s.deleteFinished(q, few); few {
 		for _, m := range s.messages(q) {
 			s.delete(q, &m)
 		}
@@ -188,13 +210,13 @@ func (s *state) messageOf(q *queue, g *group, r readyMessage) message {
 	if r.stored {
 		return s.listed(q, r.number)
 	}
-	return message{number: r.number, size: r.size, priority: r.priority, group: g.rec.Name}
+	return message{number: r.number, size: r.size, priority: r.priority, group: g.rec.Name, extras: extras{set: r.set, keep: r.keep}}
 }
 
-// find returns a message in any state.
+// find returns a message in any state, unless it is finished.
 func (s *state) find(q *queue, number uint64) (message, bool) {
-	if m, ok := s.stored(q, number); ok {
-		return m, true
+	if m, ok := s.storedOrFinished(q, number); ok {
+		return m, m.state <= dead
 	}
 	key := store.ReadyKey(q.rec.Id, 0, 0, number)
 	if value, ok := s.batch.Get(key); ok {
@@ -220,5 +242,5 @@ func (s *state) content(q *queue, number uint64) *fsmpb.Message {
 
 // readySinceSent returns a message without a record of its state.
 func readySinceSent(number uint64, m *fsmpb.Message) message {
-	return message{number: number, size: uint32(len(m.Content)), group: m.Group, priority: int8(m.Priority)}
+	return message{number: number, size: uint32(len(m.Content)), group: m.Group, priority: int8(m.Priority), extras: extrasOf(m)}
 }

@@ -45,7 +45,7 @@ func (v *View) checkLeases(by *caller, c *fsmpb.CheckLeases) *fsmpb.QueryResult 
 	for i, r := range c.Receipts {
 		value, _ := v.get(store.StateKey(q.Id, r.Number))
 		m, ok := decodeMessage(r.Number, value)
-		if !ok || r.Queue != q.Id || m.deliveries != r.Delivery || m.received == 0 || m.state != leased && q.Settings.GetFifo() != 0 {
+		if !ok || m.state > dead || r.Queue != q.Id || m.deliveries != r.Delivery || m.received == 0 || m.state != leased && q.Settings.GetFifo() != 0 {
 			lost.Positions = append(lost.Positions, uint32(i))
 		}
 	}

@@ -19,6 +19,8 @@ type queue struct {
 	dirty   bool           // the record must be written at the end of the batch
 	counted int            // capacity of the windows that state.windowItems includes
 
+	finished, early window[finishedJob] // see finished.go
+
 	deliverable int64 // after the last batch (see order.go)
 
 	groups        map[uint64]*group            // by hash. Those that were used recently
@@ -52,6 +54,8 @@ func (s *state) cacheQueue(rec *fsmpb.Queue) *queue {
 	q.delayed = newWindow(s.windowMax, momentBefore, false)
 	q.leased = newWindow(s.windowMax, momentBefore, false)
 	q.keys = newWindow(s.windowMax, momentBefore, false)
+	q.finished = newWindow(s.windowMax, finishedBefore, false)
+	q.early = newWindow(s.windowMax, expiresBefore, false)
 	q.dropWindows(s.now)
 	s.queues[rec.Name], s.byID[rec.Id] = q, q
 	return q
@@ -62,6 +66,7 @@ func (q *queue) dropWindows(now int64) {
 	q.ready.drop(readyMessage{priority: int8(q.rec.Plain.Priority), number: q.rec.Plain.Low})
 	q.ready.complete = q.rec.Plain.Ready == 0
 	q.forgetGroups()
+	q.dropFinishedWindows()
 	for _, state := range [...]fsmpb.MessageState{delayed, leased, taken} {
 		start := *q.due(store.DueKind(state))
 		if start <= now { // the queue has more to do than one turn
@@ -75,6 +80,7 @@ func (q *queue) dropWindows(now int64) {
 // windowItems returns the capacity of all windows.
 func (q *queue) windowItems() int {
 	n := q.ready.capacity() + q.delayed.capacity() + q.leased.capacity() + q.keys.capacity() + len(q.groups)*groupCost + len(q.records)*recordCost
+	n += q.finished.capacity() + q.early.capacity()
 	for _, w := range q.turns {
 		n += w.capacity()
 	}
@@ -179,6 +185,12 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 		s.retentionChanged(q)
 	}
 	s.awaitRate(q)
+	if q.hasTooManyFinished() {
+		s.schedule(q, store.DueFinished, s.now)
+	}
+	if next.GetKeepFinishedS() < before.GetKeepFinishedS() {
+		s.changes.All = true // waits for jobs that are no longer kept
+	}
 	return queueResult(q)
 }
 
@@ -218,6 +230,7 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 		Name: rec.Name, Settings: rec.Settings,
 		Ready: rec.Ready, Leased: rec.Leased, Delayed: rec.Delayed, Dead: rec.Dead,
 		CreatedMs: rec.CreatedMs, ModifiedMs: rec.ModifiedMs, Expired: rec.Expired,
+		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(),
 	}
 }
 

@@ -21,7 +21,7 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 	s.touch(q)
 	s.unschedule(q, store.DueRetention)
 	retention := int64(q.rec.Settings.GetRetentionS()) * 1000
-	var expired []message
+	var old []message
 	next := int64(0)
 	_, upper := store.Messages(q.rec.Id)
 	s.batch.Scan(store.MessageKey(q.rec.Id, q.rec.ExpireLow), upper, func(key, value []byte) bool {
@@ -35,12 +35,12 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 			return false
 		}
 		if q.rec.ExpireLow = store.Number(key) + 1; m.DeadLetterMs == 0 {
-			expired = append(expired, readySinceSent(store.Number(key), m))
+			old = append(old, readySinceSent(store.Number(key), m))
 		}
 		handled += 1 + len(m.Content)*maxDuePerEntry/maxExpiredBytes
 		return true
 	})
-	for _, m := range expired {
+	for _, m := range old {
 		s.expireMessage(q, m)
 	}
 	if next != 0 {
@@ -72,11 +72,11 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 
 // expireMessage deletes a message at the end of its retention, unless it never expires.
 func (s *state) expireMessage(q *queue, m message) {
-	if known, ok := s.stored(q, m.number); ok {
+	if known, ok := s.storedOrFinished(q, m.number); ok {
 		m = known
 	}
-	if m.state != dead && !m.kept {
-		s.delete(q, &m)
+	if m.state < dead && !m.kept {
+		s.finish(q, &m, expired, "")
 		q.rec.Expired++
 	}
 }

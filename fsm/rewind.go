@@ -45,6 +45,7 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	r.records(&fsmpb.AuditRecord{})(store.AuditAfter(0))
 	r.records(&fsmpb.Scope{})(store.Scopes())
 	r.records(&fsmpb.ClientSession{})(store.Clients())
+	r.records(&fsmpb.Set{})(store.SetsAfter(""))
 	r.records(&fsmpb.Queue{})(store.Queues())
 	for _, id := range slices.Sorted(maps.Keys(s.scopes)) {
 		r.records(&fsmpb.StoredResults{})(store.Results(id))
@@ -157,18 +158,28 @@ func (r *rewind) messages(q *queue) {
 		if !ok {
 			r.f.fatal(fmt.Errorf("message state under %q is damaged", key))
 		}
-		at := m.at
+		at, before := m.at, m.finishedJob()
 		// A deadline from before the jump is right. But in a FIFO queue, later messages must not overtake it.
-		if m.since > r.to || q.isFIFO() {
+		if m.since > r.to || q.isFIFO() || m.state > dead {
 			m.at = r.time(at)
 		}
 		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
 		r.set(key, m.encode())
-		if m.state != ready {
+		if m.state > dead {
+			r.finished(id, before, m.finishedJob())
+		} else if m.state != ready {
 			r.move(store.TimelineKey(id, byte(m.state), at, m.number), store.TimelineKey(id, byte(m.state), m.at, m.number), nil)
 		}
 		return true
 	})
+}
+
+// finished rewrites the items of a finished job in its timelines.
+func (r *rewind) finished(queue uint64, from, to finishedJob) {
+	for _, line := range from.lines() {
+		r.f.state.batch.Delete(from.key(queue, line))
+		r.set(to.key(queue, line), to.value())
+	}
 }
 
 // keys rewinds the deduplication keys of a queue and their timeline.

@@ -144,7 +144,7 @@ func (s *state) sendScheduled(by *caller, r *fsmpb.Schedule) *fsmpb.Result {
 	if q == nil {
 		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeScheduleNoQueue, Queue: r.Queue}}
 	}
-	result := s.send(by, q, []*fsmpb.NewMessage{r.Message})
+	result := s.send(by, q, []*fsmpb.NewMessage{r.Message}, nil)
 	if err := sendError(result.GetSend()); err != nil {
 		return &fsmpb.Result{Error: err}
 	}

@@ -17,6 +17,7 @@ type QueueSetting struct {
 	Seconds bool   // the unit; the names of the protobuf fields then end in _s
 	Switch  bool   // true or false in the API, 1 or 0 here
 	Fixed   bool   // only a new queue can have it
+	Implied bool   // the default is stored as 0, so that new queues work below the level of the setting
 	Min     int64
 	Max     int64
 	Default int64 // of a new queue
@@ -42,6 +43,8 @@ var QueueSettings = []QueueSetting{
 	{Name: "deduplication_window", Seconds: true, Max: 7 * 24 * 3_600, Default: 300}, // 0: while the message exists
 	{Name: "deduplicate_content", Switch: true, Max: 1},
 	{Name: "deduplicate_per_group", Switch: true, Max: 1},
+	{Name: "keep_finished", Seconds: true, Max: maxKeepSeconds}, // 0: finished jobs are deleted at once
+	{Name: "max_finished", Implied: true, Min: 1, Max: 100_000_000, Default: defaultMaxFinished},
 }
 
 const maxRetryDelay = 24 * 3_600 // seconds
@@ -59,6 +62,9 @@ func QueueSettingOf(name string) QueueSetting {
 // Put stores a value in a message of type QueueSettings or UpdateQueue.
 func (s QueueSetting) Put(m proto.Message, value int64) {
 	field := s.field(m)
+	if s.Implied && value == s.Default {
+		value = 0
+	}
 	if field.Kind() == protoreflect.Uint32Kind {
 		m.ProtoReflect().Set(field, protoreflect.ValueOfUint32(uint32(value)))
 		return
@@ -68,7 +74,11 @@ func (s QueueSetting) Put(m proto.Message, value int64) {
 
 // Of returns the value in a message of type QueueSettings.
 func (s QueueSetting) Of(m *fsmpb.QueueSettings) int64 {
-	return int64(m.ProtoReflect().Get(s.field(m)).Uint())
+	value := int64(m.ProtoReflect().Get(s.field(m)).Uint())
+	if s.Implied && value == 0 {
+		return s.Default
+	}
+	return value
 }
 
 func (s QueueSetting) field(m proto.Message) protoreflect.FieldDescriptor {

@@ -45,6 +45,10 @@ type state struct {
 
 	schedules []*fsmpb.Schedule // by name, without their messages
 
+	sets    sets
+	changes Changes // of the current batch
+	kept    uint64  // finished jobs of all queues
+
 	tasksChanged, schedulesChanged bool // since they were published
 
 	scopes   map[uint64]*scope      // lists of stored results
@@ -132,6 +136,9 @@ func load(r scanner, windowMax int) (*state, error) {
 	if err := s.loadSchedules(r); err != nil {
 		return nil, err
 	}
+	if err := s.loadSets(r); err != nil {
+		return nil, err
+	}
 	if err := s.loadAudit(r); err != nil {
 		return nil, err
 	}
@@ -161,6 +168,7 @@ func (s *state) loadQueues(r scanner) (err error) {
 			return false
 		}
 		s.cacheQueue(rec)
+		s.kept += rec.Finished.GetCount()
 		return true
 	})
 	return err
@@ -185,6 +193,7 @@ func (s *state) flush() {
 	s.dirty = s.dirty[:0]
 	s.flushScopes()
 	s.flushClients()
+	s.flushSets()
 	v := make([]byte, 0, 40)
 	v = binary.BigEndian.AppendUint64(v, uint64(s.now))
 	v = binary.BigEndian.AppendUint64(v, s.nextID)

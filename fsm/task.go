@@ -33,21 +33,43 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 			return &fsmpb.Result{Error: otherOrder(to)}
 		}
 	}
-	if s.taskOf(q) != nil {
-		return rejected(CodeTaskRunning)
+	if c.Return != nil && isFinished(c.Filter.GetState()) { // nodes reject it
+		return rejected(CodeInvalid)
 	}
-	if len(s.tasks) >= MaxTasks {
-		oldest := slices.IndexFunc(s.tasks, ended)
-		if oldest < 0 {
-			return limitReached(CodeTooManyTasks, len(s.tasks), MaxTasks)
+	if err := s.noRoomForTasks(q); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
+	return taskResult(s.startTask(by, q, c))
+}
+
+// noRoomForTasks returns an error unless each of the queues can get a task.
+func (s *state) noRoomForTasks(queues ...*queue) *fsmpb.Error {
+	if slices.ContainsFunc(queues, func(q *queue) bool { return s.taskOf(q) != nil }) {
+		return reject(CodeTaskRunning)
+	}
+	running := 0
+	for _, t := range s.tasks {
+		if !ended(t) {
+			running++
 		}
-		s.removeDue(taskDue(s.tasks[oldest]))
-		s.dropTask(s.tasks[oldest].Id)
+	}
+	if running+len(queues) > MaxTasks {
+		return limitReached(CodeTooManyTasks, running, MaxTasks).Error
+	}
+	return nil
+}
+
+// startTask starts a task for which there is room.
+func (s *state) startTask(by *caller, q *queue, c *fsmpb.CreateTask) *fsmpb.Task {
+	if len(s.tasks) >= MaxTasks {
+		oldest := s.tasks[slices.IndexFunc(s.tasks, ended)]
+		s.removeDue(taskDue(oldest))
+		s.dropTask(oldest.Id)
 	}
 	t := &fsmpb.Task{Id: s.newID(), Create: c, Queue: q.rec.Id, CreatedMs: s.now, CreatedBy: by.name, End: s.nextNumber}
 	s.tasks = append(s.tasks, t)
 	s.saveTask(t)
-	return taskResult(t)
+	return t
 }
 
 // applyStepTask handles messages until the task has reached its rate or this entry a limit. It has no
@@ -74,13 +96,10 @@ func (s *state) applyStepTask(c *fsmpb.StepTask) *fsmpb.Result {
 func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 	q, size := s.byID[t.Queue], 0
 	for _, number := range numbers {
-		m, err := s.named(q, &fsmpb.Receipt{Number: number})
+		m, err := s.ofTask(q, number, t.Create.Filter)
 		size += int(m.size)
 		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(MaxTaskBytes, int(m.size)) {
 			return false
-		}
-		if state := t.Create.Filter.State; err == nil && state != nil && *state != m.state {
-			err = reject(CodeMessageNotFound)
 		}
 		if err == nil {
 			err = s.handleMessage(q, &m, t.Create)
@@ -104,6 +123,15 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 	return true
 }
 
+// ofTask finds a message. It returns an error if the message has left the state of the filter.
+func (s *state) ofTask(q *queue, number uint64, f *fsmpb.MessageFilter) (message, *fsmpb.Error) {
+	m, ok := s.find(q, number)
+	if !ok && !isFinished(m.state) || !hasState(f, m.state) {
+		return m, reject(CodeMessageNotFound)
+	}
+	return m, nil
+}
+
 // taskErrorLevel is the level of Task.error. Below it, a task skips every message that cannot move.
 const taskErrorLevel = 2
 
@@ -121,8 +149,12 @@ func (s *state) stops(t *fsmpb.Task, err *fsmpb.Error) bool {
 // handleMessage returns a message, or deletes it if the task has no return.
 func (s *state) handleMessage(q *queue, m *message, c *fsmpb.CreateTask) *fsmpb.Error {
 	r := c.Return
-	if r == nil {
-		s.delete(q, m)
+	switch {
+	case isFinished(m.state):
+		s.removeFinished(q, m.finishedJob())
+		return nil
+	case r == nil:
+		s.finish(q, m, cancelled, "")
 		return nil
 	}
 	if c.MustMove && r.Queue == "" && !r.Dead && s.similar(q, m.source) == nil {

@@ -26,17 +26,15 @@ type found struct {
 func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64, count uint64) {
 	v := f.View()
 	defer v.Close()
-	w := &found{page: page{v: v, queue: t.Queue, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}
-	add := func(key, _ []byte) bool {
-		w.add(store.Number(key))
-		return ctx.Err() == nil
-	}
-	for state := ready; state <= dead; state++ {
-		if wanted := t.Create.Filter.State; wanted != nil && *wanted != state {
-			continue
-		}
-		lower, upper := w.page.bounds(state)
-		v.scan(lower, upper, add)
+	w := &found{page: page{v: v, queue: &fsmpb.Queue{Id: t.Queue}, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}
+	for _, list := range listsOf(t.Create.Filter) {
+		lower, upper := w.page.bounds(list)
+		v.scan(lower, upper, func(key, value []byte) bool {
+			if w.page.isListed(list, value) {
+				w.add(store.Number(key))
+			}
+			return ctx.Err() == nil
+		})
 	}
 	w.keepLowest()
 	return w.numbers, w.count
@@ -60,15 +58,15 @@ func (w *found) add(number uint64) {
 // these conditions need.
 func (p *page) selects(number uint64) bool {
 	f := p.query.Filter
-	if f.Worker != "" || f.Group != "" || f.Error != "" || f.MinAttempts > 0 {
+	if f.Worker != "" || f.Group != "" || f.Error != "" || f.MinAttempts > 0 || f.OpenIn != 0 {
 		if _, _, ok := p.attempted(number); !ok {
 			return false
 		}
 	}
-	if f.Text == "" && len(f.Attributes) == 0 && f.SentBeforeMs == 0 {
+	if f.Text == "" && len(f.Attributes) == 0 && f.SentBeforeMs == 0 && f.Set == "" && f.OpenIn == 0 {
 		return true
 	}
-	content := p.v.Message(p.queue, number)
+	content := p.v.Message(p.queue.Id, number)
 	return content != nil && p.matches(content)
 }
 

@@ -51,6 +51,10 @@ func (s *state) handleDue(d store.Due) (handled int, more bool) {
 		s.auditDue()
 	case store.DueRetention:
 		return s.messagesExpired(s.byID[d.Owner])
+	case store.DueFinished:
+		return s.finishedDue(s.byID[d.Owner])
+	case store.DueSet:
+		s.setDue(s.sets.byID[d.Owner])
 	case store.DueRate:
 		s.rateDue(s.byID[d.Owner])
 	case store.DueClock: // the new time is the only effect
@@ -152,6 +156,8 @@ func (q *queue) due(kind store.DueKind) *int64 {
 		return &q.rec.KeyDueMs
 	case store.DueRate:
 		return &q.rec.RateDueMs
+	case store.DueFinished:
+		return &q.rec.Finished.DueMs
 	}
 	return &q.rec.DelayDueMs
 }

@@ -167,7 +167,8 @@ func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
 // ReadsMuch reports whether a query can read a large part of the state.
 func ReadsMuch(q *fsmpb.Query) bool {
 	list := q.GetListQueues()
-	return q.GetPeekMessages() != nil || q.GetListGroups() != nil || q.GetListAudit() != nil || q.GetListApiKeys() != nil ||
+	return q.GetPeekMessages() != nil && !isSingle(q.GetPeekMessages()) || q.GetListSets() != nil || q.GetListGroups() != nil ||
+		q.GetListAudit() != nil || q.GetListApiKeys() != nil ||
 		list.GetDeadLetterQueue() != "" || list.GetTag() != nil || list.GetDetails()
 }
 
@@ -231,6 +232,10 @@ func (v *View) answer(by *caller, q *fsmpb.Query) *fsmpb.QueryResult {
 		return v.listTasks(by, op.ListTasks)
 	case *fsmpb.Query_ListSchedules:
 		return v.listSchedules(by, op.ListSchedules)
+	case *fsmpb.Query_ListSets:
+		return v.listSets(by, op.ListSets)
+	case *fsmpb.Query_GetSet:
+		return v.getSet(by, op.GetSet)
 	case *fsmpb.Query_CheckLeases:
 		return v.checkLeases(by, op.CheckLeases)
 	case *fsmpb.Query_CheckPrincipal:

@@ -1426,6 +1426,8 @@ type UpdateQueue struct {
 	Tags                 []*Tag                 `protobuf:"bytes,19,rep,name=tags,proto3" json:"tags,omitempty"` // added to the others. A tag with the same name is replaced
 	RemoveTags           []string               `protobuf:"bytes,20,rep,name=remove_tags,json=removeTags,proto3" json:"remove_tags,omitempty"`
 	SqsAttributes        []*Tag                 `protobuf:"bytes,21,rep,name=sqs_attributes,json=sqsAttributes,proto3" json:"sqs_attributes,omitempty"` // like tags. An empty value removes the attribute
+	KeepFinishedS        *uint32                `protobuf:"varint,22,opt,name=keep_finished_s,json=keepFinishedS,proto3,oneof" json:"keep_finished_s,omitempty"`
+	MaxFinished          *uint64                `protobuf:"varint,23,opt,name=max_finished,json=maxFinished,proto3,oneof" json:"max_finished,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1607,6 +1609,20 @@ func (x *UpdateQueue) GetSqsAttributes() []*Tag {
 	return nil
 }
 
+func (x *UpdateQueue) GetKeepFinishedS() uint32 {
+	if x != nil && x.KeepFinishedS != nil {
+		return *x.KeepFinishedS
+	}
+	return 0
+}
+
+func (x *UpdateQueue) GetMaxFinished() uint64 {
+	if x != nil && x.MaxFinished != nil {
+		return *x.MaxFinished
+	}
+	return 0
+}
+
 type DeleteQueue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -1696,6 +1712,51 @@ func (x *PurgeQueue) GetName() string {
 	return ""
 }
 
+// TrimFinished removes the oldest finished jobs of every queue. The leader proposes it without a principal if disks are low.
+type TrimFinished struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Percent       uint32                 `protobuf:"varint,1,opt,name=percent,proto3" json:"percent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TrimFinished) Reset() {
+	*x = TrimFinished{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TrimFinished) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TrimFinished) ProtoMessage() {}
+
+func (x *TrimFinished) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TrimFinished.ProtoReflect.Descriptor instead.
+func (*TrimFinished) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *TrimFinished) GetPercent() uint32 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
 // CreateTask returns or deletes all messages of a queue that match a filter. The leader carries it out in steps.
 type CreateTask struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1711,7 +1772,7 @@ type CreateTask struct {
 
 func (x *CreateTask) Reset() {
 	*x = CreateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1784,7 @@ func (x *CreateTask) String() string {
 func (*CreateTask) ProtoMessage() {}
 
 func (x *CreateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1797,7 @@ func (x *CreateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTask.ProtoReflect.Descriptor instead.
 func (*CreateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CreateTask) GetQueue() string {
@@ -1795,7 +1856,7 @@ type StepTask struct {
 
 func (x *StepTask) Reset() {
 	*x = StepTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1807,7 +1868,7 @@ func (x *StepTask) String() string {
 func (*StepTask) ProtoMessage() {}
 
 func (x *StepTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1820,7 +1881,7 @@ func (x *StepTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepTask.ProtoReflect.Descriptor instead.
 func (*StepTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StepTask) GetId() uint64 {
@@ -1870,7 +1931,7 @@ type UpdateTask struct {
 
 func (x *UpdateTask) Reset() {
 	*x = UpdateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +1943,7 @@ func (x *UpdateTask) String() string {
 func (*UpdateTask) ProtoMessage() {}
 
 func (x *UpdateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +1956,7 @@ func (x *UpdateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTask.ProtoReflect.Descriptor instead.
 func (*UpdateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *UpdateTask) GetId() uint64 {
@@ -1929,7 +1990,7 @@ type CancelTask struct {
 
 func (x *CancelTask) Reset() {
 	*x = CancelTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2002,7 @@ func (x *CancelTask) String() string {
 func (*CancelTask) ProtoMessage() {}
 
 func (x *CancelTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2015,7 @@ func (x *CancelTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTask.ProtoReflect.Descriptor instead.
 func (*CancelTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CancelTask) GetId() uint64 {
@@ -1976,7 +2037,7 @@ type CreateSchedule struct {
 
 func (x *CreateSchedule) Reset() {
 	*x = CreateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2049,7 @@ func (x *CreateSchedule) String() string {
 func (*CreateSchedule) ProtoMessage() {}
 
 func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2062,7 @@ func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSchedule.ProtoReflect.Descriptor instead.
 func (*CreateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CreateSchedule) GetSchedule() *Schedule {
@@ -2030,7 +2091,7 @@ type UpdateSchedule struct {
 
 func (x *UpdateSchedule) Reset() {
 	*x = UpdateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2103,7 @@ func (x *UpdateSchedule) String() string {
 func (*UpdateSchedule) ProtoMessage() {}
 
 func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2116,7 @@ func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSchedule.ProtoReflect.Descriptor instead.
 func (*UpdateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UpdateSchedule) GetSchedule() *Schedule {
@@ -2081,7 +2142,7 @@ type DeleteSchedule struct {
 
 func (x *DeleteSchedule) Reset() {
 	*x = DeleteSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2154,7 @@ func (x *DeleteSchedule) String() string {
 func (*DeleteSchedule) ProtoMessage() {}
 
 func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2167,7 @@ func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSchedule.ProtoReflect.Descriptor instead.
 func (*DeleteSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DeleteSchedule) GetName() string {
@@ -2128,7 +2189,7 @@ type FireSchedule struct {
 
 func (x *FireSchedule) Reset() {
 	*x = FireSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2201,7 @@ func (x *FireSchedule) String() string {
 func (*FireSchedule) ProtoMessage() {}
 
 func (x *FireSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2214,7 @@ func (x *FireSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireSchedule.ProtoReflect.Descriptor instead.
 func (*FireSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FireSchedule) GetName() string {
@@ -2186,7 +2247,7 @@ type RegisteredSession struct {
 
 func (x *RegisteredSession) Reset() {
 	*x = RegisteredSession{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2259,7 @@ func (x *RegisteredSession) String() string {
 func (*RegisteredSession) ProtoMessage() {}
 
 func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2272,7 @@ func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredSession.ProtoReflect.Descriptor instead.
 func (*RegisteredSession) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RegisteredSession) GetEpoch() uint64 {
@@ -2243,6 +2304,8 @@ type Query struct {
 	//	*Query_ListSchedules
 	//	*Query_FindApiKey
 	//	*Query_CheckLeases
+	//	*Query_ListSets
+	//	*Query_GetSet
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2250,7 +2313,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2262,7 +2325,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2275,7 +2338,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Query) GetPrincipal() *Principal {
@@ -2436,6 +2499,24 @@ func (x *Query) GetCheckLeases() *CheckLeases {
 	return nil
 }
 
+func (x *Query) GetListSets() *ListSets {
+	if x != nil {
+		if x, ok := x.Op.(*Query_ListSets); ok {
+			return x.ListSets
+		}
+	}
+	return nil
+}
+
+func (x *Query) GetGetSet() *GetSet {
+	if x != nil {
+		if x, ok := x.Op.(*Query_GetSet); ok {
+			return x.GetSet
+		}
+	}
+	return nil
+}
+
 type isQuery_Op interface {
 	isQuery_Op()
 }
@@ -2504,6 +2585,14 @@ type Query_CheckLeases struct {
 	CheckLeases *CheckLeases `protobuf:"bytes,25,opt,name=check_leases,json=checkLeases,proto3,oneof"`
 }
 
+type Query_ListSets struct {
+	ListSets *ListSets `protobuf:"bytes,26,opt,name=list_sets,json=listSets,proto3,oneof"`
+}
+
+type Query_GetSet struct {
+	GetSet *GetSet `protobuf:"bytes,27,opt,name=get_set,json=getSet,proto3,oneof"`
+}
+
 func (*Query_GetUser) isQuery_Op() {}
 
 func (*Query_ListQueues) isQuery_Op() {}
@@ -2536,6 +2625,10 @@ func (*Query_FindApiKey) isQuery_Op() {}
 
 func (*Query_CheckLeases) isQuery_Op() {}
 
+func (*Query_ListSets) isQuery_Op() {}
+
+func (*Query_GetSet) isQuery_Op() {}
+
 type GetUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2545,7 +2638,7 @@ type GetUser struct {
 
 func (x *GetUser) Reset() {
 	*x = GetUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2557,7 +2650,7 @@ func (x *GetUser) String() string {
 func (*GetUser) ProtoMessage() {}
 
 func (x *GetUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2570,7 +2663,7 @@ func (x *GetUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUser.ProtoReflect.Descriptor instead.
 func (*GetUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GetUser) GetName() string {
@@ -2591,7 +2684,7 @@ type CheckLeases struct {
 
 func (x *CheckLeases) Reset() {
 	*x = CheckLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2696,7 @@ func (x *CheckLeases) String() string {
 func (*CheckLeases) ProtoMessage() {}
 
 func (x *CheckLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2709,7 @@ func (x *CheckLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckLeases.ProtoReflect.Descriptor instead.
 func (*CheckLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *CheckLeases) GetQueue() string {
@@ -2642,7 +2735,7 @@ type LostLeases struct {
 
 func (x *LostLeases) Reset() {
 	*x = LostLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2747,7 @@ func (x *LostLeases) String() string {
 func (*LostLeases) ProtoMessage() {}
 
 func (x *LostLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2760,7 @@ func (x *LostLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostLeases.ProtoReflect.Descriptor instead.
 func (*LostLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LostLeases) GetPositions() []uint32 {
@@ -2691,7 +2784,7 @@ type ListQueues struct {
 
 func (x *ListQueues) Reset() {
 	*x = ListQueues{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2796,7 @@ func (x *ListQueues) String() string {
 func (*ListQueues) ProtoMessage() {}
 
 func (x *ListQueues) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +2809,7 @@ func (x *ListQueues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueues.ProtoReflect.Descriptor instead.
 func (*ListQueues) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListQueues) GetAfter() string {
@@ -2774,7 +2867,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +2879,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +2892,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListGroups) GetQueue() string {
@@ -2835,7 +2928,7 @@ type ListSchedules struct {
 
 func (x *ListSchedules) Reset() {
 	*x = ListSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +2940,7 @@ func (x *ListSchedules) String() string {
 func (*ListSchedules) ProtoMessage() {}
 
 func (x *ListSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +2953,7 @@ func (x *ListSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedules.ProtoReflect.Descriptor instead.
 func (*ListSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ListSchedules) GetAfter() string {
@@ -2893,7 +2986,7 @@ type GetQueue struct {
 
 func (x *GetQueue) Reset() {
 	*x = GetQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +2998,7 @@ func (x *GetQueue) String() string {
 func (*GetQueue) ProtoMessage() {}
 
 func (x *GetQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3011,7 @@ func (x *GetQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueue.ProtoReflect.Descriptor instead.
 func (*GetQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GetQueue) GetName() string {
@@ -2936,7 +3029,7 @@ type GetKeys struct {
 
 func (x *GetKeys) Reset() {
 	*x = GetKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3041,7 @@ func (x *GetKeys) String() string {
 func (*GetKeys) ProtoMessage() {}
 
 func (x *GetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3054,7 @@ func (x *GetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetKeys.ProtoReflect.Descriptor instead.
 func (*GetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
 }
 
 // CheckBackup returns the last applied entry if the principal may download a backup.
@@ -2973,7 +3066,7 @@ type CheckBackup struct {
 
 func (x *CheckBackup) Reset() {
 	*x = CheckBackup{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2985,7 +3078,7 @@ func (x *CheckBackup) String() string {
 func (*CheckBackup) ProtoMessage() {}
 
 func (x *CheckBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2998,7 +3091,7 @@ func (x *CheckBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckBackup.ProtoReflect.Descriptor instead.
 func (*CheckBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
 }
 
 // CheckPrincipal returns who the principal is, or an error if the right is missing.
@@ -3012,7 +3105,7 @@ type CheckPrincipal struct {
 
 func (x *CheckPrincipal) Reset() {
 	*x = CheckPrincipal{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3024,7 +3117,7 @@ func (x *CheckPrincipal) String() string {
 func (*CheckPrincipal) ProtoMessage() {}
 
 func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3037,7 +3130,7 @@ func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPrincipal.ProtoReflect.Descriptor instead.
 func (*CheckPrincipal) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CheckPrincipal) GetRight() *Right {
@@ -3068,7 +3161,7 @@ type Caller struct {
 
 func (x *Caller) Reset() {
 	*x = Caller{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3080,7 +3173,7 @@ func (x *Caller) String() string {
 func (*Caller) ProtoMessage() {}
 
 func (x *Caller) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3093,7 +3186,7 @@ func (x *Caller) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Caller.ProtoReflect.Descriptor instead.
 func (*Caller) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Caller) GetId() uint64 {
@@ -3142,7 +3235,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3154,7 +3247,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3167,7 +3260,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -3196,7 +3289,7 @@ type ListAPIKeys struct {
 
 func (x *ListAPIKeys) Reset() {
 	*x = ListAPIKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3208,7 +3301,7 @@ func (x *ListAPIKeys) String() string {
 func (*ListAPIKeys) ProtoMessage() {}
 
 func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3314,7 @@ func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeys.ProtoReflect.Descriptor instead.
 func (*ListAPIKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ListAPIKeys) GetAfter() uint64 {
@@ -3254,7 +3347,7 @@ type ListJoinKeys struct {
 
 func (x *ListJoinKeys) Reset() {
 	*x = ListJoinKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3359,7 @@ func (x *ListJoinKeys) String() string {
 func (*ListJoinKeys) ProtoMessage() {}
 
 func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3372,7 @@ func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinKeys.ProtoReflect.Descriptor instead.
 func (*ListJoinKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
 }
 
 // ListTasks lists tasks by ID.
@@ -3294,7 +3387,7 @@ type ListTasks struct {
 
 func (x *ListTasks) Reset() {
 	*x = ListTasks{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3306,7 +3399,7 @@ func (x *ListTasks) String() string {
 func (*ListTasks) ProtoMessage() {}
 
 func (x *ListTasks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3319,7 +3412,7 @@ func (x *ListTasks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasks.ProtoReflect.Descriptor instead.
 func (*ListTasks) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ListTasks) GetAfter() uint64 {
@@ -3354,7 +3447,7 @@ type FindAPIKey struct {
 
 func (x *FindAPIKey) Reset() {
 	*x = FindAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3366,7 +3459,7 @@ func (x *FindAPIKey) String() string {
 func (*FindAPIKey) ProtoMessage() {}
 
 func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3379,7 +3472,7 @@ func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAPIKey.ProtoReflect.Descriptor instead.
 func (*FindAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *FindAPIKey) GetId() uint64 {
@@ -3403,7 +3496,7 @@ type ListAudit struct {
 
 func (x *ListAudit) Reset() {
 	*x = ListAudit{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3508,7 @@ func (x *ListAudit) String() string {
 func (*ListAudit) ProtoMessage() {}
 
 func (x *ListAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3521,7 @@ func (x *ListAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAudit.ProtoReflect.Descriptor instead.
 func (*ListAudit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListAudit) GetAfter() uint64 {
@@ -3474,15 +3567,16 @@ type PeekMessages struct {
 	Filter        *MessageFilter         `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`  // absent: all messages match
 	After         *PeekPosition          `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`    // PeekResult.next of the previous page. Absent: the first page
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`
-	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`     // the deduplication key of the only message to read
-	Group         string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"` // of the key, if keys belong to groups
+	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`                      // the deduplication key of the only message to read
+	Group         string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`                  // of the key, if keys belong to groups
+	ForKey        bool                   `protobuf:"varint,8,opt,name=for_key,json=forKey,proto3" json:"for_key,omitempty"` // a wait is for the key to be taken, and not for the end of its job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeekMessages) Reset() {
 	*x = PeekMessages{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3494,7 +3588,7 @@ func (x *PeekMessages) String() string {
 func (*PeekMessages) ProtoMessage() {}
 
 func (x *PeekMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3507,7 +3601,7 @@ func (x *PeekMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekMessages.ProtoReflect.Descriptor instead.
 func (*PeekMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *PeekMessages) GetQueue() string {
@@ -3559,6 +3653,13 @@ func (x *PeekMessages) GetGroup() string {
 	return ""
 }
 
+func (x *PeekMessages) GetForKey() bool {
+	if x != nil {
+		return x.ForKey
+	}
+	return false
+}
+
 // MessageFilter has the conditions that a message must meet. Empty fields are no conditions.
 type MessageFilter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3570,13 +3671,15 @@ type MessageFilter struct {
 	MinAttempts   uint32                 `protobuf:"varint,6,opt,name=min_attempts,json=minAttempts,proto3" json:"min_attempts,omitempty"`
 	SentBeforeMs  int64                  `protobuf:"varint,7,opt,name=sent_before_ms,json=sentBeforeMs,proto3" json:"sent_before_ms,omitempty"`
 	Group         string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
+	Set           string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                       // name of the set that the message has joined
+	OpenIn        uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"` // Set.id of the set of which it is an open member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3588,7 +3691,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3601,7 +3704,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -3660,21 +3763,36 @@ func (x *MessageFilter) GetGroup() string {
 	return ""
 }
 
+func (x *MessageFilter) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *MessageFilter) GetOpenIn() uint64 {
+	if x != nil {
+		return x.OpenIn
+	}
+	return 0
+}
+
 // PeekPosition is the position of a message in the order in which queries return them.
 type PeekPosition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         MessageState           `protobuf:"varint,1,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
 	AtMs          int64                  `protobuf:"varint,2,opt,name=at_ms,json=atMs,proto3" json:"at_ms,omitempty"` // 0 for ready messages
 	Number        uint64                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
-	Group         uint64                 `protobuf:"varint,4,opt,name=group,proto3" json:"group,omitempty"`         // of a ready message: the hash of its group, or 0
-	Priority      int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"` // of a ready message
+	Group         uint64                 `protobuf:"varint,4,opt,name=group,proto3" json:"group,omitempty"`                    // of a ready message: the hash of its group, or 0
+	Priority      int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`            // of a ready message
+	UntilMs       int64                  `protobuf:"varint,6,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // of a finished job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3686,7 +3804,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3699,7 +3817,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -3737,6 +3855,13 @@ func (x *PeekPosition) GetPriority() int32 {
 	return 0
 }
 
+func (x *PeekPosition) GetUntilMs() int64 {
+	if x != nil {
+		return x.UntilMs
+	}
+	return 0
+}
+
 type QueryResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Error *Error                 `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
@@ -3758,6 +3883,8 @@ type QueryResult struct {
 	//	*QueryResult_Schedules
 	//	*QueryResult_ApiKey
 	//	*QueryResult_LostLeases
+	//	*QueryResult_Sets
+	//	*QueryResult_Set
 	Value         isQueryResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3765,7 +3892,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3777,7 +3904,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3790,7 +3917,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -3951,6 +4078,24 @@ func (x *QueryResult) GetLostLeases() *LostLeases {
 	return nil
 }
 
+func (x *QueryResult) GetSets() *SetList {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Sets); ok {
+			return x.Sets
+		}
+	}
+	return nil
+}
+
+func (x *QueryResult) GetSet() *Set {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Set); ok {
+			return x.Set
+		}
+	}
+	return nil
+}
+
 type isQueryResult_Value interface {
 	isQueryResult_Value()
 }
@@ -4019,6 +4164,14 @@ type QueryResult_LostLeases struct {
 	LostLeases *LostLeases `protobuf:"bytes,25,opt,name=lost_leases,json=lostLeases,proto3,oneof"`
 }
 
+type QueryResult_Sets struct {
+	Sets *SetList `protobuf:"bytes,26,opt,name=sets,proto3,oneof"`
+}
+
+type QueryResult_Set struct {
+	Set *Set `protobuf:"bytes,27,opt,name=set,proto3,oneof"`
+}
+
 func (*QueryResult_User) isQueryResult_Value() {}
 
 func (*QueryResult_Queues) isQueryResult_Value() {}
@@ -4051,6 +4204,10 @@ func (*QueryResult_ApiKey) isQueryResult_Value() {}
 
 func (*QueryResult_LostLeases) isQueryResult_Value() {}
 
+func (*QueryResult_Sets) isQueryResult_Value() {}
+
+func (*QueryResult_Set) isQueryResult_Value() {}
+
 type UserList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Users         []*User                `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
@@ -4061,7 +4218,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4073,7 +4230,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4086,7 +4243,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -4113,7 +4270,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4125,7 +4282,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4138,7 +4295,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -4164,7 +4321,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4333,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4346,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -4209,7 +4366,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4221,7 +4378,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4234,7 +4391,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -4261,7 +4418,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4273,7 +4430,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4286,7 +4443,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -4316,7 +4473,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4328,7 +4485,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4341,7 +4498,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -4382,7 +4539,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4394,7 +4551,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4407,7 +4564,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -4447,7 +4604,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4459,7 +4616,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4472,7 +4629,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Schedule) GetName() string {
@@ -4576,7 +4733,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4588,7 +4745,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4601,7 +4758,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -4628,7 +4785,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4640,7 +4797,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4653,7 +4810,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -4671,24 +4828,30 @@ func (x *PeekResult) GetNext() *PeekPosition {
 }
 
 type PeekedMessage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
-	Message       *Message               `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	State         MessageState           `protobuf:"varint,3,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
-	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`       // when the message entered its state
-	UntilMs       int64                  `protobuf:"varint,5,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`       // when the lease or the delay expires; 0: neither
-	RenewedMs     int64                  `protobuf:"varint,6,opt,name=renewed_ms,json=renewedMs,proto3" json:"renewed_ms,omitempty"` // when the lease was renewed; 0: never
-	Attempts      uint32                 `protobuf:"varint,7,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	Worker        string                 `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`     // holder of the lease
-	Failures      []*Failure             `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"` // from oldest to newest
-	Source        string                 `protobuf:"bytes,10,opt,name=source,proto3" json:"source,omitempty"`    // as in Delivery
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Number    uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Message   *Message               `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	State     MessageState           `protobuf:"varint,3,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
+	SinceMs   int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`       // when the message entered its state
+	UntilMs   int64                  `protobuf:"varint,5,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"`       // when the lease or the delay expires; 0: neither
+	RenewedMs int64                  `protobuf:"varint,6,opt,name=renewed_ms,json=renewedMs,proto3" json:"renewed_ms,omitempty"` // when the lease was renewed; 0: never
+	Attempts  uint32                 `protobuf:"varint,7,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	Worker    string                 `protobuf:"bytes,8,opt,name=worker,proto3" json:"worker,omitempty"`     // holder of the lease
+	Failures  []*Failure             `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"` // from oldest to newest
+	Source    string                 `protobuf:"bytes,10,opt,name=source,proto3" json:"source,omitempty"`    // as in Delivery
+	// The fields of a finished job are those of its last attempt, but until_ms is when it is removed.
+	ReceivedMs    int64  `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
+	Progress      string `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result        string `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
+	KeepS         uint32 `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
+	Queue         string `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"` // where the job is now, if it has left the queue of the query
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4700,7 +4863,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4713,7 +4876,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -4786,6 +4949,41 @@ func (x *PeekedMessage) GetSource() string {
 	return ""
 }
 
+func (x *PeekedMessage) GetReceivedMs() int64 {
+	if x != nil {
+		return x.ReceivedMs
+	}
+	return 0
+}
+
+func (x *PeekedMessage) GetProgress() string {
+	if x != nil {
+		return x.Progress
+	}
+	return ""
+}
+
+func (x *PeekedMessage) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *PeekedMessage) GetKeepS() uint32 {
+	if x != nil {
+		return x.KeepS
+	}
+	return 0
+}
+
+func (x *PeekedMessage) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 type QueueList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queues        []*QueueInfo           `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -4796,7 +4994,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4808,7 +5006,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4821,7 +5019,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -4850,7 +5048,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4862,7 +5060,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4875,7 +5073,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -4913,13 +5111,15 @@ type QueueInfo struct {
 	ModifiedMs    int64                  `protobuf:"varint,9,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`     // when the settings were last updated
 	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                            // messages that were deleted at the end of their retention
 	LongPolls     *uint32                `protobuf:"varint,11,opt,name=long_polls,json=longPolls,proto3,oneof" json:"long_polls,omitempty"` // set by the leader, together with oldest_ms
+	Finished      uint64                 `protobuf:"varint,12,opt,name=finished,proto3" json:"finished,omitempty"`
+	Trimmed       uint64                 `protobuf:"varint,13,opt,name=trimmed,proto3" json:"trimmed,omitempty"` // finished jobs that were removed before their time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4931,7 +5131,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4944,7 +5144,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -5024,6 +5224,20 @@ func (x *QueueInfo) GetLongPolls() uint32 {
 	return 0
 }
 
+func (x *QueueInfo) GetFinished() uint64 {
+	if x != nil {
+		return x.Finished
+	}
+	return 0
+}
+
+func (x *QueueInfo) GetTrimmed() uint64 {
+	if x != nil {
+		return x.Trimmed
+	}
+	return 0
+}
+
 // Task returns or deletes the messages of a queue that match a filter, in the order of their numbers.
 type Task struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5049,7 +5263,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5061,7 +5275,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5074,7 +5288,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Task) GetId() uint64 {
@@ -5200,7 +5414,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5212,7 +5426,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5225,7 +5439,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Cluster) GetId() string {
@@ -5255,7 +5469,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5267,7 +5481,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5280,7 +5494,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *JoinKey) GetId() string {
@@ -5321,7 +5535,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5333,7 +5547,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5346,7 +5560,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SigningKey) GetId() string {
@@ -5378,7 +5592,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5390,7 +5604,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5403,7 +5617,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Member) GetId() string {
@@ -5471,7 +5685,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5483,7 +5697,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5496,7 +5710,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *User) GetId() uint64 {
@@ -5578,7 +5792,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5590,7 +5804,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5603,7 +5817,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -5699,7 +5913,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5711,7 +5925,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5724,7 +5938,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -5787,7 +6001,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5799,7 +6013,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5812,7 +6026,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -5850,7 +6064,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5862,7 +6076,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5875,7 +6089,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -5966,7 +6180,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -6056,7 +6270,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xe4\t\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xea\n" +
+	"\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -6084,7 +6299,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04tags\x18\x13 \x03(\v2\x12.fastqueue.fsm.TagR\x04tags\x12\x1f\n" +
 	"\vremove_tags\x18\x14 \x03(\tR\n" +
 	"removeTags\x129\n" +
-	"\x0esqs_attributes\x18\x15 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributesB\r\n" +
+	"\x0esqs_attributes\x18\x15 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x121\n" +
+	"\x0fkeep_finished_s\x18\x16 \x01(\rB\x04\x88\xb5\x18\x02H\x11R\rkeepFinishedS\x88\x01\x01\x12,\n" +
+	"\fmax_finished\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x02H\x12R\vmaxFinished\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -6102,12 +6319,16 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0f_max_per_secondB\x19\n" +
 	"\x17_deduplication_window_sB\x16\n" +
 	"\x14_deduplicate_contentB\x18\n" +
-	"\x16_deduplicate_per_group\"!\n" +
+	"\x16_deduplicate_per_groupB\x12\n" +
+	"\x10_keep_finished_sB\x0f\n" +
+	"\r_max_finished\"!\n" +
 	"\vDeleteQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\" \n" +
 	"\n" +
 	"PurgeQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xe8\x01\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"(\n" +
+	"\fTrimFinished\x12\x18\n" +
+	"\apercent\x18\x01 \x01(\rR\apercent\"\xe8\x01\n" +
 	"\n" +
 	"CreateTask\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12:\n" +
@@ -6148,7 +6369,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x97\t\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x99\n" +
+	"\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x129\n" +
 	"\bget_user\x18\n" +
@@ -6173,7 +6395,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0elist_schedules\x18\x17 \x01(\v2\".fastqueue.fsm.admin.ListSchedulesH\x00R\rlistSchedules\x12C\n" +
 	"\ffind_api_key\x18\x18 \x01(\v2\x1f.fastqueue.fsm.admin.FindAPIKeyH\x00R\n" +
 	"findApiKey\x12K\n" +
-	"\fcheck_leases\x18\x19 \x01(\v2 .fastqueue.fsm.admin.CheckLeasesB\x04\x88\xb5\x18\x02H\x00R\vcheckLeasesB\x04\n" +
+	"\fcheck_leases\x18\x19 \x01(\v2 .fastqueue.fsm.admin.CheckLeasesB\x04\x88\xb5\x18\x02H\x00R\vcheckLeases\x12B\n" +
+	"\tlist_sets\x18\x1a \x01(\v2\x1d.fastqueue.fsm.admin.ListSetsB\x04\x88\xb5\x18\x02H\x00R\blistSets\x12<\n" +
+	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetB\x04\x88\xb5\x18\x02H\x00R\x06getSetB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
@@ -6235,7 +6459,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xef\x01\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\x8e\x02\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
@@ -6243,7 +6467,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x05after\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x10\n" +
 	"\x03key\x18\x06 \x01(\tR\x03key\x12\x14\n" +
-	"\x05group\x18\a \x01(\tR\x05group\"\xac\x02\n" +
+	"\x05group\x18\a \x01(\tR\x05group\x12\x1d\n" +
+	"\afor_key\x18\b \x01(\bB\x04\x88\xb5\x18\x02R\x06forKey\"\xe3\x02\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -6254,14 +6479,18 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04text\x18\x05 \x01(\tR\x04text\x12!\n" +
 	"\fmin_attempts\x18\x06 \x01(\rR\vminAttempts\x12$\n" +
 	"\x0esent_before_ms\x18\a \x01(\x03R\fsentBeforeMs\x12\x14\n" +
-	"\x05group\x18\b \x01(\tR\x05groupB\b\n" +
-	"\x06_state\"\xa0\x01\n" +
+	"\x05group\x18\b \x01(\tR\x05group\x12\x16\n" +
+	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1d\n" +
+	"\aopen_in\x18\n" +
+	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openInB\b\n" +
+	"\x06_state\"\xc1\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +
 	"\x05at_ms\x18\x02 \x01(\x03R\x04atMs\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
-	"\bpriority\x18\x05 \x01(\x11R\bpriority\"\xc4\a\n" +
+	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x1f\n" +
+	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xb2\b\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
 	"\x04user\x18\n" +
@@ -6281,7 +6510,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tschedules\x18\x17 \x01(\v2!.fastqueue.fsm.admin.ScheduleListH\x00R\tschedules\x126\n" +
 	"\aapi_key\x18\x18 \x01(\v2\x1b.fastqueue.fsm.admin.APIKeyH\x00R\x06apiKey\x12H\n" +
 	"\vlost_leases\x18\x19 \x01(\v2\x1f.fastqueue.fsm.admin.LostLeasesB\x04\x88\xb5\x18\x02H\x00R\n" +
-	"lostLeasesB\a\n" +
+	"lostLeases\x128\n" +
+	"\x04sets\x18\x1a \x01(\v2\x1c.fastqueue.fsm.admin.SetListB\x04\x88\xb5\x18\x02H\x00R\x04sets\x122\n" +
+	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03setB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -6329,7 +6560,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
-	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xe1\x02\n" +
+	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\x81\x04\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -6342,7 +6573,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06worker\x18\b \x01(\tR\x06worker\x122\n" +
 	"\bfailures\x18\t \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\x12\x16\n" +
 	"\x06source\x18\n" +
-	" \x01(\tR\x06source\"W\n" +
+	" \x01(\tR\x06source\x12%\n" +
+	"\vreceived_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x02R\n" +
+	"receivedMs\x12 \n" +
+	"\bprogress\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\bprogress\x12\x1c\n" +
+	"\x06result\x18\r \x01(\tB\x04\x88\xb5\x18\x02R\x06result\x12\x1b\n" +
+	"\x06keep_s\x18\x0e \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1a\n" +
+	"\x05queue\x18\x0f \x01(\tB\x04\x88\xb5\x18\x02R\x05queue\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -6350,7 +6587,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xdf\x02\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xa1\x03\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -6366,7 +6603,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\"\n" +
 	"\n" +
-	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01B\r\n" +
+	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01\x12 \n" +
+	"\bfinished\x18\f \x01(\x04B\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
+	"\atrimmed\x18\r \x01(\x04B\x04\x88\xb5\x18\x02R\atrimmedB\r\n" +
 	"\v_long_polls\"\x84\x04\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
@@ -6490,7 +6729,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 82)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -6520,170 +6759,179 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*UpdateQueue)(nil),       // 25: fastqueue.fsm.admin.UpdateQueue
 	(*DeleteQueue)(nil),       // 26: fastqueue.fsm.admin.DeleteQueue
 	(*PurgeQueue)(nil),        // 27: fastqueue.fsm.admin.PurgeQueue
-	(*CreateTask)(nil),        // 28: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 29: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 30: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 31: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 32: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 33: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 34: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 35: fastqueue.fsm.admin.FireSchedule
-	(*RegisteredSession)(nil), // 36: fastqueue.fsm.admin.RegisteredSession
-	(*Query)(nil),             // 37: fastqueue.fsm.admin.Query
-	(*GetUser)(nil),           // 38: fastqueue.fsm.admin.GetUser
-	(*CheckLeases)(nil),       // 39: fastqueue.fsm.admin.CheckLeases
-	(*LostLeases)(nil),        // 40: fastqueue.fsm.admin.LostLeases
-	(*ListQueues)(nil),        // 41: fastqueue.fsm.admin.ListQueues
-	(*ListGroups)(nil),        // 42: fastqueue.fsm.admin.ListGroups
-	(*ListSchedules)(nil),     // 43: fastqueue.fsm.admin.ListSchedules
-	(*GetQueue)(nil),          // 44: fastqueue.fsm.admin.GetQueue
-	(*GetKeys)(nil),           // 45: fastqueue.fsm.admin.GetKeys
-	(*CheckBackup)(nil),       // 46: fastqueue.fsm.admin.CheckBackup
-	(*CheckPrincipal)(nil),    // 47: fastqueue.fsm.admin.CheckPrincipal
-	(*Caller)(nil),            // 48: fastqueue.fsm.admin.Caller
-	(*ListUsers)(nil),         // 49: fastqueue.fsm.admin.ListUsers
-	(*ListAPIKeys)(nil),       // 50: fastqueue.fsm.admin.ListAPIKeys
-	(*ListJoinKeys)(nil),      // 51: fastqueue.fsm.admin.ListJoinKeys
-	(*ListTasks)(nil),         // 52: fastqueue.fsm.admin.ListTasks
-	(*FindAPIKey)(nil),        // 53: fastqueue.fsm.admin.FindAPIKey
-	(*ListAudit)(nil),         // 54: fastqueue.fsm.admin.ListAudit
-	(*PeekMessages)(nil),      // 55: fastqueue.fsm.admin.PeekMessages
-	(*MessageFilter)(nil),     // 56: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),      // 57: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),       // 58: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),          // 59: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),        // 60: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),       // 61: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),          // 62: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),         // 63: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),         // 64: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),      // 65: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),          // 66: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),         // 67: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),        // 68: fastqueue.fsm.admin.PeekResult
-	(*PeekedMessage)(nil),     // 69: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),         // 70: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),              // 71: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),         // 72: fastqueue.fsm.admin.QueueInfo
-	(*Task)(nil),              // 73: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 74: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 75: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 76: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 77: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 78: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 79: fastqueue.fsm.admin.APIKey
-	(*TokenFamily)(nil),       // 80: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 81: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 82: fastqueue.fsm.admin.AuditRecord
-	(*Right)(nil),             // 83: fastqueue.fsm.Right
-	(*Principal)(nil),         // 84: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 85: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 86: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 87: fastqueue.fsm.MessageReturn
-	(*Receipt)(nil),           // 88: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 89: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 90: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 91: fastqueue.fsm.Error
-	(*NewMessage)(nil),        // 92: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 93: fastqueue.fsm.Message
-	(*Failure)(nil),           // 94: fastqueue.fsm.Failure
-	(*Burst)(nil),             // 95: fastqueue.fsm.Burst
+	(*TrimFinished)(nil),      // 28: fastqueue.fsm.admin.TrimFinished
+	(*CreateTask)(nil),        // 29: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 30: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 31: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 32: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 33: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 34: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 35: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 36: fastqueue.fsm.admin.FireSchedule
+	(*RegisteredSession)(nil), // 37: fastqueue.fsm.admin.RegisteredSession
+	(*Query)(nil),             // 38: fastqueue.fsm.admin.Query
+	(*GetUser)(nil),           // 39: fastqueue.fsm.admin.GetUser
+	(*CheckLeases)(nil),       // 40: fastqueue.fsm.admin.CheckLeases
+	(*LostLeases)(nil),        // 41: fastqueue.fsm.admin.LostLeases
+	(*ListQueues)(nil),        // 42: fastqueue.fsm.admin.ListQueues
+	(*ListGroups)(nil),        // 43: fastqueue.fsm.admin.ListGroups
+	(*ListSchedules)(nil),     // 44: fastqueue.fsm.admin.ListSchedules
+	(*GetQueue)(nil),          // 45: fastqueue.fsm.admin.GetQueue
+	(*GetKeys)(nil),           // 46: fastqueue.fsm.admin.GetKeys
+	(*CheckBackup)(nil),       // 47: fastqueue.fsm.admin.CheckBackup
+	(*CheckPrincipal)(nil),    // 48: fastqueue.fsm.admin.CheckPrincipal
+	(*Caller)(nil),            // 49: fastqueue.fsm.admin.Caller
+	(*ListUsers)(nil),         // 50: fastqueue.fsm.admin.ListUsers
+	(*ListAPIKeys)(nil),       // 51: fastqueue.fsm.admin.ListAPIKeys
+	(*ListJoinKeys)(nil),      // 52: fastqueue.fsm.admin.ListJoinKeys
+	(*ListTasks)(nil),         // 53: fastqueue.fsm.admin.ListTasks
+	(*FindAPIKey)(nil),        // 54: fastqueue.fsm.admin.FindAPIKey
+	(*ListAudit)(nil),         // 55: fastqueue.fsm.admin.ListAudit
+	(*PeekMessages)(nil),      // 56: fastqueue.fsm.admin.PeekMessages
+	(*MessageFilter)(nil),     // 57: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),      // 58: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),       // 59: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),          // 60: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),        // 61: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),       // 62: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),          // 63: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),         // 64: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),         // 65: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),      // 66: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),          // 67: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),         // 68: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),        // 69: fastqueue.fsm.admin.PeekResult
+	(*PeekedMessage)(nil),     // 70: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),         // 71: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),              // 72: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),         // 73: fastqueue.fsm.admin.QueueInfo
+	(*Task)(nil),              // 74: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 75: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 76: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 77: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 78: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 79: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 80: fastqueue.fsm.admin.APIKey
+	(*TokenFamily)(nil),       // 81: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 82: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 83: fastqueue.fsm.admin.AuditRecord
+	(*Right)(nil),             // 84: fastqueue.fsm.Right
+	(*Principal)(nil),         // 85: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 86: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 87: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 88: fastqueue.fsm.MessageReturn
+	(*ListSets)(nil),          // 89: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 90: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 91: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 92: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 93: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 94: fastqueue.fsm.Error
+	(*SetList)(nil),           // 95: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 96: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 97: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 98: fastqueue.fsm.Message
+	(*Failure)(nil),           // 99: fastqueue.fsm.Failure
+	(*Burst)(nil),             // 100: fastqueue.fsm.Burst
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	74, // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	71, // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	77, // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	77, // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	83, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	75, // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	76, // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	75, // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	83, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	84, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	84, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	84, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	83, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	83, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	83, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	85, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	86, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	86, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	56, // 18: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	87, // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	66, // 20: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	66, // 21: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	84, // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	38, // 23: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	41, // 24: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	45, // 25: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	47, // 26: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	44, // 27: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	49, // 28: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	50, // 29: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	51, // 30: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	55, // 31: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	52, // 32: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	46, // 33: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	54, // 34: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	42, // 35: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	43, // 36: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	53, // 37: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	39, // 38: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	88, // 39: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	86, // 40: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	83, // 41: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	83, // 42: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	56, // 43: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	57, // 44: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	89, // 45: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	90, // 46: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	89, // 47: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	91, // 48: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	78, // 49: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	70, // 50: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	71, // 51: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	72, // 52: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	59, // 53: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	60, // 54: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	61, // 55: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	68, // 56: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	62, // 57: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	48, // 58: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	67, // 59: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	63, // 60: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	65, // 61: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	79, // 62: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	40, // 63: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	78, // 64: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	79, // 65: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	75, // 66: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	73, // 67: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	64, // 68: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	66, // 69: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	92, // 70: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	82, // 71: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	69, // 72: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	57, // 73: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	93, // 74: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	89, // 75: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	94, // 76: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	72, // 77: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	76, // 78: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	75, // 79: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	85, // 80: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	0,  // 81: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	28, // 82: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	95, // 83: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	91, // 84: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	83, // 85: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	80, // 86: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	83, // 87: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	81, // 88: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	89, // [89:89] is the sub-list for method output_type
-	89, // [89:89] is the sub-list for method input_type
-	89, // [89:89] is the sub-list for extension type_name
-	89, // [89:89] is the sub-list for extension extendee
-	0,  // [0:89] is the sub-list for field type_name
+	75,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	72,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	78,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	78,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	84,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	76,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	77,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	76,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	84,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	85,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	85,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	85,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	84,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	84,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	84,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	86,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	87,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	87,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	57,  // 18: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	88,  // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	67,  // 20: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	67,  // 21: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	85,  // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	39,  // 23: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	42,  // 24: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	46,  // 25: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	48,  // 26: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	45,  // 27: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	50,  // 28: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	51,  // 29: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	52,  // 30: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	56,  // 31: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	53,  // 32: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	47,  // 33: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	55,  // 34: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	43,  // 35: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	44,  // 36: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	54,  // 37: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	40,  // 38: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	89,  // 39: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	90,  // 40: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	91,  // 41: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	87,  // 42: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	84,  // 43: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	84,  // 44: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	57,  // 45: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	58,  // 46: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	92,  // 47: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	93,  // 48: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	92,  // 49: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	94,  // 50: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	79,  // 51: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	71,  // 52: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	72,  // 53: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	73,  // 54: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	60,  // 55: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	61,  // 56: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	62,  // 57: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	69,  // 58: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	63,  // 59: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	49,  // 60: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	68,  // 61: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	64,  // 62: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	66,  // 63: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	80,  // 64: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	41,  // 65: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	95,  // 66: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	96,  // 67: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	79,  // 68: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	80,  // 69: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	76,  // 70: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	74,  // 71: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	65,  // 72: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	67,  // 73: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	97,  // 74: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	83,  // 75: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	70,  // 76: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	58,  // 77: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	98,  // 78: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	92,  // 79: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	99,  // 80: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	73,  // 81: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	77,  // 82: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	76,  // 83: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	86,  // 84: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	0,   // 85: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	29,  // 86: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	100, // 87: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	94,  // 88: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	84,  // 89: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	81,  // 90: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	84,  // 91: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	82,  // 92: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	93,  // [93:93] is the sub-list for method output_type
+	93,  // [93:93] is the sub-list for method input_type
+	93,  // [93:93] is the sub-list for extension type_name
+	93,  // [93:93] is the sub-list for extension extendee
+	0,   // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -6693,10 +6941,11 @@ func file_fsm_fsmpb_admin_proto_init() {
 	}
 	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
+	file_fsm_fsmpb_set_proto_init()
 	file_fsm_fsmpb_admin_proto_msgTypes[20].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[24].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[29].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[36].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[30].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[37].OneofWrappers = []any{
 		(*Query_GetUser)(nil),
 		(*Query_ListQueues)(nil),
 		(*Query_GetKeys)(nil),
@@ -6713,9 +6962,11 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_ListSchedules)(nil),
 		(*Query_FindApiKey)(nil),
 		(*Query_CheckLeases)(nil),
+		(*Query_ListSets)(nil),
+		(*Query_GetSet)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[55].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[57].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[56].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[58].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -6732,15 +6983,17 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Schedules)(nil),
 		(*QueryResult_ApiKey)(nil),
 		(*QueryResult_LostLeases)(nil),
+		(*QueryResult_Sets)(nil),
+		(*QueryResult_Set)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[71].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[72].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   82,
+			NumMessages:   83,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

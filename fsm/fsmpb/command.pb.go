@@ -114,6 +114,10 @@ type Command struct {
 	//	*Command_UpdateSchedule
 	//	*Command_DeleteSchedule
 	//	*Command_FireSchedule
+	//	*Command_CreateSet
+	//	*Command_SealSet
+	//	*Command_DeleteSet
+	//	*Command_TrimFinished
 	//	*Command_SendMessage
 	//	*Command_ReceiveMessage
 	//	*Command_DeleteMessage
@@ -490,6 +494,42 @@ func (x *Command) GetFireSchedule() *FireSchedule {
 	return nil
 }
 
+func (x *Command) GetCreateSet() *CreateSet {
+	if x != nil {
+		if x, ok := x.Op.(*Command_CreateSet); ok {
+			return x.CreateSet
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSealSet() *SealSet {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SealSet); ok {
+			return x.SealSet
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteSet() *DeleteSet {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteSet); ok {
+			return x.DeleteSet
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetTrimFinished() *TrimFinished {
+	if x != nil {
+		if x, ok := x.Op.(*Command_TrimFinished); ok {
+			return x.TrimFinished
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSendMessage() *SendMessage {
 	if x != nil {
 		if x, ok := x.Op.(*Command_SendMessage); ok {
@@ -693,6 +733,22 @@ type Command_FireSchedule struct {
 	FireSchedule *FireSchedule `protobuf:"bytes,55,opt,name=fire_schedule,json=fireSchedule,proto3,oneof"`
 }
 
+type Command_CreateSet struct {
+	CreateSet *CreateSet `protobuf:"bytes,56,opt,name=create_set,json=createSet,proto3,oneof"`
+}
+
+type Command_SealSet struct {
+	SealSet *SealSet `protobuf:"bytes,57,opt,name=seal_set,json=sealSet,proto3,oneof"`
+}
+
+type Command_DeleteSet struct {
+	DeleteSet *DeleteSet `protobuf:"bytes,58,opt,name=delete_set,json=deleteSet,proto3,oneof"`
+}
+
+type Command_TrimFinished struct {
+	TrimFinished *TrimFinished `protobuf:"bytes,59,opt,name=trim_finished,json=trimFinished,proto3,oneof"`
+}
+
 type Command_SendMessage struct {
 	SendMessage *SendMessage `protobuf:"bytes,40,opt,name=send_message,json=sendMessage,proto3,oneof"`
 }
@@ -788,6 +844,14 @@ func (*Command_UpdateSchedule) isCommand_Op() {}
 func (*Command_DeleteSchedule) isCommand_Op() {}
 
 func (*Command_FireSchedule) isCommand_Op() {}
+
+func (*Command_CreateSet) isCommand_Op() {}
+
+func (*Command_SealSet) isCommand_Op() {}
+
+func (*Command_DeleteSet) isCommand_Op() {}
+
+func (*Command_TrimFinished) isCommand_Op() {}
 
 func (*Command_SendMessage) isCommand_Op() {}
 
@@ -885,6 +949,7 @@ type Result struct {
 	//	*Result_Task
 	//	*Result_Schedule
 	//	*Result_Merged
+	//	*Result_Set
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1074,6 +1139,15 @@ func (x *Result) GetMerged() *MergedResult {
 	return nil
 }
 
+func (x *Result) GetSet() *Set {
+	if x != nil {
+		if x, ok := x.Value.(*Result_Set); ok {
+			return x.Set
+		}
+	}
+	return nil
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1134,6 +1208,10 @@ type Result_Merged struct {
 	Merged *MergedResult `protobuf:"bytes,23,opt,name=merged,proto3,oneof"`
 }
 
+type Result_Set struct {
+	Set *Set `protobuf:"bytes,24,opt,name=set,proto3,oneof"`
+}
+
 func (*Result_User) isResult_Value() {}
 
 func (*Result_Family) isResult_Value() {}
@@ -1162,11 +1240,13 @@ func (*Result_Schedule) isResult_Value() {}
 
 func (*Result_Merged) isResult_Value() {}
 
+func (*Result_Set) isResult_Value() {}
+
 var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\"\xeb\x17\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\x8a\x1a\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1215,7 +1295,13 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0fcreate_schedule\x184 \x01(\v2#.fastqueue.fsm.admin.CreateScheduleH\x00R\x0ecreateSchedule\x12N\n" +
 	"\x0fupdate_schedule\x185 \x01(\v2#.fastqueue.fsm.admin.UpdateScheduleH\x00R\x0eupdateSchedule\x12N\n" +
 	"\x0fdelete_schedule\x186 \x01(\v2#.fastqueue.fsm.admin.DeleteScheduleH\x00R\x0edeleteSchedule\x12H\n" +
-	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12?\n" +
+	"\rfire_schedule\x187 \x01(\v2!.fastqueue.fsm.admin.FireScheduleH\x00R\ffireSchedule\x12E\n" +
+	"\n" +
+	"create_set\x188 \x01(\v2\x1e.fastqueue.fsm.admin.CreateSetB\x04\x88\xb5\x18\x02H\x00R\tcreateSet\x12?\n" +
+	"\bseal_set\x189 \x01(\v2\x1c.fastqueue.fsm.admin.SealSetB\x04\x88\xb5\x18\x02H\x00R\asealSet\x12E\n" +
+	"\n" +
+	"delete_set\x18: \x01(\v2\x1e.fastqueue.fsm.admin.DeleteSetB\x04\x88\xb5\x18\x02H\x00R\tdeleteSet\x12N\n" +
+	"\rtrim_finished\x18; \x01(\v2!.fastqueue.fsm.admin.TrimFinishedB\x04\x88\xb5\x18\x02H\x00R\ftrimFinished\x12?\n" +
 	"\fsend_message\x18( \x01(\v2\x1a.fastqueue.fsm.SendMessageH\x00R\vsendMessage\x12H\n" +
 	"\x0freceive_message\x18) \x01(\v2\x1d.fastqueue.fsm.ReceiveMessageH\x00R\x0ereceiveMessage\x12E\n" +
 	"\x0edelete_message\x18* \x01(\v2\x1c.fastqueue.fsm.DeleteMessageH\x00R\rdeleteMessage\x12E\n" +
@@ -1228,7 +1314,7 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\xd6\a\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\x8a\b\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
@@ -1247,7 +1333,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x06return\x18\x14 \x01(\v2\x1b.fastqueue.fsm.ReturnResultH\x00R\x06return\x12/\n" +
 	"\x04task\x18\x15 \x01(\v2\x19.fastqueue.fsm.admin.TaskH\x00R\x04task\x12;\n" +
 	"\bschedule\x18\x16 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleH\x00R\bschedule\x12;\n" +
-	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06mergedB\a\n" +
+	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06merged\x122\n" +
+	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03setB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1310,27 +1397,32 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*UpdateSchedule)(nil),    // 37: fastqueue.fsm.admin.UpdateSchedule
 	(*DeleteSchedule)(nil),    // 38: fastqueue.fsm.admin.DeleteSchedule
 	(*FireSchedule)(nil),      // 39: fastqueue.fsm.admin.FireSchedule
-	(*SendMessage)(nil),       // 40: fastqueue.fsm.SendMessage
-	(*ReceiveMessage)(nil),    // 41: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),     // 42: fastqueue.fsm.DeleteMessage
-	(*ReturnMessage)(nil),     // 43: fastqueue.fsm.ReturnMessage
-	(*ChangeVisibility)(nil),  // 44: fastqueue.fsm.ChangeVisibility
-	(*Merged)(nil),            // 45: fastqueue.fsm.Merged
-	(*Error)(nil),             // 46: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 47: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 48: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 49: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 50: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 51: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 52: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 53: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 54: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 55: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 56: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 57: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 58: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 59: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 60: fastqueue.fsm.MergedResult
+	(*CreateSet)(nil),         // 40: fastqueue.fsm.admin.CreateSet
+	(*SealSet)(nil),           // 41: fastqueue.fsm.admin.SealSet
+	(*DeleteSet)(nil),         // 42: fastqueue.fsm.admin.DeleteSet
+	(*TrimFinished)(nil),      // 43: fastqueue.fsm.admin.TrimFinished
+	(*SendMessage)(nil),       // 44: fastqueue.fsm.SendMessage
+	(*ReceiveMessage)(nil),    // 45: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),     // 46: fastqueue.fsm.DeleteMessage
+	(*ReturnMessage)(nil),     // 47: fastqueue.fsm.ReturnMessage
+	(*ChangeVisibility)(nil),  // 48: fastqueue.fsm.ChangeVisibility
+	(*Merged)(nil),            // 49: fastqueue.fsm.Merged
+	(*Error)(nil),             // 50: fastqueue.fsm.Error
+	(*AuditRecord)(nil),       // 51: fastqueue.fsm.admin.AuditRecord
+	(*User)(nil),              // 52: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 53: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 54: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 55: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 56: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 57: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 58: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 59: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 60: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 61: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 62: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 63: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 64: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 65: fastqueue.fsm.admin.Set
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1370,35 +1462,40 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	37, // 34: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
 	38, // 35: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
 	39, // 36: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
-	40, // 37: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
-	41, // 38: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
-	42, // 39: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
-	43, // 40: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
-	44, // 41: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
-	45, // 42: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
-	45, // 43: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	46, // 44: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 45: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	47, // 46: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	48, // 47: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	49, // 48: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	50, // 49: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	51, // 50: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	52, // 51: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	53, // 52: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	53, // 53: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	54, // 54: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	55, // 55: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	56, // 56: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	57, // 57: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	58, // 58: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	59, // 59: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	60, // 60: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	61, // [61:61] is the sub-list for method output_type
-	61, // [61:61] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	40, // 37: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
+	41, // 38: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
+	42, // 39: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
+	43, // 40: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
+	44, // 41: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
+	45, // 42: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
+	46, // 43: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
+	47, // 44: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
+	48, // 45: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
+	49, // 46: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
+	49, // 47: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
+	50, // 48: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 49: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	51, // 50: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	52, // 51: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	53, // 52: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	54, // 53: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	55, // 54: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	56, // 55: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	57, // 56: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	57, // 57: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	58, // 58: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	59, // 59: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	60, // 60: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	61, // 61: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	62, // 62: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	63, // 63: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	64, // 64: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	65, // 65: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	66, // [66:66] is the sub-list for method output_type
+	66, // [66:66] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1410,6 +1507,7 @@ func file_fsm_fsmpb_command_proto_init() {
 	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_merged_proto_init()
 	file_fsm_fsmpb_message_proto_init()
+	file_fsm_fsmpb_set_proto_init()
 	file_fsm_fsmpb_command_proto_msgTypes[0].OneofWrappers = []any{
 		(*Command_Tick)(nil),
 		(*Command_InitCluster)(nil),
@@ -1445,6 +1543,10 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_UpdateSchedule)(nil),
 		(*Command_DeleteSchedule)(nil),
 		(*Command_FireSchedule)(nil),
+		(*Command_CreateSet)(nil),
+		(*Command_SealSet)(nil),
+		(*Command_DeleteSet)(nil),
+		(*Command_TrimFinished)(nil),
 		(*Command_SendMessage)(nil),
 		(*Command_ReceiveMessage)(nil),
 		(*Command_DeleteMessage)(nil),
@@ -1468,6 +1570,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Result_Task)(nil),
 		(*Result_Schedule)(nil),
 		(*Result_Merged)(nil),
+		(*Result_Set)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -148,6 +148,7 @@ type Operation struct {
 	Change         *VisibilityChange      `protobuf:"bytes,6,opt,name=change,proto3" json:"change,omitempty"`
 	FollowUps      []*QueuedMessage       `protobuf:"bytes,7,rep,name=follow_ups,json=followUps,proto3" json:"follow_ups,omitempty"`                // of delete
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // of send, or of delete with follow_ups
+	Result         string                 `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`                                       // of delete
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -236,6 +237,13 @@ func (x *Operation) GetIdempotencyKey() *IdempotencyKey {
 		return x.IdempotencyKey
 	}
 	return nil
+}
+
+func (x *Operation) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
 }
 
 type MergedResult struct {
@@ -481,7 +489,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"lowestOpen\x128\n" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
-	"operations\"\x8f\x03\n" +
+	"operations\"\xa7\x03\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -491,7 +499,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\x06change\x18\x06 \x01(\v2\x1f.fastqueue.fsm.VisibilityChangeR\x06change\x12;\n" +
 	"\n" +
 	"follow_ups\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\tfollowUps\x12F\n" +
-	"\x0fidempotency_key\x18\b \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"H\n" +
+	"\x0fidempotency_key\x18\b \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x16\n" +
+	"\x06result\x18\t \x01(\tR\x06result\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\x98\x02\n" +
 	"\x0fOperationResult\x12*\n" +

@@ -92,6 +92,12 @@ const (
 	MessageState_DELAYED MessageState = 1
 	MessageState_LEASED  MessageState = 2
 	MessageState_DEAD    MessageState = 3
+	// From level 2, finished jobs can stay. See fsm/finished.go.
+	MessageState_DONE      MessageState = 4
+	MessageState_CANCELLED MessageState = 5
+	MessageState_EXPIRED   MessageState = 6
+	MessageState_MOVED     MessageState = 7 // only a note: the job is in another queue
+	MessageState_FINISHED  MessageState = 8 // only in filters: DONE, CANCELLED or EXPIRED
 )
 
 // Enum value maps for MessageState.
@@ -101,12 +107,22 @@ var (
 		1: "DELAYED",
 		2: "LEASED",
 		3: "DEAD",
+		4: "DONE",
+		5: "CANCELLED",
+		6: "EXPIRED",
+		7: "MOVED",
+		8: "FINISHED",
 	}
 	MessageState_value = map[string]int32{
-		"READY":   0,
-		"DELAYED": 1,
-		"LEASED":  2,
-		"DEAD":    3,
+		"READY":     0,
+		"DELAYED":   1,
+		"LEASED":    2,
+		"DEAD":      3,
+		"DONE":      4,
+		"CANCELLED": 5,
+		"EXPIRED":   6,
+		"MOVED":     7,
+		"FINISHED":  8,
 	}
 )
 
@@ -403,6 +419,8 @@ type NewMessage struct {
 	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`                        // the customer, order or import that the message belongs to. Empty: none
 	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                            // deduplication key. Empty: none
 	Priority      int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`               // higher values come first
+	KeepS         *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
+	Set           string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +488,20 @@ func (x *NewMessage) GetPriority() int32 {
 		return x.Priority
 	}
 	return 0
+}
+
+func (x *NewMessage) GetKeepS() uint32 {
+	if x != nil && x.KeepS != nil {
+		return *x.KeepS
+	}
+	return 0
+}
+
+func (x *NewMessage) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
 }
 
 // QueuedMessage is a message for another queue than that of the command.
@@ -625,6 +657,7 @@ type DeleteMessage struct {
 	Receipts       []*Receipt             `protobuf:"bytes,2,rep,name=receipts,proto3" json:"receipts,omitempty"`
 	Send           []*QueuedMessage       `protobuf:"bytes,3,rep,name=send,proto3" json:"send,omitempty"`                                           // follow-up jobs of the only receipt. All of them are sent, or nothing changes
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,4,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // only with follow-up jobs. Absent: the client does not retry the request
+	Results        []string               `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`                                     // one for each receipt, or none
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -687,6 +720,13 @@ func (x *DeleteMessage) GetIdempotencyKey() *IdempotencyKey {
 	return nil
 }
 
+func (x *DeleteMessage) GetResults() []string {
+	if x != nil {
+		return x.Results
+	}
+	return nil
+}
+
 // ChangeVisibility changes when leases expire.
 type ChangeVisibility struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -745,6 +785,7 @@ type VisibilityChange struct {
 	Receipt            *Receipt               `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	VisibilityTimeoutS uint32                 `protobuf:"varint,2,opt,name=visibility_timeout_s,json=visibilityTimeoutS,proto3" json:"visibility_timeout_s,omitempty"` // from now on. 0: the message is ready at once
 	Renewal            bool                   `protobuf:"varint,3,opt,name=renewal,proto3" json:"renewal,omitempty"`                                                   // a lease that expires later stays as it is
+	Progress           *string                `protobuf:"bytes,4,opt,name=progress,proto3,oneof" json:"progress,omitempty"`                                            // absent: unchanged
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -798,6 +839,13 @@ func (x *VisibilityChange) GetRenewal() bool {
 		return x.Renewal
 	}
 	return false
+}
+
+func (x *VisibilityChange) GetProgress() string {
+	if x != nil && x.Progress != nil {
+		return *x.Progress
+	}
+	return ""
 }
 
 // ReturnMessage ends attempts without deleting their messages. By their IDs, messages also return from
@@ -1338,8 +1386,10 @@ type Delivery struct {
 	Source         string                 `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`      // queue in which the message died before it moved to this one
 	// Queue.id of the queue that has the content, because this was the last attempt and its lease expired at once. 0: none.
 	DeadLetterQueue uint64 `protobuf:"varint,8,opt,name=dead_letter_queue,json=deadLetterQueue,proto3" json:"dead_letter_queue,omitempty"`
-	Confirm         bool   `protobuf:"varint,10,opt,name=confirm,proto3" json:"confirm,omitempty"` // the worker must renew the lease before it begins
-	Alone           bool   `protobuf:"varint,9,opt,name=alone,proto3" json:"alone,omitempty"`      // no other job may run in its process
+	Confirm         bool   `protobuf:"varint,10,opt,name=confirm,proto3" json:"confirm,omitempty"`          // the worker must renew the lease before it begins
+	Alone           bool   `protobuf:"varint,9,opt,name=alone,proto3" json:"alone,omitempty"`               // no other job may run in its process
+	KeepS           uint32 `protobuf:"varint,11,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"` // how long the job will stay when it is finished
+	Member          bool   `protobuf:"varint,12,opt,name=member,proto3" json:"member,omitempty"`            // it belongs to Message.set
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1440,6 +1490,20 @@ func (x *Delivery) GetConfirm() bool {
 func (x *Delivery) GetAlone() bool {
 	if x != nil {
 		return x.Alone
+	}
+	return false
+}
+
+func (x *Delivery) GetKeepS() uint32 {
+	if x != nil {
+		return x.KeepS
+	}
+	return 0
+}
+
+func (x *Delivery) GetMember() bool {
+	if x != nil {
+		return x.Member
 	}
 	return false
 }
@@ -1878,6 +1942,8 @@ type QueueSettings struct {
 	DeduplicatePerGroup  uint32                 `protobuf:"varint,18,opt,name=deduplicate_per_group,json=deduplicatePerGroup,proto3" json:"deduplicate_per_group,omitempty"`    // 1: a key belongs to its group
 	Tags                 []*Tag                 `protobuf:"bytes,19,rep,name=tags,proto3" json:"tags,omitempty"`                                                                // sorted by name
 	SqsAttributes        []*Tag                 `protobuf:"bytes,20,rep,name=sqs_attributes,json=sqsAttributes,proto3" json:"sqs_attributes,omitempty"`                         // that only the SQS API uses, sorted by name
+	KeepFinishedS        uint32                 `protobuf:"varint,21,opt,name=keep_finished_s,json=keepFinishedS,proto3" json:"keep_finished_s,omitempty"`
+	MaxFinished          uint64                 `protobuf:"varint,22,opt,name=max_finished,json=maxFinished,proto3" json:"max_finished,omitempty"` // 0: the default
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2052,6 +2118,20 @@ func (x *QueueSettings) GetSqsAttributes() []*Tag {
 	return nil
 }
 
+func (x *QueueSettings) GetKeepFinishedS() uint32 {
+	if x != nil {
+		return x.KeepFinishedS
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetMaxFinished() uint64 {
+	if x != nil {
+		return x.MaxFinished
+	}
+	return 0
+}
+
 type Tag struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2131,6 +2211,8 @@ type Queue struct {
 	Keys          uint64                 `protobuf:"varint,24,opt,name=keys,proto3" json:"keys,omitempty"`                                    // deduplication keys that are taken
 	FifoReadyMs   int64                  `protobuf:"varint,21,opt,name=fifo_ready_ms,json=fifoReadyMs,proto3" json:"fifo_ready_ms,omitempty"` // when the latest new message of a FIFO queue becomes ready
 	Expired       uint64                 `protobuf:"varint,25,opt,name=expired,proto3" json:"expired,omitempty"`                              // messages that were deleted at the end of their retention
+	Finished      *FinishedJobs          `protobuf:"bytes,27,opt,name=finished,proto3" json:"finished,omitempty"`                             // absent: the queue has never kept one
+	Members       uint64                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`                              // open members of all sets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2340,6 +2422,113 @@ func (x *Queue) GetExpired() uint64 {
 	return 0
 }
 
+func (x *Queue) GetFinished() *FinishedJobs {
+	if x != nil {
+		return x.Finished
+	}
+	return nil
+}
+
+func (x *Queue) GetMembers() uint64 {
+	if x != nil {
+		return x.Members
+	}
+	return 0
+}
+
+// FinishedJobs has the counters of the finished jobs of a queue. See fsm/finished.go.
+type FinishedJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`                 // including notes
+	Notes         uint64                 `protobuf:"varint,2,opt,name=notes,proto3" json:"notes,omitempty"`                 // of jobs that have moved
+	Early         uint64                 `protobuf:"varint,3,opt,name=early,proto3" json:"early,omitempty"`                 // jobs that expire before an older one
+	LastMs        int64                  `protobuf:"varint,4,opt,name=last_ms,json=lastMs,proto3" json:"last_ms,omitempty"` // when the last job expires
+	DueMs         int64                  `protobuf:"varint,5,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`    // when the state machine looks for jobs to remove; 0: there are none
+	ToTrim        uint64                 `protobuf:"varint,6,opt,name=to_trim,json=toTrim,proto3" json:"to_trim,omitempty"` // oldest jobs that TrimFinished has not removed yet
+	Trimmed       uint64                 `protobuf:"varint,7,opt,name=trimmed,proto3" json:"trimmed,omitempty"`             // jobs that were removed before their time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishedJobs) Reset() {
+	*x = FinishedJobs{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishedJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishedJobs) ProtoMessage() {}
+
+func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
+func (*FinishedJobs) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *FinishedJobs) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetNotes() uint64 {
+	if x != nil {
+		return x.Notes
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetEarly() uint64 {
+	if x != nil {
+		return x.Early
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetLastMs() int64 {
+	if x != nil {
+		return x.LastMs
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetToTrim() uint64 {
+	if x != nil {
+		return x.ToTrim
+	}
+	return 0
+}
+
+func (x *FinishedJobs) GetTrimmed() uint64 {
+	if x != nil {
+		return x.Trimmed
+	}
+	return 0
+}
+
 // Burst counts events that were close together, for a rate limit. See fsm/rate.go.
 type Burst struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2351,7 +2540,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2363,7 +2552,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2376,7 +2565,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -2413,7 +2602,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2425,7 +2614,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2438,7 +2627,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Group) GetName() string {
@@ -2514,14 +2703,17 @@ type Message struct {
 	Priority int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`
 	Sender   uint64                 `protobuf:"varint,6,opt,name=sender,proto3" json:"sender,omitempty"` // User.id or APIKey.id; 0: a schedule
 	// When the message died in a FIFO queue and moved to this one. Its retention then counts from here. 0: from sent_ms.
-	DeadLetterMs  int64 `protobuf:"varint,7,opt,name=dead_letter_ms,json=deadLetterMs,proto3" json:"dead_letter_ms,omitempty"`
+	DeadLetterMs  int64   `protobuf:"varint,7,opt,name=dead_letter_ms,json=deadLetterMs,proto3" json:"dead_letter_ms,omitempty"`
+	KeepS         *uint32 `protobuf:"varint,8,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"` // as in NewMessage
+	Set           string  `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
+	SetId         uint64  `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2533,7 +2725,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2546,7 +2738,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -2598,6 +2790,27 @@ func (x *Message) GetDeadLetterMs() int64 {
 	return 0
 }
 
+func (x *Message) GetKeepS() uint32 {
+	if x != nil && x.KeepS != nil {
+		return *x.KeepS
+	}
+	return 0
+}
+
+func (x *Message) GetSet() string {
+	if x != nil {
+		return x.Set
+	}
+	return ""
+}
+
+func (x *Message) GetSetId() uint64 {
+	if x != nil {
+		return x.SetId
+	}
+	return 0
+}
+
 // Failures are the last failed attempts of a message, from oldest to newest.
 type Failures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2608,7 +2821,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2620,7 +2833,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2633,7 +2846,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -2657,7 +2870,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2882,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2895,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -2741,7 +2954,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +2966,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +2979,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Content) GetBody() string {
@@ -2805,7 +3018,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2817,7 +3030,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2830,7 +3043,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Attribute) GetName() string {
@@ -2912,16 +3125,19 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\x94\x01\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xd9\x01\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
 	"\adelay_s\x18\x02 \x01(\rH\x00R\x06delayS\x88\x01\x01\x12\x14\n" +
 	"\x05group\x18\x03 \x01(\tR\x05group\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
-	"\bpriority\x18\x05 \x01(\x11R\bpriorityB\n" +
+	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12 \n" +
+	"\x06keep_s\x18\x06 \x01(\rB\x04\x88\xb5\x18\x02H\x01R\x05keepS\x88\x01\x01\x12\x16\n" +
+	"\x03set\x18\a \x01(\tB\x04\x88\xb5\x18\x02R\x03setB\n" +
 	"\n" +
-	"\b_delay_s\"Z\n" +
+	"\b_delay_sB\t\n" +
+	"\a_keep_s\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
 	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\x8d\x02\n" +
@@ -2934,19 +3150,22 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x1c\n" +
 	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushedB\x17\n" +
-	"\x15_visibility_timeout_s\"\xd3\x01\n" +
+	"\x15_visibility_timeout_s\"\xf3\x01\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
 	"\x04send\x18\x03 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12F\n" +
-	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"c\n" +
+	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x1e\n" +
+	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\x96\x01\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xca\x01\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x1e\n" +
-	"\arenewal\x18\x03 \x01(\bB\x04\x88\xb5\x18\x02R\arenewal\"]\n" +
+	"\arenewal\x18\x03 \x01(\bB\x04\x88\xb5\x18\x02R\arenewal\x12%\n" +
+	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01B\v\n" +
+	"\t_progress\"]\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xab\x01\n" +
@@ -2995,7 +3214,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"repeatable\x18\x04 \x01(\bR\n" +
 	"repeatable\x12\x1e\n" +
-	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\"\xd7\x02\n" +
+	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\"\x92\x03\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -3008,7 +3227,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x11dead_letter_queue\x18\b \x01(\x04B\x04\x88\xb5\x18\x02R\x0fdeadLetterQueue\x12\x1e\n" +
 	"\aconfirm\x18\n" +
 	" \x01(\bB\x04\x88\xb5\x18\x02R\aconfirm\x12\x1a\n" +
-	"\x05alone\x18\t \x01(\bB\x04\x88\xb5\x18\x02R\x05alone\"k\n" +
+	"\x05alone\x18\t \x01(\bB\x04\x88\xb5\x18\x02R\x05alone\x12\x1b\n" +
+	"\x06keep_s\x18\v \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1c\n" +
+	"\x06member\x18\f \x01(\bB\x04\x88\xb5\x18\x02R\x06member\"k\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\"J\n" +
@@ -3040,7 +3261,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xa4\x06\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xfb\x06\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -3065,10 +3286,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x13deduplicate_content\x18\x11 \x01(\rR\x12deduplicateContent\x122\n" +
 	"\x15deduplicate_per_group\x18\x12 \x01(\rR\x13deduplicatePerGroup\x12&\n" +
 	"\x04tags\x18\x13 \x03(\v2\x12.fastqueue.fsm.TagR\x04tags\x129\n" +
-	"\x0esqs_attributes\x18\x14 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\"/\n" +
+	"\x0esqs_attributes\x18\x14 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x12,\n" +
+	"\x0fkeep_finished_s\x18\x15 \x01(\rB\x04\x88\xb5\x18\x02R\rkeepFinishedS\x12'\n" +
+	"\fmax_finished\x18\x16 \x01(\x04B\x04\x88\xb5\x18\x02R\vmaxFinished\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xf1\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xd0\x06\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -3101,7 +3324,17 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"key_due_ms\x18\x14 \x01(\x03R\bkeyDueMs\x12\x12\n" +
 	"\x04keys\x18\x18 \x01(\x04R\x04keys\x12\"\n" +
 	"\rfifo_ready_ms\x18\x15 \x01(\x03R\vfifoReadyMs\x12\x18\n" +
-	"\aexpired\x18\x19 \x01(\x04R\aexpired\"6\n" +
+	"\aexpired\x18\x19 \x01(\x04R\aexpired\x12=\n" +
+	"\bfinished\x18\x1b \x01(\v2\x1b.fastqueue.fsm.FinishedJobsB\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
+	"\amembers\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x02R\amembers\"\xb3\x01\n" +
+	"\fFinishedJobs\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
+	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
+	"\x05early\x18\x03 \x01(\x04R\x05early\x12\x17\n" +
+	"\alast_ms\x18\x04 \x01(\x03R\x06lastMs\x12\x15\n" +
+	"\x06due_ms\x18\x05 \x01(\x03R\x05dueMs\x12\x17\n" +
+	"\ato_trim\x18\x06 \x01(\x04R\x06toTrim\x12\x18\n" +
+	"\atrimmed\x18\a \x01(\x04R\atrimmed\"6\n" +
 	"\x05Burst\x12\x17\n" +
 	"\alast_ms\x18\x01 \x01(\x03R\x06lastMs\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\"\xd1\x01\n" +
@@ -3114,7 +3347,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x10\n" +
 	"\x03low\x18\x06 \x01(\x04R\x03low\x12\x14\n" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
-	"\adetails\x18\b \x03(\x04R\adetails\"\xc4\x01\n" +
+	"\adetails\x18\b \x03(\x04R\adetails\"\xa6\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -3122,7 +3355,12 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x16\n" +
 	"\x06sender\x18\x06 \x01(\x04R\x06sender\x12*\n" +
-	"\x0edead_letter_ms\x18\a \x01(\x03B\x04\x88\xb5\x18\x02R\fdeadLetterMs\">\n" +
+	"\x0edead_letter_ms\x18\a \x01(\x03B\x04\x88\xb5\x18\x02R\fdeadLetterMs\x12 \n" +
+	"\x06keep_s\x18\b \x01(\rB\x04\x88\xb5\x18\x02H\x00R\x05keepS\x88\x01\x01\x12\x16\n" +
+	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1b\n" +
+	"\x06set_id\x18\n" +
+	" \x01(\x04B\x04\x88\xb5\x18\x02R\x05setIdB\t\n" +
+	"\a_keep_s\">\n" +
 	"\bFailures\x122\n" +
 	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xac\x01\n" +
 	"\aFailure\x12\x1a\n" +
@@ -3154,13 +3392,18 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06MANAGE\x10\x04\x12\n" +
 	"\n" +
 	"\x06BACKUP\x10\x05\x12\t\n" +
-	"\x05ADMIN\x10\x06*<\n" +
+	"\x05ADMIN\x10\x06*{\n" +
 	"\fMessageState\x12\t\n" +
 	"\x05READY\x10\x00\x12\v\n" +
 	"\aDELAYED\x10\x01\x12\n" +
 	"\n" +
 	"\x06LEASED\x10\x02\x12\b\n" +
-	"\x04DEAD\x10\x03B*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
+	"\x04DEAD\x10\x03\x12\b\n" +
+	"\x04DONE\x10\x04\x12\r\n" +
+	"\tCANCELLED\x10\x05\x12\v\n" +
+	"\aEXPIRED\x10\x06\x12\t\n" +
+	"\x05MOVED\x10\a\x12\f\n" +
+	"\bFINISHED\x10\bB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_message_proto_rawDescOnce sync.Once
@@ -3175,7 +3418,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(MessageState)(0),        // 1: fastqueue.fsm.MessageState
@@ -3206,13 +3449,14 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*QueueSettings)(nil),    // 26: fastqueue.fsm.QueueSettings
 	(*Tag)(nil),              // 27: fastqueue.fsm.Tag
 	(*Queue)(nil),            // 28: fastqueue.fsm.Queue
-	(*Burst)(nil),            // 29: fastqueue.fsm.Burst
-	(*Group)(nil),            // 30: fastqueue.fsm.Group
-	(*Message)(nil),          // 31: fastqueue.fsm.Message
-	(*Failures)(nil),         // 32: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 33: fastqueue.fsm.Failure
-	(*Content)(nil),          // 34: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 35: fastqueue.fsm.Attribute
+	(*FinishedJobs)(nil),     // 29: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 30: fastqueue.fsm.Burst
+	(*Group)(nil),            // 31: fastqueue.fsm.Group
+	(*Message)(nil),          // 32: fastqueue.fsm.Message
+	(*Failures)(nil),         // 33: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 34: fastqueue.fsm.Failure
+	(*Content)(nil),          // 35: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 36: fastqueue.fsm.Attribute
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	0,  // 0: fastqueue.fsm.Right.verb:type_name -> fastqueue.fsm.Verb
@@ -3233,7 +3477,7 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	15, // 15: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	19, // 16: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	15, // 17: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	31, // 18: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	32, // 18: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
 	15, // 19: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	16, // 20: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
 	22, // 21: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
@@ -3243,15 +3487,16 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	27, // 25: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	27, // 26: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	26, // 27: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	30, // 28: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	29, // 29: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	33, // 30: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	35, // 31: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	31, // 28: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	30, // 29: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	29, // 30: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	34, // 31: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	36, // 32: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -3262,8 +3507,10 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[4].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[6].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[9].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[33].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[30].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[34].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -3273,7 +3520,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -97,7 +97,7 @@ func (s *Store) flushDeletions(g *generation, space Space) error {
 	var state, message uint64 // bytes
 	for _, f := range slices.Concat(levels...) {
 		state += f.Size
-		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; f.Smallest.UserKey[0] == tableMessage && stored > 0 {
+		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; (f.Smallest.UserKey[0] == tableMessage || f.Smallest.UserKey[0] == tableOutput) && stored > 0 {
 			message = max(message, f.Size/stored)
 		}
 	}

@@ -6,10 +6,13 @@ import "encoding/binary"
 // order of the numbers. Table 0x00 belongs to the store itself, and package fsm writes all others.
 //
 //	table  key                              value                  written by
+//	'M'    set ID                           fsmpb.NewMessage       the creation of a set, until the set has sent it
+//	'S'    set name                         fsmpb.Set              every command on the set or its members, once per batch
 //	'a'    SHA-256 of the key               fsmpb.APIKey           every command on the API key, and its use once an hour
 //	'b'    session ID                       fsmpb.ClientSession    operations of a client, once per batch
 //	'c'    -                                fsmpb.Cluster          first command, changes of the level
 //	'd'    time, kind, owner                empty                  everything that expires (see Due)
+//	'e'    queue ID, number                 result                 a finished job whose result is too large for 's'
 //	'g'    queue ID, group                  fsmpb.Group            a group with ready or leased messages
 //	'h'    scope ID, position               fsmpb.StoredResults    commands of sessions, sends with an idempotency key
 //	'i'    scope ID, queue ID, key          position in 'h'        keys that are not in the index in memory, attempt IDs
@@ -29,6 +32,10 @@ import "encoding/binary"
 //	't'    queue ID, DueKey, time, number   deduplication key      a key that is taken for a time
 //	't'    queue ID, DueRetention, time,    empty                  a dead letter whose retention has started again
 //	       number
+//	't'    queue ID, DueFinished, end,      flags                  a finished job (see fsm/finished.go)
+//	       expiry, number
+//	't'    queue ID, DueEarly, expiry, end, flags                  a finished job that expires before an older one
+//	       number
 //	'u'    user name                        fsmpb.User             every command on the user and the logins
 //	'v'    queue ID, deduplication key      number, time           a taken key (see fsm/key.go)
 //	'w'    queue ID, turn of the group      empty                  a group that can deliver
@@ -41,10 +48,13 @@ import "encoding/binary"
 // 'd' has one timer for the delayed messages of a queue and one for the leased ones. Each expires no later than the first of
 // these messages.
 const (
+	tableSetSend   = 'M'
+	tableSet       = 'S'
 	tableAPIKey    = 'a'
 	tableClient    = 'b'
 	tableCluster   = 'c'
 	tableDue       = 'd'
+	tableOutput    = 'e'
 	tableGroup     = 'g'
 	tableResult    = 'h'
 	tableResultOf  = 'i'
@@ -66,66 +76,6 @@ const (
 	tableSchedule  = 'y'
 	tableAfterLast = 'z'
 )
-
-// DueKind is the kind of a timer.
-type DueKind byte
-
-// Timers that expire in the same millisecond are handled in this order.
-const (
-	// The first delayed or leased messages of a queue may be due. The owner is the queue ID. These two numbers are those of
-	// fsmpb.MessageState.
-	DueDelayed DueKind = 1
-	DueLeased  DueKind = 2
-	// DueClock only sets the clock, because an API key expires. The owner is the ID of the key. Without it, a cluster without
-	// writes would not notice.
-	DueClock DueKind = 3
-	// DueResult means that the oldest stored result of a scope expires. The owner is the scope ID.
-	DueResult DueKind = 4
-	DueTask   DueKind = 5 // a task that has ended is deleted. The owner is the task ID
-	DueAudit  DueKind = 6 // the oldest record of the audit trail expires
-
-	// These timers belong to a queue. The owner is the queue ID.
-	DueRetention DueKind = 7 // the oldest message may be at the end of its retention
-	DueKey       DueKind = 8 // the first deduplication key may have expired
-	DueRate      DueKind = 9 // max_per_second allows another delivery
-
-	DueClient DueKind = 10 // the session of a client may have ended. The owner is its ID
-)
-
-// Due is a timer, stored as a key under 'd'.
-type Due struct {
-	At    int64 // milliseconds, compared with the clock of the state
-	Kind  DueKind
-	Owner uint64
-}
-
-// Before reports whether d expires before o. The order is that of the keys.
-func (d Due) Before(o Due) bool {
-	if d.At != o.At {
-		return d.At < o.At
-	}
-	if d.Kind != o.Kind {
-		return d.Kind < o.Kind
-	}
-	return d.Owner < o.Owner
-}
-
-// Key returns the key of the timer.
-func (d Due) Key() []byte {
-	b := make([]byte, 1, 18)
-	b[0] = tableDue
-	b = binary.BigEndian.AppendUint64(b, uint64(d.At))
-	b = append(b, byte(d.Kind))
-	return binary.BigEndian.AppendUint64(b, d.Owner)
-}
-
-// ParseDue decodes a key under 'd'.
-func ParseDue(key []byte) Due {
-	return Due{At: int64(binary.BigEndian.Uint64(key[1:])), Kind: DueKind(key[9]), Owner: binary.BigEndian.Uint64(key[10:])}
-}
-
-// DueEnd returns the upper bound for a scan over all timers.
-func DueEnd() []byte { return []byte{tableDue + 1} }
 
 // ClusterKey returns the key of the cluster record.
 func ClusterKey() []byte { return []byte{tableCluster} }
@@ -214,6 +164,17 @@ func SchedulesAfter(name string) (lower, upper []byte) {
 	return append(ScheduleKey(name), 0), []byte{tableSchedule + 1}
 }
 
+// SetKey returns the key of a set.
+func SetKey(name string) []byte { return append([]byte{tableSet}, name...) }
+
+// SetsAfter returns the bounds for a scan over the sets with later names.
+func SetsAfter(name string) (lower, upper []byte) {
+	return append(SetKey(name), 0), []byte{tableSet + 1}
+}
+
+// SetMessageKey returns the key of the message that a set sends at its end.
+func SetMessageKey(id uint64) []byte { return binary.BigEndian.AppendUint64([]byte{tableSetSend}, id) }
+
 // AuditKey returns the key of a record of the audit trail.
 func AuditKey(id uint64) []byte { return binary.BigEndian.AppendUint64([]byte{tableAudit}, id) }
 
@@ -237,6 +198,12 @@ func FailuresKey(queue, number uint64) []byte { return pair(tableFailures, queue
 
 // Failures returns the bounds for a scan over the failed attempts of the messages of a queue.
 func Failures(queue uint64) (lower, upper []byte) { return owned(tableFailures, queue) }
+
+// OutputKey returns the key of the large result of a finished job.
+func OutputKey(queue, number uint64) []byte { return pair(tableOutput, queue, number) }
+
+// Outputs returns the bounds for a scan over the large results of a queue.
+func Outputs(queue uint64) (lower, upper []byte) { return owned(tableOutput, queue) }
 
 // appendGroup appends the hash of a group. Messages without a group have the hash 0 and shorter keys.
 func appendGroup(b []byte, group uint64) []byte {
@@ -327,7 +294,7 @@ func TurnsAfter(queue uint64, t Turn) (lower, upper []byte) {
 
 // TimelineKey returns the key of a message that is delayed or leased until a time, or that died at this time.
 func TimelineKey(queue uint64, state byte, at int64, number uint64) []byte {
-	b := make([]byte, 1, 26)
+	b := make([]byte, 1, 34)
 	b[0] = tableTimeline
 	b = binary.BigEndian.AppendUint64(b, queue)
 	b = append(b, state)
@@ -337,6 +304,14 @@ func TimelineKey(queue uint64, state byte, at int64, number uint64) []byte {
 
 // TimelineTime returns the time in a key of TimelineKey.
 func TimelineTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[10:])) }
+
+// FinishedKey returns the key of a finished job in a timeline, which two times sort.
+func FinishedKey(queue uint64, line byte, first, second int64, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(TimelineKey(queue, line, first, uint64(second)), number)
+}
+
+// SecondTime returns the second time in a key of FinishedKey.
+func SecondTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[18:])) }
 
 // Timeline returns the bounds for a scan over the messages of a queue that are in one state, ordered by time.
 func Timeline(queue uint64, state byte) (lower, upper []byte) {

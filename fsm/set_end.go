@@ -1,0 +1,153 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// SetAttribute is the attribute in which the message of a set has the name and the counts, as a JSON object.
+const SetAttribute = "fastqueue.set"
+
+// A set that cannot send its message waits a quarter of the time for which it has failed, within these bounds.
+const (
+	firstSetRetry   = 1_000 // ms
+	longestSetRetry = 60_000
+)
+
+// hasExpired reports whether a set has ended without its seal. It sends no message, and goes on counting the members that it has.
+func hasExpired(t *fsmpb.Set) bool { return t.EndedMs != 0 && t.SealedMs == 0 }
+
+// isComplete reports whether a set must send its message now.
+func isComplete(t *fsmpb.Set) bool { return t.SealedMs != 0 && t.EndedMs == 0 && len(t.Open) == 0 }
+
+// endSets ends the sets whose last members have ended. It runs after each command, because the command may also have sent follow-up
+// jobs, or may be deleting the queue of the set.
+func (s *state) endSets() {
+	for _, t := range s.sets.complete {
+		switch {
+		case s.sets.byID[t.rec.Id] != t || !isComplete(t.rec):
+		case s.sets.sent < maxSetsPerEntry:
+			s.sets.sent++
+			s.tryToEnd(t)
+		default:
+			s.scheduleSet(t, s.now)
+		}
+	}
+	clear(s.sets.complete)
+	s.sets.complete = s.sets.complete[:0]
+}
+
+// tryToEnd sends the message of a set that is complete. If the queue rejects it, a timer tries again.
+func (s *state) tryToEnd(t *set) {
+	if !isComplete(t.rec) {
+		return
+	}
+	err := s.sendSetMessage(t)
+	if s.setError(t, err); err == nil {
+		s.endSet(t)
+		return
+	}
+	s.scheduleSet(t, s.now+min(max((s.now-t.rec.FailingMs)/4, firstSetRetry), longestSetRetry))
+}
+
+// sendSetMessage sends the message of a set, if it has one. It has no deduplication key, so it is never taken for a duplicate.
+func (s *state) sendSetMessage(t *set) *fsmpb.Error {
+	if !t.rec.HasMessage {
+		return nil
+	}
+	q := s.queues[t.rec.Queue]
+	if q == nil {
+		return setNoQueue(t.rec.Queue)
+	}
+	if q.length() >= q.maxLength() {
+		return queueFull(q)
+	}
+	key, m := store.SetMessageKey(t.rec.Id), &fsmpb.NewMessage{}
+	s.decode(key, s.storedRecord(key), m)
+	m = withCounts(m, t.rec)
+	if err := s.unsendable(q, m); err != nil {
+		return err
+	}
+	t.rec.Message = s.nextNumber
+	s.push(t.rec.Creator, q, m, "", nil)
+	return nil
+}
+
+// withCounts returns the message of a set with SetAttribute. Nodes accept only names that need no escapes in JSON.
+func withCounts(m *fsmpb.NewMessage, t *fsmpb.Set) *fsmpb.NewMessage {
+	content := &fsmpb.Content{}
+	if decode(m.Content, content) != nil { // no client can send this
+		return m
+	}
+	counts := fmt.Sprintf(`{"name":"%s","total":%d,"done":%d,"dead":%d,"cancelled":%d,"expired":%d}`, t.Name, t.Total, t.Done, t.Dead, t.Cancelled, t.Expired)
+	content.Attributes = append(content.Attributes, &fsmpb.Attribute{Name: SetAttribute, Value: &fsmpb.Attribute_StringValue{StringValue: counts}})
+	slices.SortStableFunc(content.Attributes, func(a, b *fsmpb.Attribute) int { return cmp.Compare(a.Name, b.Name) })
+	m = proto.CloneOf(m)
+	m.Content, _ = content.MarshalVT() // it never fails
+	return m
+}
+
+// largestCounts returns a set with the longest SetAttribute that its name allows.
+func largestCounts(name string) *fsmpb.Set {
+	const n = math.MaxUint64
+	return &fsmpb.Set{Name: name, Total: n, Done: n, Dead: n, Cancelled: n, Expired: n}
+}
+
+// setError records why a set cannot send its message. err can be nil.
+func (s *state) setError(t *set, err *fsmpb.Error) {
+	switch had := t.rec.Error != nil; {
+	case err != nil && !had:
+		t.rec.FailingMs = s.now
+		s.sets.failing++
+	case err == nil && had:
+		t.rec.FailingMs = 0
+		s.sets.failing--
+	}
+	t.rec.Error = err
+}
+
+// endSet ends a set that has sent its message or has expired.
+func (s *state) endSet(t *set) {
+	t.rec.EndedMs = s.now
+	s.sets.ended.insert(moment{s.now, t.rec.Id})
+	if t.rec.HasMessage {
+		s.batch.Delete(store.SetMessageKey(t.rec.Id))
+	}
+	s.scheduleSet(t, s.now+SetLifetime.Milliseconds())
+	s.changes.Subjects = append(s.changes.Subjects, Subject{Name: t.rec.Name})
+}
+
+// setDue handles the only timer of a set.
+func (s *state) setDue(t *set) {
+	s.sets.touch(t)
+	t.rec.DueMs = 0
+	idleUntil := max(t.rec.CreatedMs, t.rec.JoinedMs) + SetIdleTime.Milliseconds()
+	switch {
+	case t.rec.EndedMs != 0:
+		s.dropSet(t)
+	case t.rec.SealedMs != 0:
+		s.tryToEnd(t)
+	case idleUntil > s.now:
+		s.scheduleSet(t, idleUntil)
+	default:
+		s.endSet(t)
+	}
+}
+
+// scheduleSet replaces the timer of a set. 0 means none.
+func (s *state) scheduleSet(t *set, at int64) {
+	s.sets.touch(t)
+	if t.rec.DueMs != 0 {
+		s.removeDue(store.Due{At: t.rec.DueMs, Kind: store.DueSet, Owner: t.rec.Id})
+	}
+	if t.rec.DueMs = at; at != 0 {
+		s.addDue(store.Due{At: at, Kind: store.DueSet, Owner: t.rec.Id})
+	}
+}

@@ -1,0 +1,142 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// The counters of a set change in the command that changes a member. A message leaves a queue or dies only in finish, place and
+// deleteMessages, and each of them calls a function of this file.
+
+// OpenMembers returns the number of members that have not ended.
+func OpenMembers(t *fsmpb.Set) uint64 {
+	return t.GetTotal() - t.GetDone() - t.GetDead() - t.GetCancelled() - t.GetExpired()
+}
+
+// setToJoin returns the set that a new message joins, or nil. parent is the job that the message follows, or nil. A follow-up job does
+// not fail because its set is over, since its parent could then never finish.
+func (s *state) setToJoin(by *caller, name string, parent *message) (*set, *fsmpb.Error) {
+	if name == "" {
+		return nil, nil
+	}
+	t, err := s.setFor(by, name)
+	followsMember := t != nil && parent != nil && parent.set == t.rec.Id
+	switch {
+	case parent != nil && (t == nil || hasExpired(t.rec)), followsMember && t.rec.EndedMs != 0:
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case hasExpired(t.rec):
+		return nil, reject(CodeSetExpired)
+	case t.rec.SealedMs != 0 && !followsMember:
+		return nil, reject(CodeSetSealed)
+	}
+	return t, nil
+}
+
+// join counts a new member in a queue.
+func (s *state) join(t *set, q *queue) {
+	t.rec.Total++
+	t.rec.JoinedMs = s.now
+	s.countOpen(t, q, 1)
+}
+
+// counting returns the set that counts a message, or nil. The counts of a set that has sent its message never change.
+func (s *state) counting(m *message) *set {
+	if m.set == 0 {
+		return nil
+	}
+	if t := s.sets.byID[m.set]; t != nil && (t.rec.EndedMs == 0 || hasExpired(t.rec)) {
+		return t
+	}
+	return nil
+}
+
+// memberEnds counts a message that is about to be done, cancelled or expired. A dead member has ended before, and counts again only if
+// its worker has finished it after all.
+func (s *state) memberEnds(q *queue, m *message, how fsmpb.MessageState) {
+	t := s.counting(m)
+	switch {
+	case t == nil, m.state == dead && how != done:
+		return
+	case m.state == dead:
+		s.sets.touch(t)
+		t.rec.Dead--
+	default:
+		s.countOpen(t, q, -1)
+	}
+	switch how {
+	case done:
+		t.rec.Done++
+	case cancelled:
+		t.rec.Cancelled++
+	default:
+		t.rec.Expired++
+	}
+}
+
+// memberReturns counts a message that has left its state in q, and continues in the queue to. In a dead-letter queue, it is no member.
+func (s *state) memberReturns(q, to *queue, m *message, died bool) {
+	t, wasDead := s.counting(m), m.state == dead
+	if died && to != q {
+		m.set = 0
+	}
+	if t == nil || wasDead == died && (died || to == q) {
+		return
+	}
+	if died {
+		t.rec.Dead++
+	} else {
+		s.countOpen(t, to, 1)
+	}
+	if wasDead {
+		t.rec.Dead--
+	} else {
+		s.countOpen(t, q, -1)
+	}
+}
+
+// cancelMembers counts all open members in a queue as cancelled, without reading them.
+func (s *state) cancelMembers(q *queue) {
+	if q.rec.Members == 0 {
+		return
+	}
+	var affected []*set
+	for _, t := range s.sets.byID {
+		if _, ok := t.openIn(q); ok {
+			affected = append(affected, t)
+		}
+	}
+	slices.SortFunc(affected, func(a, b *set) int { return cmp.Compare(a.rec.Id, b.rec.Id) })
+	for _, t := range affected {
+		i, _ := t.openIn(q)
+		n := t.rec.Open[i].Count
+		t.rec.Cancelled += n
+		s.countOpen(t, q, -int64(n))
+	}
+}
+
+// openIn returns the position of a queue in Set.open, or where it belongs.
+func (t *set) openIn(q *queue) (int, bool) {
+	return slices.BinarySearchFunc(t.rec.Open, q.rec.Id, func(o *fsmpb.OpenMembers, id uint64) int { return cmp.Compare(o.Queue, id) })
+}
+
+// countOpen adds n to the open members of a set in a queue.
+func (s *state) countOpen(t *set, q *queue, n int64) {
+	s.sets.touch(t)
+	s.touch(q)
+	q.rec.Members += uint64(n)
+	i, found := t.openIn(q)
+	if !found {
+		t.rec.Open = slices.Insert(t.rec.Open, i, &fsmpb.OpenMembers{Queue: q.rec.Id})
+		s.setError(t, nil) // it is no longer complete
+	}
+	if t.rec.Open[i].Count += uint64(n); t.rec.Open[i].Count > 0 {
+		return
+	}
+	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); isComplete(t.rec) {
+		s.sets.complete = append(s.sets.complete, t)
+	}
+}

@@ -1,0 +1,54 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// A caller can wait for the end of a job or a set, or for a deduplication key. The leader holds its query, and runs it again when a batch
+// has changed its subject. Waiting is no part of the state.
+
+// Subject is what a query waits for: the number of a job, or a deduplication key or the name of a set. Equal names in different
+// queues only cause another look.
+type Subject struct {
+	Number uint64
+	Name   string
+}
+
+// Changes says which waits a batch may have ended.
+type Changes struct {
+	Subjects []Subject
+	All      bool // a queue was purged, or keeps its jobs for a shorter time
+}
+
+// publishChanges reports the changes of a batch that is committed.
+func (f *FSM) publishChanges() {
+	c := &f.state.changes
+	if f.options.OnChange != nil && (c.All || len(c.Subjects) > 0) {
+		f.options.OnChange(*c)
+	}
+	clear(c.Subjects)
+	c.Subjects, c.All = c.Subjects[:0], false
+}
+
+// SubjectOf returns what a query waits for. One for the end of a job must name it by its number, because its key can be free by then.
+func SubjectOf(q *fsmpb.Query) Subject {
+	if set := q.GetGetSet(); set != nil {
+		return Subject{Name: set.Name}
+	}
+	return Subject{Number: q.GetPeekMessages().GetNumber(), Name: q.GetPeekMessages().GetKey()}
+}
+
+// Look runs a query that waits, and reports whether its wait is over.
+func (f *FSM) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
+	result = f.Query(q)
+	m := only(result.GetPeek().GetMessages())
+	switch {
+	case q.GetPeekMessages().GetForKey():
+		return result, result.Error.GetCode() != CodeKeyNotTaken
+	case result.GetSet() != nil:
+		return result, result.GetSet().EndedMs != 0
+	case m == nil || m.State >= dead:
+		return result, true
+	case m.KeepS == 0:
+		return &fsmpb.QueryResult{Error: reject(CodeNotKept)}, true
+	}
+	return result, false
+}
