@@ -10,11 +10,12 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// normalWork lists the commands without a record in the audit trail. A few of them have one if they name messages by ID, or
-// if an admin sends them.
+// normalWork lists the commands without a record in the audit trail. A few of them have one if they name messages by ID or
+// cancel them, or if an admin sends them.
 var normalWork = []protoreflect.Name{
 	"tick", "register_session", "register_user", "login", "refresh_token", "change_password", "logout", "record_key_use",
 	"step_task", "send_message", "receive_message", "delete_message", "return_message", "change_visibility", "merged_sends", "merged",
+	"create_set", "seal_set", "delete_set",
 }
 
 // TestEveryAdministrativeCommandIsAudited sends each command of the protobuf file without the rights for it. If this test fails
