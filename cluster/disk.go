@@ -137,8 +137,9 @@ func (n *Node) sampleDisk() {
 	case !d.low && before.low:
 		n.log.Warn("the disk has enough free space again", "directory", n.config.DataDir, "free", formatBytes(d.free), "reserve", formatBytes(d.reserve))
 	}
-	voters, low := n.countLowDisks(n.replica.Load())
-	n.sendsRejected.Store(low > voters/2)
+	r := n.replica.Load()
+	voters, low := n.countLowDisks(r)
+	n.sendsRejected.Store(!n.trimmingHelps(r) && low > voters/2)
 }
 
 // countLowDisks returns the number of voters and how many of them last reported a low disk. A voter

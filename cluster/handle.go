@@ -14,18 +14,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// receiveKey identifies a long poll by its stream and its number there.
-type receiveKey struct {
-	stream context.Context
-	id     uint64
-}
-
-// heldReceive is a long poll that its client may cancel.
-type heldReceive struct {
-	leadership *replica.Leadership
-	receive    *replica.Receive
-}
-
 // Handle responds to a request of another member or of this node itself. Members never forward a
 // request twice: a node that does not lead returns an error. Handle does not block.
 func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request, respond func(*clusterpb.Response)) {
@@ -53,7 +41,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 		respond(&clusterpb.Response{Result: &clusterpb.Response_Status{Status: n.status(r)}})
 		return
 	case *clusterpb.Request_Cancel:
-		n.cancelReceive(receiveKey{ctx, op.Cancel})
+		n.cancelHeld(heldKey{ctx, op.Cancel})
 		return
 	}
 	l := r.Leadership()
@@ -87,6 +75,8 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 		})
 	case *clusterpb.Request_Receive:
 		n.handleReceive(ctx, sender, l, req, respond)
+	case *clusterpb.Request_Wait:
+		n.handleWait(ctx, l, req, respond)
 	case *clusterpb.Request_Read:
 		l.Read(op.Read, func(result *fsmpb.QueryResult, err *fsm.Error) {
 			n.logRequest("read", sender, req, err)
@@ -131,17 +121,12 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 		Queue: receive.GetQueue(), Max: int64(max(1, receive.GetMax())), Command: op.Command, Principal: c.GetPrincipal(),
 		Until: time.Now().Add(wait), Deadline: deadline(stream, req), Certain: deletes || op.Repeated || receive.GetAttemptId() != "",
 	}
-	key, held := receiveKey{stream, req.Id}, &heldReceive{leadership: l, receive: x}
-	forget := func() bool { return true }
+	release := func() {}
 	if wait > 0 {
-		n.receives.Store(key, held)
-		forget = context.AfterFunc(stream, func() { n.cancelReceive(key) }) // retries use another stream
+		release = n.hold(heldKey{stream, req.Id}, func() { l.Cancel(x) })
 	}
 	x.Respond = func(result *fsmpb.Result, err *fsm.Error) {
-		if wait > 0 {
-			forget()
-			n.receives.CompareAndDelete(key, held)
-		}
+		release()
 		n.logRequest("receive", sender, req, err)
 		if err != nil {
 			respond(failed(err))
@@ -159,17 +144,6 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 // fillMessages adds the messages to the response of a receive.
 func (n *Node) fillMessages(resp *clusterpb.Response) {
 	n.FSM().FillMessages(resp.GetReceive().GetReceive())
-}
-
-// cancelReceive ends a long poll whose client has disconnected or whose node is stopping. If the
-// receive was proposed already, the node of the client returns the messages.
-func (n *Node) cancelReceive(key receiveKey) {
-	held, ok := n.receives.LoadAndDelete(key)
-	if !ok {
-		return
-	}
-	h := held.(*heldReceive)
-	h.leadership.Cancel(h.receive)
 }
 
 // deadline returns the deadline of a request, or the zero time. Members forward the remaining time.

@@ -49,6 +49,7 @@ type nodeCollector struct {
 	diskFree, diskReserve, diskLow          *prometheus.Desc
 	voters, votersUp, tolerance             *prometheus.Desc
 	timeAhead                               *prometheus.Desc
+	sets, failingSets, waits                *prometheus.Desc
 	lastBackup, backupInterval              *prometheus.Desc
 }
 
@@ -70,6 +71,9 @@ func newNodeCollector(n *Node) *nodeCollector {
 		diskFree:     desc("disk_free_bytes", "Free space on the disk that holds the data directory."),
 		diskReserve:  desc("disk_reserve_bytes", "Disk space that should stay free (--disk-reserve)."),
 		diskLow:      desc("disk_low", "1 if the free disk space is below the reserve, otherwise 0."),
+		sets:         desc("sets", "Sets by status: running or ended.", "status"),
+		failingSets:  desc("sets_failing", "Sets that cannot send their message."),
+		waits:        desc("waits", "Callers that are waiting for a job or a set. Leader only."),
 		voters:       desc("voters", "Number of voters in the cluster."),
 		votersUp:     desc("voters_up", "Number of voters that responded to this node in the last three seconds."),
 		tolerance:    desc("failure_tolerance", "Number of voters that can still fail before writes stop."),
@@ -88,7 +92,7 @@ func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.ready, c.isLeader, c.hasLeader, c.term, c.commitIndex, c.appliedIndex, c.writtenIndex, c.pending, c.lagEntries, c.lagSeconds,
 		c.skew, c.timeAhead, c.diskFree, c.diskReserve, c.diskLow, c.voters, c.votersUp, c.tolerance,
-		c.lastBackup, c.backupInterval,
+		c.lastBackup, c.backupInterval, c.sets, c.failingSets, c.waits,
 	} {
 		out <- d
 	}
@@ -131,7 +135,12 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	pending := 0
 	if l := r.Leadership(); l != nil {
 		pending = l.Pending()
+		gauge(out, c.waits, float64(l.Waits()))
 	}
+	sets := r.FSM().SetCounters()
+	gauge(out, c.sets, float64(sets.Running), "running")
+	gauge(out, c.sets, float64(sets.Ended), "ended")
+	gauge(out, c.failingSets, float64(sets.Failing))
 	gauge(out, c.pending, float64(pending))
 	c.collectMembers(out)
 }

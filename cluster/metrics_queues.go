@@ -24,6 +24,7 @@ type queueCollector struct {
 	match func(queue string) bool // nil: all
 
 	messages, oldest, maxLength, longPolls, taskIdle, paused, expired, schedules *prometheus.Desc
+	finished, trimmed                                                            *prometheus.Desc
 }
 
 func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
@@ -35,6 +36,8 @@ func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
 		longPolls: desc("queue_long_polls", "Long polls that are waiting for messages. Leader only.", "queue"),
 		paused:    desc("queue_paused", "1 if the queue is paused, otherwise 0.", "queue"),
 		expired:   desc("queue_expired_messages_total", "Messages deleted at the end of their retention.", "queue"),
+		finished:  desc("queue_finished_jobs", "Finished jobs that the queue keeps.", "queue"),
+		trimmed:   desc("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished or low disks.", "queue"),
 		taskIdle:  desc("queue_task_idle_seconds", "Time since the running task of the queue made progress. Leader only.", "queue"),
 		schedules: desc("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue"),
 	}
@@ -48,13 +51,13 @@ func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector 
 
 // Describe implements prometheus.Collector.
 func (c *queueCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules} {
+	for _, d := range []*prometheus.Desc{c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules, c.finished, c.trimmed} {
 		out <- d
 	}
 }
 
 // queueSum holds the values of one queue or the sum of several.
-type queueSum struct{ delayed, ready, leased, dead, maxLength, longPolls, expired uint64 }
+type queueSum struct{ delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed uint64 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.ready += q.GetReady()
@@ -64,6 +67,8 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.maxLength += q.GetSettings().GetMaxLength()
 	s.longPolls += uint64(longPolls)
 	s.expired += q.GetExpired()
+	s.finished += q.GetFinished()
+	s.trimmed += q.GetTrimmed()
 }
 
 // Collect implements prometheus.Collector.
@@ -124,6 +129,8 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, c.messages, float64(s.dead), queue, "dead")
 	gauge(out, c.maxLength, float64(s.maxLength), queue)
 	out <- prometheus.MustNewConstMetric(c.expired, prometheus.CounterValue, float64(s.expired), queue)
+	gauge(out, c.finished, float64(s.finished), queue)
+	out <- prometheus.MustNewConstMetric(c.trimmed, prometheus.CounterValue, float64(s.trimmed), queue)
 	if leads {
 		gauge(out, c.longPolls, float64(s.longPolls), queue)
 	}

@@ -35,11 +35,12 @@ type Node struct {
 	draining    context.Context                 // ends when Drain or Close is called
 	drain       context.CancelFunc
 	drainedTerm atomic.Uint64 // last term with a leadership transfer by Drain
-	receives    sync.Map      // receiveKey -> *heldReceive: long polls on this leader
+	held        sync.Map      // heldKey -> *func(): cancels a long poll or a wait on this leader
 
 	disk          atomic.Pointer[diskSpace] // last sample
 	diskFails     atomic.Bool               // the last sample failed
 	sendsRejected atomic.Bool               // the disks of most voters are low
+	hadFinished   atomic.Pointer[time.Time] // when the state last had finished jobs; nil: never
 	removed       atomic.Bool               // a leader has removed this node from the cluster
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
@@ -143,7 +144,8 @@ func (n *Node) Start() error {
 	n.replica.Store(r)
 	n.port.SetCluster(n.clusterID())
 	n.setStartupReason("")
-	n.ended.Add(7)
+	n.ended.Add(8)
+	go n.trimFinished(ctx)
 	go n.watchDisk(ctx)
 	go n.reclaimSpace(ctx)
 	go n.catchUp(ctx)

@@ -128,8 +128,11 @@ func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 	return result, fsm.ErrorOf(result.GetError())
 }
 
-// Read responds to a query from a state that is at least as new as the call.
+// Read responds to a query from a state that is at least as new as the call. A query with a wait time can take that much longer.
 func (n *Node) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	if q.WaitMs > 0 {
+		return n.wait(ctx, q)
+	}
 	for {
 		resp, err := n.request(ctx, &clusterpb.Request{Op: &clusterpb.Request_Read{Read: q}})
 		if resp.GetRead().GetError().GetCode() == fsm.CodeUpgradeUnfinished {
@@ -139,9 +142,6 @@ func (n *Node) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, er
 			return resp.GetRead(), fsm.ErrorOf(resp.GetRead().GetError())
 		}
 		if final(err) || !n.pause(ctx) {
-			if err.Unknown { // reads have no effect
-				err = &fsm.Error{Code: CodeTimeout, Cause: err}
-			}
 			return nil, n.explainRead(err)
 		}
 	}
@@ -170,8 +170,8 @@ func (n *Node) request(ctx context.Context, req *clusterpb.Request) (*clusterpb.
 		return nil, replica.NotLeader("no leader is known")
 	}
 	req.RequestId = requestID(ctx)
-	var enough <-chan struct{} // ends a long poll when this node is stopping
-	if req.GetReceive().GetWaitMs() > 0 {
+	var enough <-chan struct{} // ends a long poll or a wait when this node is stopping
+	if req.GetReceive().GetWaitMs() > 0 || req.GetWait() != nil {
 		enough = n.draining.Done()
 	}
 	var resp *clusterpb.Response
@@ -209,10 +209,10 @@ func (n *Node) local(ctx context.Context, enough <-chan struct{}, req *clusterpb
 		case resp := <-answered:
 			return resp, nil
 		case <-enough:
-			n.cancelReceive(receiveKey{ctx, req.Id})
+			n.cancelHeld(heldKey{ctx, req.Id})
 			enough = nil
 		case <-ctx.Done():
-			n.cancelReceive(receiveKey{ctx, req.Id})
+			n.cancelHeld(heldKey{ctx, req.Id})
 			go func() { n.returnUndelivered(n.directory.ID, <-answered) }()
 			return nil, replica.OutcomeUnknown("the request has timed out")
 		}
@@ -263,6 +263,9 @@ func (n *Node) explain(err *fsm.Error) *fsm.Error {
 
 // explainRead is explain for reads. A stale read needs no leader.
 func (n *Node) explainRead(err *fsm.Error) *fsm.Error {
+	if err.Unknown { // reads have no effect
+		err = &fsm.Error{Code: CodeTimeout, Cause: err}
+	}
 	err = n.explain(err)
 	if err.Code == CodeNoLeader {
 		err.Code = CodeNoLeaderToRead

@@ -42,7 +42,7 @@ func (f *FSM) Look(q *fsmpb.Query) (result *fsmpb.QueryResult, isOver bool) {
 	m := only(result.GetPeek().GetMessages())
 	switch {
 	case q.GetPeekMessages().GetForKey():
-		return result, result.Error.GetCode() != CodeKeyNotTaken
+		return result, result.Error.GetCode() != CodeKeyNotTaken && result.Error.GetCode() != CodeMessageNotFound
 	case result.GetSet() != nil:
 		return result, result.GetSet().EndedMs != 0
 	case m == nil || m.State >= dead:

@@ -284,7 +284,7 @@ func (x *Request) GetListWorkers() *ListWorkers {
 	return nil
 }
 
-func (x *Request) GetWait() *Wait {
+func (x *Request) GetWait() *fsmpb.Query {
 	if x != nil {
 		if x, ok := x.Op.(*Request_Wait); ok {
 			return x.Wait
@@ -338,7 +338,7 @@ type Request_ListWorkers struct {
 }
 
 type Request_Wait struct {
-	Wait *Wait `protobuf:"bytes,20,opt,name=wait,proto3,oneof"` // gets the response of a read
+	Wait *fsmpb.Query `protobuf:"bytes,20,opt,name=wait,proto3,oneof"` // a read with wait_ms, which older leaders must reject
 }
 
 func (*Request_Propose) isRequest_Op() {}
@@ -727,59 +727,6 @@ func (x *Receive) GetRepeated() bool {
 	return false
 }
 
-// Wait is a read that the leader holds for up to wait_ms, until its job or set has ended.
-type Wait struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Query         *fsmpb.Query           `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`
-	WaitMs        int64                  `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Wait) Reset() {
-	*x = Wait{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Wait) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Wait) ProtoMessage() {}
-
-func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Wait.ProtoReflect.Descriptor instead.
-func (*Wait) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *Wait) GetQuery() *fsmpb.Query {
-	if x != nil {
-		return x.Query
-	}
-	return nil
-}
-
-func (x *Wait) GetWaitMs() int64 {
-	if x != nil {
-		return x.WaitMs
-	}
-	return 0
-}
-
 type ReadRound struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
@@ -789,7 +736,7 @@ type ReadRound struct {
 
 func (x *ReadRound) Reset() {
 	*x = ReadRound{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +748,7 @@ func (x *ReadRound) String() string {
 func (*ReadRound) ProtoMessage() {}
 
 func (x *ReadRound) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +761,7 @@ func (x *ReadRound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRound.ProtoReflect.Descriptor instead.
 func (*ReadRound) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{7}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadRound) GetTerm() uint64 {
@@ -834,7 +781,7 @@ type ReadRoundResult struct {
 
 func (x *ReadRoundResult) Reset() {
 	*x = ReadRoundResult{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[8]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -846,7 +793,7 @@ func (x *ReadRoundResult) String() string {
 func (*ReadRoundResult) ProtoMessage() {}
 
 func (x *ReadRoundResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[8]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -859,7 +806,7 @@ func (x *ReadRoundResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRoundResult.ProtoReflect.Descriptor instead.
 func (*ReadRoundResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{8}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReadRoundResult) GetTerm() uint64 {
@@ -884,7 +831,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fRequestFrame\x126\n" +
 	"\brequests\x18\x01 \x03(\v2\x1a.fastqueue.cluster.RequestR\brequests\"J\n" +
 	"\rResponseFrame\x129\n" +
-	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xb8\x05\n" +
+	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xbb\x05\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -902,8 +849,8 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\x06cancel\x18\x10 \x01(\x04H\x00R\x06cancel\x12L\n" +
 	"\rremove_member\x18\x11 \x01(\v2%.fastqueue.cluster.admin.RemoveMemberH\x00R\fremoveMember\x12?\n" +
 	"\btransfer\x18\x12 \x01(\v2!.fastqueue.cluster.admin.TransferH\x00R\btransfer\x12I\n" +
-	"\flist_workers\x18\x13 \x01(\v2$.fastqueue.cluster.admin.ListWorkersH\x00R\vlistWorkers\x12-\n" +
-	"\x04wait\x18\x14 \x01(\v2\x17.fastqueue.cluster.WaitH\x00R\x04waitB\x04\n" +
+	"\flist_workers\x18\x13 \x01(\v2$.fastqueue.cluster.admin.ListWorkersH\x00R\vlistWorkers\x120\n" +
+	"\x04wait\x18\x14 \x01(\v2\x1a.fastqueue.fsm.admin.QueryH\x00R\x04waitB\x04\n" +
 	"\x02op\"\xaa\x05\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
@@ -930,10 +877,7 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\aReceive\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12\x17\n" +
 	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\x12\x1a\n" +
-	"\brepeated\x18\x03 \x01(\bR\brepeated\"Q\n" +
-	"\x04Wait\x120\n" +
-	"\x05query\x18\x01 \x01(\v2\x1a.fastqueue.fsm.admin.QueryR\x05query\x12\x17\n" +
-	"\await_ms\x18\x02 \x01(\x03R\x06waitMs\"\x1f\n" +
+	"\brepeated\x18\x03 \x01(\bR\brepeated\"\x1f\n" +
 	"\tReadRound\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\">\n" +
 	"\x0fReadRoundResult\x12\x12\n" +
@@ -954,7 +898,7 @@ func file_cluster_clusterpb_peer_proto_rawDescGZIP() []byte {
 	return file_cluster_clusterpb_peer_proto_rawDescData
 }
 
-var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*RequestFrame)(nil),       // 0: fastqueue.cluster.RequestFrame
 	(*ResponseFrame)(nil),      // 1: fastqueue.cluster.ResponseFrame
@@ -962,53 +906,51 @@ var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*Response)(nil),           // 3: fastqueue.cluster.Response
 	(*Failure)(nil),            // 4: fastqueue.cluster.Failure
 	(*Receive)(nil),            // 5: fastqueue.cluster.Receive
-	(*Wait)(nil),               // 6: fastqueue.cluster.Wait
-	(*ReadRound)(nil),          // 7: fastqueue.cluster.ReadRound
-	(*ReadRoundResult)(nil),    // 8: fastqueue.cluster.ReadRoundResult
-	(*fsmpb.Query)(nil),        // 9: fastqueue.fsm.admin.Query
-	(*Status)(nil),             // 10: fastqueue.cluster.admin.Status
-	(*Admit)(nil),              // 11: fastqueue.cluster.admin.Admit
-	(*RemoveMember)(nil),       // 12: fastqueue.cluster.admin.RemoveMember
-	(*Transfer)(nil),           // 13: fastqueue.cluster.admin.Transfer
-	(*ListWorkers)(nil),        // 14: fastqueue.cluster.admin.ListWorkers
-	(*fsmpb.Result)(nil),       // 15: fastqueue.fsm.Result
-	(*fsmpb.QueryResult)(nil),  // 16: fastqueue.fsm.admin.QueryResult
-	(*StatusResult)(nil),       // 17: fastqueue.cluster.admin.StatusResult
-	(*AdmitResult)(nil),        // 18: fastqueue.cluster.admin.AdmitResult
-	(*RemoveMemberResult)(nil), // 19: fastqueue.cluster.admin.RemoveMemberResult
-	(*TransferResult)(nil),     // 20: fastqueue.cluster.admin.TransferResult
-	(*ListWorkersResult)(nil),  // 21: fastqueue.cluster.admin.ListWorkersResult
+	(*ReadRound)(nil),          // 6: fastqueue.cluster.ReadRound
+	(*ReadRoundResult)(nil),    // 7: fastqueue.cluster.ReadRoundResult
+	(*fsmpb.Query)(nil),        // 8: fastqueue.fsm.admin.Query
+	(*Status)(nil),             // 9: fastqueue.cluster.admin.Status
+	(*Admit)(nil),              // 10: fastqueue.cluster.admin.Admit
+	(*RemoveMember)(nil),       // 11: fastqueue.cluster.admin.RemoveMember
+	(*Transfer)(nil),           // 12: fastqueue.cluster.admin.Transfer
+	(*ListWorkers)(nil),        // 13: fastqueue.cluster.admin.ListWorkers
+	(*fsmpb.Result)(nil),       // 14: fastqueue.fsm.Result
+	(*fsmpb.QueryResult)(nil),  // 15: fastqueue.fsm.admin.QueryResult
+	(*StatusResult)(nil),       // 16: fastqueue.cluster.admin.StatusResult
+	(*AdmitResult)(nil),        // 17: fastqueue.cluster.admin.AdmitResult
+	(*RemoveMemberResult)(nil), // 18: fastqueue.cluster.admin.RemoveMemberResult
+	(*TransferResult)(nil),     // 19: fastqueue.cluster.admin.TransferResult
+	(*ListWorkersResult)(nil),  // 20: fastqueue.cluster.admin.ListWorkersResult
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	2,  // 0: fastqueue.cluster.RequestFrame.requests:type_name -> fastqueue.cluster.Request
 	3,  // 1: fastqueue.cluster.ResponseFrame.responses:type_name -> fastqueue.cluster.Response
 	5,  // 2: fastqueue.cluster.Request.receive:type_name -> fastqueue.cluster.Receive
-	9,  // 3: fastqueue.cluster.Request.read:type_name -> fastqueue.fsm.admin.Query
-	7,  // 4: fastqueue.cluster.Request.read_round:type_name -> fastqueue.cluster.ReadRound
-	10, // 5: fastqueue.cluster.Request.status:type_name -> fastqueue.cluster.admin.Status
-	11, // 6: fastqueue.cluster.Request.admit:type_name -> fastqueue.cluster.admin.Admit
-	12, // 7: fastqueue.cluster.Request.remove_member:type_name -> fastqueue.cluster.admin.RemoveMember
-	13, // 8: fastqueue.cluster.Request.transfer:type_name -> fastqueue.cluster.admin.Transfer
-	14, // 9: fastqueue.cluster.Request.list_workers:type_name -> fastqueue.cluster.admin.ListWorkers
-	6,  // 10: fastqueue.cluster.Request.wait:type_name -> fastqueue.cluster.Wait
-	15, // 11: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
-	15, // 12: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
-	16, // 13: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
-	8,  // 14: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
-	17, // 15: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
-	18, // 16: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
-	19, // 17: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
-	20, // 18: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
-	21, // 19: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
+	8,  // 3: fastqueue.cluster.Request.read:type_name -> fastqueue.fsm.admin.Query
+	6,  // 4: fastqueue.cluster.Request.read_round:type_name -> fastqueue.cluster.ReadRound
+	9,  // 5: fastqueue.cluster.Request.status:type_name -> fastqueue.cluster.admin.Status
+	10, // 6: fastqueue.cluster.Request.admit:type_name -> fastqueue.cluster.admin.Admit
+	11, // 7: fastqueue.cluster.Request.remove_member:type_name -> fastqueue.cluster.admin.RemoveMember
+	12, // 8: fastqueue.cluster.Request.transfer:type_name -> fastqueue.cluster.admin.Transfer
+	13, // 9: fastqueue.cluster.Request.list_workers:type_name -> fastqueue.cluster.admin.ListWorkers
+	8,  // 10: fastqueue.cluster.Request.wait:type_name -> fastqueue.fsm.admin.Query
+	14, // 11: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
+	14, // 12: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
+	15, // 13: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
+	7,  // 14: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
+	16, // 15: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
+	17, // 16: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
+	18, // 17: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
+	19, // 18: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
+	20, // 19: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
 	4,  // 20: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
-	9,  // 21: fastqueue.cluster.Wait.query:type_name -> fastqueue.fsm.admin.Query
-	0,  // 22: fastqueue.cluster.Peer.Exchange:input_type -> fastqueue.cluster.RequestFrame
-	1,  // 23: fastqueue.cluster.Peer.Exchange:output_type -> fastqueue.cluster.ResponseFrame
-	23, // [23:24] is the sub-list for method output_type
-	22, // [22:23] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	0,  // 21: fastqueue.cluster.Peer.Exchange:input_type -> fastqueue.cluster.RequestFrame
+	1,  // 22: fastqueue.cluster.Peer.Exchange:output_type -> fastqueue.cluster.ResponseFrame
+	22, // [22:23] is the sub-list for method output_type
+	21, // [21:22] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }
@@ -1048,7 +990,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_clusterpb_peer_proto_rawDesc), len(file_cluster_clusterpb_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

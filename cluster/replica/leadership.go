@@ -30,6 +30,7 @@ type Leadership struct {
 	writes  *coalescer
 	polls   *longPolls
 	reads   readIndex
+	waits   waits
 	due     chan struct{} // wakes tickWhenDue
 	refused transferWatch
 	tasks   tasks
@@ -53,6 +54,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	l := &Leadership{r: r, term: r.raft.CurrentTerm(), due: make(chan struct{}, 1), woken: make(chan struct{}, 1), toWake: map[string]bool{}}
 	l.planned = make(chan struct{}, 1)
 	l.tasks = tasks{known: map[uint64]*taskProgress{}, turn: make(chan struct{}, 1)}
+	l.waits.bySubject, l.waits.signal = map[fsm.Subject][]*Wait{}, make(chan struct{}, 1)
 	l.ctx, l.end = context.WithCancel(ctx)
 	l.reads.confirm = l.confirmQuorum
 	target, certain, err := l.SampleClocks()
@@ -78,6 +80,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	go l.fireSchedules()
 	go l.slewClock()
 	go l.wakePolls()
+	go l.lookWhenWoken()
 	l.startTasks()
 	return l, nil
 }
@@ -132,6 +135,7 @@ func (l *Leadership) HoldWrites() (release func()) { return l.writes.hold() }
 func (l *Leadership) close() {
 	l.end()
 	l.polls.close()
+	l.waits.close()
 	l.writes.close()
 }
 

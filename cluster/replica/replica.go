@@ -96,7 +96,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	}
 	r.logs = newLeaderLog(c.WrapLog(logs), r.Leads)
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
-		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls,
+		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
 		Clock: time.Now, OnFlush: c.Metrics.flushed,
 	})
 	if err != nil {
@@ -321,6 +321,13 @@ func (r *Replica) begin() *Leadership {
 func (r *Replica) wakePolls(queues []string) {
 	if l := r.leadership.Load(); l != nil {
 		l.wakeSoon(queues)
+	}
+}
+
+// wakeWaits runs on Raft's FSM goroutine and must not block.
+func (r *Replica) wakeWaits(c fsm.Changes) {
+	if l := r.leadership.Load(); l != nil {
+		l.waits.wake(c)
 	}
 }
 

@@ -45,7 +45,7 @@ func (c *call) finish(resp *clusterpb.Response, err error) {
 }
 
 // Call sends req to a member and waits for its response, which may be a Failure. The remaining time
-// of ctx is sent too. All errors are *CallError. If ctx ends, a Receive is cancelled on the member.
+// of ctx is sent too. All errors are *CallError. If ctx ends, a receive or wait is cancelled on the member.
 // Call does not change req.
 //
 // All calls to a member share one stream. After a failure, calls fail immediately until the
@@ -85,7 +85,7 @@ func (p *Port) CallUntil(ctx context.Context, enough <-chan struct{}, target str
 			}
 			enough = nil
 		case <-ctx.Done():
-			if err := l.abandon(id, ctx.Err(), req.GetReceive() != nil); err != nil {
+			if err := l.abandon(id, ctx.Err(), req.GetReceive() != nil || req.GetWait() != nil); err != nil {
 				return nil, err // c is not reused
 			}
 			<-c.done // the response or the end of the stream came first
@@ -118,7 +118,7 @@ func (p *Port) Depose(target string) {
 
 func onlyLeaderAnswers(req *clusterpb.Request) bool {
 	switch req.Op.(type) {
-	case *clusterpb.Request_Propose, *clusterpb.Request_Receive, *clusterpb.Request_Read:
+	case *clusterpb.Request_Propose, *clusterpb.Request_Receive, *clusterpb.Request_Read, *clusterpb.Request_Wait:
 		return true
 	}
 	return false

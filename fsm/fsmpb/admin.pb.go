@@ -2285,7 +2285,8 @@ func (x *RegisteredSession) GetEpoch() uint64 {
 // Query is a read. The leader first confirms its leadership with ReadIndex.
 type Query struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
-	Principal *Principal             `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"` // as in Command
+	Principal *Principal             `protobuf:"bytes,1,opt,name=principal,proto3" json:"principal,omitempty"`          // as in Command
+	WaitMs    int64                  `protobuf:"varint,2,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // how long the leader may hold it. See fsm/wait.go
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Query_GetUser
@@ -2346,6 +2347,13 @@ func (x *Query) GetPrincipal() *Principal {
 		return x.Principal
 	}
 	return nil
+}
+
+func (x *Query) GetWaitMs() int64 {
+	if x != nil {
+		return x.WaitMs
+	}
+	return 0
 }
 
 func (x *Query) GetOp() isQuery_Op {
@@ -6369,10 +6377,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x99\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xb8\n" +
 	"\n" +
 	"\x05Query\x126\n" +
-	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x129\n" +
+	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x1d\n" +
+	"\await_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x02R\x06waitMs\x129\n" +
 	"\bget_user\x18\n" +
 	" \x01(\v2\x1c.fastqueue.fsm.admin.GetUserH\x00R\agetUser\x12B\n" +
 	"\vlist_queues\x18\v \x01(\v2\x1f.fastqueue.fsm.admin.ListQueuesH\x00R\n" +

@@ -1,0 +1,185 @@
+package replica
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// Wait is a query that the leader holds until its job or set has ended (see fsm/wait.go). Followers could not do that in time, because
+// they learn of a commit only with the next entry.
+type Wait struct {
+	Query   *fsmpb.Query
+	Respond func(*fsmpb.QueryResult, *fsm.Error) // is called once, and must not block
+
+	// The mutex of waits guards these fields.
+	timer   *time.Timer // nil: it is not held
+	isWoken bool
+	isOver  bool // its time has ended, or its caller has left
+}
+
+// waits are the queries that a leader holds.
+type waits struct {
+	mu        sync.Mutex
+	bySubject map[fsm.Subject][]*Wait
+	count     int
+	woken     []*Wait
+	closed    bool
+	signal    chan struct{} // holds a token while woken is not empty
+}
+
+// Wait responds to a query when its wait is over. It begins to wait before it looks at the state, so it misses no change.
+func (l *Leadership) Wait(w *Wait) {
+	l.reads.join(func(err *fsm.Error) {
+		held := false
+		if err == nil {
+			held, err = l.waits.add(w, func() { l.EndWait(w) })
+		}
+		switch {
+		case err != nil:
+			w.Respond(nil, err)
+		case held:
+			l.look(w)
+		default:
+			l.query(w.Query, w.Respond)
+		}
+	})
+}
+
+// EndWait responds to a query with the current state.
+func (l *Leadership) EndWait(w *Wait) {
+	if l.waits.remove(w) {
+		l.Read(w.Query, w.Respond)
+	}
+}
+
+// Waits returns the number of queries that the leader holds.
+func (l *Leadership) Waits() int {
+	l.waits.mu.Lock()
+	defer l.waits.mu.Unlock()
+	return l.waits.count
+}
+
+// look responds to a query if its wait is over. The state is newer than the quorum check of the query, so it needs no other one.
+func (l *Leadership) look(w *Wait) {
+	result, isOver := l.r.fsm.Look(w.Query)
+	if isOver && l.ctx.Err() == nil && l.waits.remove(w) { // after the term, the state may be closed
+		w.Respond(result, nil)
+	}
+}
+
+// lookWhenWoken runs the queries whose subjects have changed, until the term ends.
+func (l *Leadership) lookWhenWoken() {
+	for {
+		select {
+		case <-l.waits.signal:
+		case <-l.ctx.Done():
+			return
+		}
+		for _, w := range l.waits.takeWoken() {
+			l.look(w)
+		}
+	}
+}
+
+// add holds a query, and calls end after its time. It returns false if the wait is over already.
+func (all *waits) add(w *Wait, end func()) (bool, *fsm.Error) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	switch {
+	case all.closed:
+		return false, NotLeader("the leader changed")
+	case w.isOver:
+		return false, nil
+	case all.count >= fsm.MaxWaits:
+		return false, &fsm.Error{Code: fsm.CodeTooManyWaits, Count: uint64(all.count), Limit: fsm.MaxWaits}
+	}
+	subject := fsm.SubjectOf(w.Query)
+	all.bySubject[subject] = append(all.bySubject[subject], w)
+	all.count++
+	w.timer = time.AfterFunc(time.Duration(min(w.Query.WaitMs, fsm.MaxWait.Milliseconds()))*time.Millisecond, end)
+	return true, nil
+}
+
+// remove ends a wait. It returns true if the query was held, so that the caller must respond.
+func (all *waits) remove(w *Wait) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if w.isOver = true; w.timer == nil {
+		return false
+	}
+	w.timer.Stop()
+	w.timer = nil
+	all.count--
+	subject := fsm.SubjectOf(w.Query)
+	others := all.bySubject[subject]
+	if len(others) == 1 {
+		delete(all.bySubject, subject)
+		return true
+	}
+	i, last := slices.Index(others, w), len(others)-1
+	others[i], others[last] = others[last], nil
+	all.bySubject[subject] = others[:last]
+	return true
+}
+
+// wake marks the queries whose subjects a batch has changed. It runs on Raft's FSM goroutine.
+func (all *waits) wake(c fsm.Changes) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.count == 0 {
+		return
+	}
+	for _, subject := range c.Subjects {
+		all.mark(all.bySubject[subject])
+	}
+	if c.All {
+		for _, some := range all.bySubject {
+			all.mark(some)
+		}
+	}
+	if len(all.woken) > 0 {
+		select {
+		case all.signal <- struct{}{}:
+		default: // lookWhenWoken has not taken the last token yet
+		}
+	}
+}
+
+func (all *waits) mark(some []*Wait) {
+	for _, w := range some {
+		if !w.isWoken {
+			w.isWoken, all.woken = true, append(all.woken, w)
+		}
+	}
+}
+
+func (all *waits) takeWoken() []*Wait {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	woken := all.woken
+	all.woken = nil
+	for _, w := range woken {
+		w.isWoken = false
+	}
+	return woken
+}
+
+// close rejects all queries, whose nodes then ask the next leader.
+func (all *waits) close() {
+	all.mu.Lock()
+	all.closed = true
+	var held []*Wait
+	for _, some := range all.bySubject {
+		held = append(held, some...)
+	}
+	all.mu.Unlock()
+	for _, w := range held {
+		if all.remove(w) {
+			w.Respond(nil, NotLeader("the leader changed"))
+		}
+	}
+}

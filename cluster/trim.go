@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// Finished jobs give way to new messages. If the disks of most voters are low, the leader trims them. Their space takes a while to
+// return, and in the meantime sends can use half of the reserve.
+
+const (
+	trimPercent = 25
+	// trimPause gives reclaimSpace two rounds. Below trimFastShare of the reserve, the leader trims every second.
+	trimPause     = 2 * reclaimPause
+	trimFastShare = 0.75
+	// Sends go on until trimGrace after the last finished job has gone, while trimLowestShare of the reserve is free.
+	trimGrace       = 30 * time.Second
+	trimLowestShare = 0.5
+)
+
+// trimFinished removes the oldest finished jobs while this node leads and disks are low.
+func (n *Node) trimFinished(ctx context.Context) {
+	defer n.ended.Done()
+	r := n.replica.Load()
+	ticker := time.NewTicker(diskInterval)
+	defer ticker.Stop()
+	var trimmed time.Time
+	for {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		jobs, l := r.FSM().FinishedJobs(), r.Leadership()
+		if jobs == 0 || l == nil {
+			continue
+		}
+		voters, low := n.countLowDisks(r)
+		if low <= voters/2 || time.Since(trimmed) < trimPause && n.freeShare(r) >= trimFastShare {
+			continue
+		}
+		n.log.Warn("removing the oldest finished jobs because disks are low", "percent", trimPercent, "finished_jobs", jobs)
+		if l.Record(&fsmpb.Command{Op: &fsmpb.Command_TrimFinished{TrimFinished: &fsmpb.TrimFinished{Percent: trimPercent}}}) == nil {
+			trimmed = time.Now()
+		}
+	}
+}
+
+// trimmingHelps reports whether sends can go on although disks are low.
+func (n *Node) trimmingHelps(r *replica.Replica) bool {
+	if r.FSM().FinishedJobs() > 0 {
+		n.hadFinished.Store(new(time.Now()))
+	}
+	had := n.hadFinished.Load()
+	return had != nil && time.Since(*had) < trimGrace && n.freeShare(r) >= trimLowestShare
+}
+
+// freeShare returns the share of their reserves that half of the voters have free, at least. Voters that have never responded count as
+// having all of it.
+func (n *Node) freeShare(r *replica.Replica) float64 {
+	ids := r.Voters()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	shares := []float64{}
+	for _, id := range ids {
+		free, reserve := n.statuses[id].GetDiskFree(), n.statuses[id].GetDiskReserve()
+		if d := n.disk.Load(); id == n.directory.ID {
+			free, reserve = d.free, d.reserve
+		}
+		shares = append(shares, float64(free+1)/float64(reserve+1))
+	}
+	if slices.Sort(shares); len(shares) == 0 {
+		return 1
+	}
+	return shares[len(shares)/2]
+}

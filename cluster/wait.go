@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// wait is Read for a query with a wait time. It continues with the next leader, and ends early if this node is stopping.
+func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	until := time.Now().Add(time.Duration(q.WaitMs) * time.Millisecond)
+	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey {
+		var err error
+		if q, err = n.byNumber(ctx, q); err != nil {
+			return nil, err
+		}
+	}
+	var failing time.Time // since when no leader has accepted it
+	for {
+		began := time.Now()
+		attempt := &fsmpb.Query{Principal: q.Principal, Op: q.Op, WaitMs: max(1, time.Until(until).Milliseconds())}
+		resp, err := n.request(ctx, &clusterpb.Request{Op: &clusterpb.Request_Wait{Wait: attempt}})
+		if err == nil {
+			return resp.GetRead(), fsm.ErrorOf(resp.GetRead().GetError())
+		}
+		if failing.IsZero() || time.Since(began) > leaderWait/2 { // it has waited on a leader, and not for a quorum check
+			failing = time.Now()
+		}
+		if final(err) || time.Since(failing) > leaderWait || !n.pause(ctx) {
+			return nil, n.explainRead(err)
+		}
+	}
+}
+
+// byNumber returns a query for the job that has the key of q now. The key can be free again when the job has ended.
+func (n *Node) byNumber(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	q = proto.CloneOf(q)
+	q.WaitMs = 0
+	found, err := n.Read(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	peek := q.GetPeekMessages()
+	peek.Number, peek.Key, peek.Group = found.GetPeek().GetMessages()[0].GetNumber(), "", ""
+	return q, nil
+}
+
+// handleWait holds a query on the leader. Its caller can cancel it like a long poll.
+func (n *Node) handleWait(stream context.Context, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
+	w := &replica.Wait{Query: req.GetWait()}
+	release := n.hold(heldKey{stream, req.Id}, func() { l.EndWait(w) })
+	w.Respond = func(result *fsmpb.QueryResult, err *fsm.Error) {
+		release()
+		if err != nil {
+			respond(failed(err))
+			return
+		}
+		respond(&clusterpb.Response{Result: &clusterpb.Response_Read{Read: result}})
+	}
+	l.Wait(w)
+}
+
+// heldKey identifies a long poll or a wait by its stream and its number there.
+type heldKey struct {
+	stream context.Context
+	id     uint64
+}
+
+// hold records how to end a request early. Call release before the response. Retries use another stream, so the request ends with its own.
+func (n *Node) hold(key heldKey, cancel func()) (release func()) {
+	n.held.Store(key, &cancel)
+	forget := context.AfterFunc(key.stream, func() { n.cancelHeld(key) })
+	return func() {
+		forget()
+		n.held.CompareAndDelete(key, &cancel)
+	}
+}
+
+// cancelHeld ends a long poll or a wait whose client has disconnected or whose node is stopping. If a receive was proposed already, the node
+// of the client returns the messages.
+func (n *Node) cancelHeld(key heldKey) {
+	if cancel, ok := n.held.LoadAndDelete(key); ok {
+		(*cancel.(*func()))()
+	}
+}
