@@ -31,8 +31,8 @@ func (l *followUps) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return readList(d, (*[]followUp)(l), fsm.MaxFollowUps)
 }
 
-// encode validates the jobs that follow the message with this name.
-func (l followUps) encode(name messageName, clock Node) (*outgoing, error) {
+// encode validates the jobs that follow the message with this name and result.
+func (l followUps) encode(name messageName, result string, clock Node) (*outgoing, error) {
 	o, size := &outgoing{}, 0
 	for i, f := range l {
 		field := fmt.Sprintf("Send[%d].", i)
@@ -44,6 +44,9 @@ func (l followUps) encode(name messageName, clock Node) (*outgoing, error) {
 		}
 		o.ids = append(o.ids, f.Queue+" "+name.Handle+name.MessageID) // the same key must not stand for another message or another queue
 		size += f.size()
+	}
+	if result != "" { // or for another result
+		o.ids[0] += " " + result
 	}
 	return o, checkSize(size)
 }
@@ -64,8 +67,8 @@ type deletedMessage struct {
 }
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.
-func (s *Server) deleteAndSend(ctx context.Context, r *request, name messageName, jobs followUps) (any, error) {
-	o, err := jobs.encode(name, s.node)
+func (s *Server) deleteAndSend(ctx context.Context, r *request, name messageName, jobResult string, jobs followUps) (any, error) {
+	o, err := jobs.encode(name, jobResult, s.node)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +82,7 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, name messageName
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
-		DeleteMessage: &fsmpb.DeleteMessage{Queue: r.queue, Receipts: receipts, Send: send, IdempotencyKey: key},
+		DeleteMessage: &fsmpb.DeleteMessage{Queue: r.queue, Receipts: receipts, Results: resultsOf(jobResult), Send: send, IdempotencyKey: key},
 	}})
 	if err != nil {
 		return nil, err

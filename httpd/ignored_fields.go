@@ -2,8 +2,10 @@ package httpd
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 const (
@@ -31,9 +35,35 @@ func (r *request) decode(into any) error {
 	t := structAt(reflect.TypeOf(into), "")
 	names := namesIn(r.body, t)
 	if unknown := names.unknown(); len(unknown) > 0 {
-		r.ignored, r.warning = asciiList(unknown), names.warning(fieldNames(t))
+		r.ignored, r.warning = asciiList(slices.Concat(r.tooNew, unknown)), names.warning(fieldNames(t))
 	}
 	return decodeError(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
+}
+
+// ignoring returns a handler for a request of the original API that has got new fields. Until the level of the cluster has risen, they have
+// no effect, as on the older nodes.
+func ignoring(h handler, fields ...string) handler {
+	return func(s *Server, ctx context.Context, r *request) (any, error) {
+		value, err := h(s, ctx, r)
+		if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != fsm.CodeUpgradeUnfinished || e.Unknown {
+			return value, err
+		}
+		var members map[string]jsontext.Value
+		if json.Unmarshal(r.body, &members) != nil {
+			return value, err
+		}
+		for _, name := range slices.Sorted(maps.Keys(members)) {
+			if slices.ContainsFunc(fields, func(f string) bool { return folded(f) == folded(name) }) {
+				r.tooNew = append(r.tooNew, name)
+				delete(members, name)
+			}
+		}
+		if r.tooNew == nil {
+			return value, err
+		}
+		r.body, r.ignored = encoded(members), asciiList(r.tooNew)
+		return h(s, ctx, r)
+	}
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

@@ -160,11 +160,13 @@ const (
 	attributePriority     = "Priority"
 	attributeSender       = "SenderId"       // ID of a user or an API key. Not in messages of schedules
 	attributeSequence     = "SequenceNumber" // of the message. Later messages have higher numbers
+	attributeKeep         = "KeepSeconds"    // only in jobs that are kept
+	attributeSet          = "Set"            // only in members of a set
 	attributeAll          = "All"
 )
 
 // maxSystemAttributes limits the names in a request.
-const maxSystemAttributes = 10
+const maxSystemAttributes = 12
 
 // systemAttributeNames selects the system attributes of received messages.
 type systemAttributeNames []string
@@ -178,7 +180,7 @@ func (n *systemAttributeNames) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 func checkSystemAttributes(names []string) error {
 	known := []string{
 		attributeAll, attributeFirstReceive, attributeReceiveCount, attributeSource, attributeKey, attributeGroup, attributePriority,
-		attributeSender, attributeSent, attributeSequence,
+		attributeSender, attributeSent, attributeSequence, attributeKeep, attributeSet,
 	}
 	for _, name := range names {
 		if !slices.Contains(known, name) {
@@ -221,4 +223,10 @@ func eachSystemAttribute(d *fsmpb.Delivery, f func(name, value string)) {
 	add(attributeGroup, m.GetGroup())
 	add(attributeKey, m.GetKey())
 	add(attributeSource, d.GetSource())
+	if d.GetKeepS() > 0 {
+		add(attributeKeep, strconv.FormatUint(uint64(d.GetKeepS()), 10))
+	}
+	if d.GetMember() {
+		add(attributeSet, m.GetSet())
+	}
 }

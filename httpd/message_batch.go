@@ -146,6 +146,7 @@ func (s *Server) sendMessageBatch(ctx context.Context, r *request) (any, error) 
 type deleteEntry struct {
 	entry
 	messageName
+	jobResult
 }
 
 type deleteBatch struct {
@@ -168,6 +169,24 @@ func (b *deleteBatch) names() (ids []string, names []messageName, err error) {
 	return ids, names, nil
 }
 
+// results validates the results of the batch.
+func (b *deleteBatch) results() ([]string, error) {
+	results, size := make([]string, len(b.Entries)), 0
+	for i, e := range b.Entries {
+		if e.Result == "" {
+			continue
+		}
+		if err := e.checkResult(entryField(i, ""), e.messageName); err != nil {
+			return nil, err
+		}
+		results[i], size = e.Result, size+len(e.Result)
+	}
+	if size > fsm.MaxMessageBytes {
+		return nil, invalid("Entries", "have at most %d bytes of Result together; these have %d", fsm.MaxMessageBytes, size)
+	}
+	return resultsOf(results...), nil
+}
+
 func (s *Server) deleteMessageBatch(ctx context.Context, r *request) (any, error) {
 	var in deleteBatch
 	if err := decodeStrict(r.body, &in); err != nil {
@@ -177,10 +196,14 @@ func (s *Server) deleteMessageBatch(ctx context.Context, r *request) (any, error
 	if err != nil {
 		return nil, err
 	}
+	results, err := in.results()
+	if err != nil {
+		return nil, err
+	}
 	if err := s.reserveEntries(r, ids); err != nil {
 		return nil, err
 	}
-	rejected, err := s.deleteNamed(ctx, r, names)
+	rejected, err := s.deleteNamed(ctx, r, names, results)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"errors"
 	"math"
 	"reflect"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -23,6 +26,7 @@ type messageFilter struct {
 	Text        *string    `json:"Text"`
 	MinAttempts integer    `json:"MinAttempts"`
 	SentBefore  *string    `json:"SentBefore"`
+	Set         *string    `json:"Set"`
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields also in requests that ignore others, because a
@@ -35,8 +39,22 @@ func (f *messageFilter) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 // anyState is the condition of a filter that all messages match.
 const anyState = "any"
 
-// messageStates are the values of State, in the order of fsmpb.MessageState.
-var messageStates = []string{"ready", "delayed", "leased", "dead"}
+// messageStates are the values of State.
+var messageStates = []string{"ready", "delayed", "leased", "dead", "done", "cancelled", "expired", "finished"}
+
+// stateName returns a state as the API writes it.
+func stateName(state fsmpb.MessageState) string { return strings.ToLower(state.String()) }
+
+// checkFilterLevel rejects a filter for finished jobs or sets, unless every leader knows it.
+func (s *Server) checkFilterLevel(f *fsmpb.MessageFilter) error {
+	switch {
+	case f.GetSet() == "" && f.GetState() <= fsmpb.MessageState_DEAD, s.node.Level() >= fsm.ResultsLevel:
+		return nil
+	case len(s.node.Ready()) > 0: // a node that is catching up does not know the level
+		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: errors.New("this node is not ready")}
+	}
+	return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
+}
 
 // encode validates the filter. An empty one is an error, because it is more often a mistake than a
 // wish for all messages.
@@ -48,7 +66,7 @@ func (f *messageFilter) encode() (*fsmpb.MessageFilter, error) {
 		into  *string
 	}{
 		{"MessageGroupId", f.Group, &out.Group}, {"Worker", (*string)(f.Worker), &out.Worker},
-		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text},
+		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text}, {"Set", f.Set, &out.Set},
 	}
 	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.given && f.SentBefore == nil
 	for _, t := range texts {
@@ -64,11 +82,10 @@ func (f *messageFilter) encode() (*fsmpb.MessageFilter, error) {
 		return nil, invalid("Filter", `have a condition: %s. {"State": "any"} selects all messages`, strings.Join(fieldNames(reflect.TypeFor[messageFilter]()), ", "))
 	}
 	if f.State != nil && *f.State != anyState {
-		state := slices.Index(messageStates, *f.State)
-		if state < 0 {
+		if !slices.Contains(messageStates, *f.State) {
 			return nil, invalid("Filter.State", "be %s or %s", strings.Join(messageStates, ", "), anyState)
 		}
-		out.State = fsmpb.MessageState(state).Enum()
+		out.State = fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(*f.State)]).Enum()
 	}
 	attempts, err := f.MinAttempts.between("Filter.MinAttempts", 1, math.MaxInt32, 0)
 	if err != nil {

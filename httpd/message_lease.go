@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -11,16 +12,20 @@ import (
 type visibilityChange struct {
 	Handle            string  `json:"ReceiptHandle"`
 	VisibilityTimeout integer `json:"VisibilityTimeout"`
+	Progress          *string `json:"Progress"`
 }
 
-// seconds validates the timeout. field is its name for error messages.
-func (c *visibilityChange) seconds(field string) (uint32, error) {
+// change validates the request. The receipt is added later. field returns the name of a field for error messages.
+func (c *visibilityChange) change(field func(name string) string) (*fsmpb.VisibilityChange, error) {
 	most := int64(fsm.MaxVisibilityTimeout.Seconds())
 	if !c.VisibilityTimeout.given {
-		return 0, invalid(field, "be given: a whole number of seconds from 0 to %d", most)
+		return nil, invalid(field("VisibilityTimeout"), "be given: a whole number of seconds from 0 to %d", most)
 	}
-	seconds, err := c.VisibilityTimeout.between(field, 0, most, 0)
-	return uint32(seconds), err
+	if c.Progress != nil && len(*c.Progress) > fsm.MaxProgressBytes {
+		return nil, invalid(field("Progress"), "be at most %d bytes; this one has %d", fsm.MaxProgressBytes, len(*c.Progress))
+	}
+	seconds, err := c.VisibilityTimeout.between(field("VisibilityTimeout"), 0, most, 0)
+	return &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}, err
 }
 
 // visibilityRequest is the JSON of ChangeMessageVisibility.
@@ -87,12 +92,12 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []vis
 		if err := required(field(i, "ReceiptHandle"), c.Handle); err != nil {
 			return nil, err
 		}
-		seconds, err := c.seconds(field(i, "VisibilityTimeout"))
+		change, err := c.change(func(name string) string { return field(i, name) })
 		if err != nil {
 			return nil, err
 		}
 		handles[i] = c.Handle
-		command.Changes = append(command.Changes, &fsmpb.VisibilityChange{VisibilityTimeoutS: seconds})
+		command.Changes = append(command.Changes, change)
 	}
 	receipts, err := s.receipts(ctx, handles)
 	if err != nil {
@@ -114,7 +119,32 @@ type deletion struct {
 	actionRequest
 	messageName
 	selection
+	jobResult
 	Send followUps `json:"Send"`
+}
+
+// jobResult is what a worker stores with a job that it deletes.
+type jobResult struct {
+	Result string `json:"Result,case:strict"`
+}
+
+// checkResult validates the result of the message with this name. prefix precedes field names in error messages.
+func (j jobResult) checkResult(prefix string, name messageName) error {
+	switch {
+	case j.Result != "" && name.Handle == "":
+		return invalid(prefix+"Result", "be given only with ReceiptHandle, because only the worker of a job has its result")
+	case len(j.Result) > fsm.MaxResultBytes:
+		return invalid(prefix+"Result", "be at most %d bytes; this one has %d. Store a large result elsewhere, and return its address", fsm.MaxResultBytes, len(j.Result))
+	}
+	return nil
+}
+
+// resultsOf returns the field results of a command. It is empty if all of them are, so that such commands work at every level.
+func resultsOf(results ...string) []string {
+	if !slices.ContainsFunc(results, func(r string) bool { return r != "" }) {
+		return nil
+	}
+	return results
 }
 
 func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
@@ -123,6 +153,9 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	in.preferHandle()
+	if err := in.checkResult("", in.messageName); err != nil {
+		return nil, err
+	}
 	if task, err := in.task(in.messageName); err != nil {
 		return nil, err
 	} else if task != nil && len(in.Send) > 0 {
@@ -134,9 +167,9 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
-		return s.deleteAndSend(ctx, r, in.messageName, in.Send)
+		return s.deleteAndSend(ctx, r, in.messageName, in.Result, in.Send)
 	}
-	rejected, err := s.deleteNamed(ctx, r, []messageName{in.messageName})
+	rejected, err := s.deleteNamed(ctx, r, []messageName{in.messageName}, resultsOf(in.Result))
 	if err != nil {
 		return nil, err
 	}
@@ -148,13 +181,13 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 
 // deleteNamed proposes all deletes as one command. It returns an error for each message, with an
 // empty code if the message was deleted.
-func (s *Server) deleteNamed(ctx context.Context, r *request, names []messageName) ([]*fsmpb.Error, error) {
+func (s *Server) deleteNamed(ctx context.Context, r *request, names []messageName, results []string) ([]*fsmpb.Error, error) {
 	receipts, err := s.named(ctx, names)
 	if err != nil {
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
-		Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: r.queue, Receipts: receipts}},
+		Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: r.queue, Receipts: receipts, Results: results}},
 	})
 	if err != nil {
 		return nil, err

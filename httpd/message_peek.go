@@ -5,10 +5,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -17,30 +18,67 @@ import (
 // defaultPeek is the number of messages in a response without MaxNumberOfMessages.
 const defaultPeek = 100
 
+// onePeek has the fields that read one message, and can wait for it.
+type onePeek struct {
+	ID      string  `json:"MessageId"`
+	Key     string  `json:"MessageDeduplicationId"`
+	Group   string  `json:"MessageGroupId"` // of the key, if keys belong to groups
+	Wait    integer `json:"WaitTimeSeconds"`
+	WaitFor string  `json:"WaitFor"`
+}
+
+func (in *onePeek) name() messageName {
+	return messageName{MessageID: in.ID, Key: in.Key, Group: in.Group}
+}
+
+// single validates the request.
+func (in *onePeek) single(queue string) (*fsmpb.Query, error) {
+	if in.ID == "" && in.Key == "" && in.Group == "" {
+		return nil, invalid("MessageId", "be given, or instead MessageDeduplicationId")
+	}
+	if err := in.name().check(func(name string) string { return name }); err != nil {
+		return nil, err
+	}
+	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group, ForKey: in.WaitFor == "key"}
+	q.Number, _ = fsm.ParseMessageID(in.ID)
+	wait, err := in.Wait.between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), 0)
+	switch {
+	case in.WaitFor != "" && in.WaitFor != "end" && !q.ForKey:
+		return nil, invalid("WaitFor", "be end (the default) or key")
+	case q.ForKey && in.Key == "":
+		return nil, invalid("WaitFor", "be key only with MessageDeduplicationId")
+	}
+	return &fsmpb.Query{WaitMs: wait * 1000, Op: &fsmpb.Query_PeekMessages{PeekMessages: q}}, err
+}
+
 // peekRequest is the JSON of PeekMessage.
 type peekRequest struct {
-	Action string         `json:"Action"`
-	ID     string         `json:"MessageId"`
-	Key    string         `json:"MessageDeduplicationId"`
-	Group  string         `json:"MessageGroupId"` // of the key, if keys belong to groups
+	Action string `json:"Action"`
+	onePeek
 	Filter *messageFilter `json:"Filter"`
 	Max    integer        `json:"MaxNumberOfMessages"`
 	After  string         `json:"After"`
 }
 
 // query validates the request.
-func (in *peekRequest) query(queue string) (*fsmpb.PeekMessages, error) {
-	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group}
-	one := messageName{MessageID: in.ID, Key: in.Key, Group: in.Group}
-	switch {
+func (in *peekRequest) query(queue string) (*fsmpb.Query, error) {
+	switch one := in.name(); {
 	case one != messageName{} && in.Filter != nil:
 		return nil, invalid("Filter", "not be given with MessageId, MessageDeduplicationId or MessageGroupId. Filter.MessageGroupId selects the messages of a group")
 	case one != messageName{}:
-		q.Number, _ = fsm.ParseMessageID(in.ID)
-		return q, one.check(func(name string) string { return name })
+		return in.single(queue)
 	case in.Filter == nil:
 		return nil, invalid("Filter", `be given, or the MessageId or MessageDeduplicationId of one message. {"State": "any"} selects all messages`)
+	case in.Wait.given || in.WaitFor != "":
+		return nil, invalid("WaitTimeSeconds", "be given only with the MessageId or MessageDeduplicationId of one message, and so must WaitFor")
 	}
+	page, err := in.page(queue)
+	return &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: page}}, err
+}
+
+// page validates a request with a filter.
+func (in *peekRequest) page(queue string) (*fsmpb.PeekMessages, error) {
+	q := &fsmpb.PeekMessages{Queue: queue}
 	most, err := in.Max.between("MaxNumberOfMessages", 1, fsm.MaxReceive, defaultPeek)
 	if err != nil {
 		return nil, err
@@ -80,6 +118,14 @@ type peekedMessage struct {
 	Key        string     `json:"MessageDeduplicationId,omitempty"`
 	Failures   []failure  `json:"Failures"`
 	Source     string     `json:"DeadLetterQueueSource,omitempty"`
+
+	Keep     uint32     `json:"KeepSeconds,omitzero"`
+	Set      string     `json:"Set,omitempty"`
+	Progress string     `json:"Progress,omitempty"`
+	Received *timestamp `json:"Received,omitempty"` // start of the last attempt of a finished job
+	Finished *timestamp `json:"Finished,omitempty"`
+	Result   string     `json:"Result,omitempty"`
+	Queue    string     `json:"Queue,omitempty"` // where the job is now, if it has moved
 }
 
 // failure is a failed attempt.
@@ -91,32 +137,47 @@ type failure struct {
 	Error    string     `json:"Error"`
 }
 
-func (s *Server) peekMessage(ctx context.Context, r *request) (any, error) {
+func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 	var in peekRequest
 	if err := decodeStrict(r.body, &in); err != nil {
 		return nil, err
 	}
 	query, err := in.query(r.queue)
+	if err == nil {
+		err = s.checkFilterLevel(query.GetPeekMessages().GetFilter())
+	}
+	if err == nil {
+		err = s.beginPoll(r)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if err := s.beginPoll(r); err != nil {
-		return nil, err
-	}
 	defer s.polls.release(r.caller.ID, 1)
-	result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: query}})
+	return s.peek(r.ctx, &r.caller, query, &r.held)
+}
+
+// peek runs a query for messages, and reserves the memory for its response.
+func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query, held *heldMemory) (peekResponse, error) {
+	result, err := readWaiting(ctx, by, query)
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
 		e.Code = cluster.CodeNoLeader // stale reads are not possible here
 	}
 	if err != nil {
-		return nil, err
+		return peekResponse{}, err
 	}
 	text, memory := peekSize(result.GetPeek().GetMessages())
-	if err := s.responses.reserve(r.ctx, r.caller.ID, &r.held, memory); err != nil {
-		return nil, err
+	if err := s.responses.reserve(ctx, by.ID, held, memory); err != nil {
+		return peekResponse{}, err
 	}
-	r.held.text = text
+	held.text = text
 	return peekResponseOf(result.GetPeek())
+}
+
+// readWaiting runs a query, which gets its wait time in addition to requestTime.
+func readWaiting(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTime+time.Duration(query.WaitMs)*time.Millisecond)
+	defer cancel()
+	return by.Read(ctx, query)
 }
 
 func peekResponseOf(found *fsmpb.PeekResult) (peekResponse, error) {
@@ -148,12 +209,18 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 			Worker: f.GetWorker(), Error: f.GetError(),
 		})
 	}
+	var finished *timestamp
+	if m.GetState() > fsmpb.MessageState_DEAD {
+		finished = timestampOrNull(m.GetSinceMs())
+	}
 	return peekedMessage{
 		ID: fsm.MessageID(m.GetNumber()), Body: content.GetBody(), Attributes: content.GetAttributes(),
-		State: strings.ToLower(m.GetState().String()), Since: timestampOf(m.GetSinceMs()), Until: timestampOrNull(m.GetUntilMs()),
+		State: stateName(m.GetState()), Since: timestampOf(m.GetSinceMs()), Until: timestampOrNull(m.GetUntilMs()),
 		Worker: m.GetWorker(), Renewed: timestampOrNull(m.GetRenewedMs()),
 		Sent: timestampOf(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
 		Priority: m.GetMessage().GetPriority(), Group: m.GetMessage().GetGroup(), Key: m.GetMessage().GetKey(), Failures: failures, Source: m.GetSource(),
+		Keep: m.GetKeepS(), Set: m.GetMessage().GetSet(), Progress: m.GetProgress(), Received: timestampOrNull(m.GetReceivedMs()),
+		Finished: finished, Result: m.GetResult(), Queue: m.GetQueue(),
 	}, nil
 }
 
@@ -162,6 +229,9 @@ func peekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 	received := &fsmpb.ReceiveResult{}
 	for _, m := range messages {
 		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Message: m.GetMessage(), Source: m.GetSource()})
+		if m.GetKeepS() > 0 || m.GetProgress() != "" || m.GetMessage().GetSet() != "" {
+			text += escapedBytes(m.GetProgress()) + escapedBytes(m.GetResult()) + escapedBytes(m.GetWorker()) + 2*keepOverhead + maxResultBytes
+		}
 		for _, f := range m.GetFailures() {
 			text += escapedBytes(f.GetWorker()) + escapedBytes(f.GetError()) + maxResultBytes
 		}

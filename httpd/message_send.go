@@ -27,6 +27,7 @@ type messageFields struct {
 	Priority   integer    `json:"Priority"`
 	Group      *string    `json:"MessageGroupId"`
 	Key        *string    `json:"MessageDeduplicationId"`
+	Keep       integer    `json:"KeepSeconds,case:strict"`
 }
 
 // size returns how many bytes count towards the limit.
@@ -62,6 +63,13 @@ func (m *messageFields) encode(prefix string) (*fsmpb.NewMessage, error) {
 		if out.Key = *m.Key; !input.IsLabel(out.Key, fsm.MaxKeyBytes) {
 			return nil, invalid(prefix+"MessageDeduplicationId", labelRule, fsm.MaxKeyBytes)
 		}
+	}
+	if m.Keep.given { // otherwise keep_finished of the queue
+		keep, err := m.Keep.between(prefix+"KeepSeconds", 0, int64(fsm.MaxKeep.Seconds()), 0)
+		if err != nil {
+			return nil, err
+		}
+		out.KeepS = new(uint32(keep))
 	}
 	var err error
 	content := fsmpb.Content{Body: m.Body, Attributes: m.Attributes}
@@ -186,6 +194,9 @@ func requestHash(action string, ids []string, messages []*fsmpb.NewMessage) []by
 		if m.GetGroup() != "" || m.GetKey() != "" || m.GetPriority() != 0 { // messages without them keep the hash that they always had
 			group := strings.ReplaceAll(m.GetGroup(), " ", "\x00") // a space ends it
 			addToHash(h, fmt.Appendf(nil, "\x00%d %s %s", m.GetPriority(), group, m.GetKey()))
+		}
+		if m.KeepS != nil || m.GetSet() != "" { // likewise
+			addToHash(h, fmt.Appendf(nil, "\x01%t %d %s", m.KeepS != nil, m.GetKeepS(), m.GetSet()))
 		}
 	}
 	return h.Sum(nil)

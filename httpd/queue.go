@@ -53,7 +53,7 @@ type queueDetails struct {
 func (d queueDetails) object() object {
 	q := d.info
 	o := slices.Concat(object{{"name", q.GetName()}, {"message_count", viewOf(q).MessageCount}}, viewOfSettings(q.GetSettings()), object{
-		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()},
+		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()}, {"finished", q.GetFinished()},
 		{"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
 	})
 	if q.LongPolls != nil { // only the leader knows it

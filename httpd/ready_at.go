@@ -13,6 +13,7 @@ import (
 type sendFields struct {
 	messageFields
 	ReadyAt *string `json:"ReadyAt,case:strict"`
+	Set     *string `json:"Set,case:strict"`
 }
 
 // outgoing has the messages of a request. The state machine knows only delays, so this node turns ReadyAt into one.
@@ -27,6 +28,11 @@ func (o *outgoing) add(in *sendFields, prefix string, clock Node) error {
 	m, err := in.encode(prefix)
 	if err != nil {
 		return err
+	}
+	if in.Set != nil {
+		if m.Set = *in.Set; !isQueueName(m.Set) {
+			return invalid(prefix+"Set", "be the name of a set, %s", queueNameRule)
+		}
 	}
 	o.messages = append(o.messages, m)
 	if in.ReadyAt == nil {

@@ -49,6 +49,8 @@ type request struct {
 	ignored  string // header Ignored-Fields; empty: none
 	warning  string // field of the response about ignored fields; empty: none
 
+	tooNew []string // fields that were removed from the body, because the cluster is not upgraded yet
+
 	endLongList func() // lets the next long list start; nil: this is not one
 
 	received *fsmpb.ReceiveResult // the messages of the response

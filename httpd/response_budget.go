@@ -58,7 +58,8 @@ const (
 	deliveryOverhead  = 380
 	attributeOverhead = 48
 	sourceOverhead    = 32 + fsm.MaxQueueNameBytes
-	labelOverhead     = 64 // of a group and a key
+	keepOverhead      = 40 + fsm.MaxQueueNameBytes // of the time and the set
+	labelOverhead     = 64                         // of a group and a key
 )
 
 // maxResultBytes is the maximum size of the result of a batch entry or a delete in JSON, without its
@@ -78,6 +79,9 @@ func jsonSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 		text += escapedBytes(content) + attributesOverhead(content) + deliveryOverhead
 		if d.GetSource() != "" {
 			text += sourceOverhead
+		}
+		if d.GetKeepS() > 0 || d.GetMember() {
+			text += keepOverhead
 		}
 		if m := d.GetMessage(); m.GetGroup() != "" || m.GetKey() != "" {
 			text += escapedBytes(m.GetGroup()) + escapedBytes(m.GetKey()) + labelOverhead

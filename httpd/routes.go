@@ -72,10 +72,10 @@ func routes() []route {
 		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, (*Server).showCaller},
 		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, (*Server).resetPassword},
 
-		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, (*Server).createQueue},
+		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, ignoring((*Server).createQueue, "keep_finished", "max_finished")},
 		{http.MethodGet, "/v1/queues", user, read, http.StatusOK, (*Server).listQueues},
 		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, (*Server).getQueue},
-		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, (*Server).updateQueue},
+		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, ignoring((*Server).updateQueue, "keep_finished", "max_finished")},
 		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
 		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, (*Server).purgeQueue},
 		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, (*Server).listGroups},
@@ -92,6 +92,12 @@ func routes() []route {
 		{http.MethodPatch, "/v1/schedules/:name", user, write, http.StatusOK, (*Server).updateSchedule},
 		{http.MethodDelete, "/v1/schedules/:name", user, write, http.StatusNoContent, (*Server).deleteSchedule},
 		{http.MethodPost, "/v1/schedules/:name/run", user, write, http.StatusOK, (*Server).runSchedule},
+
+		{http.MethodPost, "/v1/sets", user, write, http.StatusCreated, (*Server).createSet},
+		{http.MethodGet, "/v1/sets", user, read, http.StatusOK, (*Server).listSets},
+		{http.MethodGet, "/v1/sets/:name", user, read, http.StatusOK, (*Server).getSet},
+		{http.MethodDelete, "/v1/sets/:name", user, write, http.StatusOK, (*Server).deleteSet},
+		{http.MethodPost, "/v1/sets/:name/seal", user, write, http.StatusOK, (*Server).sealSet},
 
 		{http.MethodPost, messagePath, user, write, http.StatusOK, (*Server).act},
 		{http.MethodGet, "/v1/stream", user, read, http.StatusSwitchingProtocols, (*Server).openStream},
@@ -175,9 +181,9 @@ type action struct {
 // unknown fields.
 func actions() []action {
 	return []action{
-		{"SendMessage", (*Server).sendMessage},
+		{"SendMessage", ignoring((*Server).sendMessage, "KeepSeconds", "Set")},
 		{"ReceiveMessage", (*Server).receiveMessage},
-		{"DeleteMessage", (*Server).deleteMessage},
+		{"DeleteMessage", ignoring((*Server).deleteMessage, "Result")},
 		{"SendMessageBatch", (*Server).sendMessageBatch},
 		{"DeleteMessageBatch", (*Server).deleteMessageBatch},
 		{"ChangeMessageVisibility", (*Server).changeMessageVisibility},

@@ -101,6 +101,7 @@ type messageView struct {
 	Priority   int32      `json:"Priority,omitzero"`
 	Group      string     `json:"MessageGroupId,omitempty"`
 	Key        string     `json:"MessageDeduplicationId,omitempty"`
+	Keep       *uint32    `json:"KeepSeconds,omitempty"`
 }
 
 func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
@@ -112,7 +113,7 @@ func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
 		Name: s.GetName(), Cron: s.GetCron(), TimeZone: s.GetTimeZone(), Queue: s.GetQueue(), Paused: s.GetPaused(),
 		Message: messageView{
 			Body: content.GetBody(), Attributes: content.GetAttributes(), Delay: s.GetMessage().DelayS,
-			Priority: s.GetMessage().GetPriority(), Group: s.GetMessage().GetGroup(), Key: s.GetMessage().GetKey(),
+			Priority: s.GetMessage().GetPriority(), Group: s.GetMessage().GetGroup(), Key: s.GetMessage().GetKey(), Keep: s.GetMessage().KeepS,
 		},
 		Last: timestampOrNull(s.GetLastMs()), Created: timestampOf(s.GetCreatedMs()), CreatedBy: s.GetCreatedBy(),
 	}

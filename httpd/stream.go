@@ -145,6 +145,14 @@ func (st *stream) take(operations int) bool {
 	return !st.ending
 }
 
+// closeOperation ends an operation whose result does not go through respond.
+func (st *stream) closeOperation() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.open--
+	st.changed.Broadcast()
+}
+
 // beginFrame appends the start of a frame, which every frame of the node has.
 func (st *stream) beginFrame(b []byte) []byte {
 	return strconv.AppendInt(append(b, `{"Time":`...), st.server.node.Now().UnixMilli(), 10)

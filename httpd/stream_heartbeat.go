@@ -77,10 +77,7 @@ func (st *stream) answerIdle(f *frame, number uint64) {
 	}
 	b := append(st.beginFrame(make([]byte, 0, 80)), `,"Results":[{"Number":`...)
 	st.write(append(strconv.AppendUint(b, number, 10), "}]}"...))
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.open--
-	st.changed.Broadcast()
+	st.closeOperation()
 }
 
 func (w *writes) heartbeatQuery(in *heartbeat) (*fsmpb.Query, error) {

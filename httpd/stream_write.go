@@ -54,14 +54,20 @@ func listOf(text *string) []string {
 
 type streamDelete struct {
 	writeFields
+	jobResult
 	Handle         string    `json:"ReceiptHandle"`
 	Send           followUps `json:"Send"`
 	IdempotencyKey *string   `json:"IdempotencyKey"`
 }
 
 func (in *streamDelete) encode(w *writes, o *fsmpb.Operation) (err error) {
+	if o.Result = in.Result; in.Handle != "" {
+		if err := in.checkResult("", messageName{Handle: in.Handle}); err != nil {
+			return err
+		}
+	}
 	if len(in.Send) > 0 {
-		jobs, err := in.Send.encode(messageName{Handle: in.Handle}, w.st.server.node)
+		jobs, err := in.Send.encode(messageName{Handle: in.Handle}, in.Result, w.st.server.node)
 		if err != nil {
 			return err
 		}
@@ -96,12 +102,11 @@ type streamChange struct {
 	renewal bool
 }
 
-func (in *streamChange) encode(w *writes, o *fsmpb.Operation) error {
-	seconds, err := in.seconds("VisibilityTimeout")
-	if err != nil {
+func (in *streamChange) encode(w *writes, o *fsmpb.Operation) (err error) {
+	if o.Change, err = in.change(func(name string) string { return name }); err != nil {
 		return err
 	}
-	o.Change = &fsmpb.VisibilityChange{VisibilityTimeoutS: seconds, Renewal: in.renewal}
+	o.Change.Renewal = in.renewal
 	o.Change.Receipt, err = w.receipt(in.Handle)
 	return err
 }

@@ -59,6 +59,9 @@ type startedTask struct {
 }
 
 func (s *Server) startTask(ctx context.Context, r *request, task *fsmpb.CreateTask) (any, error) {
+	if err := s.checkFilterLevel(task.Filter); err != nil {
+		return nil, err
+	}
 	task.Queue = r.queue
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: task}})
 	if err != nil {
@@ -71,6 +74,9 @@ func (s *Server) startTask(ctx context.Context, r *request, task *fsmpb.CreateTa
 func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.CreateTask, m *messageReturn) (any, error) {
 	if m.Error != "" {
 		return nil, invalid("Error", "not be given with Filter, because only the consumer of a message can fail an attempt. Filter.Error selects messages by their error")
+	}
+	if task.Filter.GetState() > fsmpb.MessageState_DEAD {
+		return nil, invalid("Filter.State", "not be %s, because finished jobs cannot be returned. Send them again", stateName(task.Filter.GetState()))
 	}
 	var err error
 	if task.Return, err = m.options(func(name string) string { return name }); err != nil {
@@ -106,6 +112,7 @@ type filterView struct {
 	Text        string     `json:"Text,omitempty"`
 	MinAttempts uint32     `json:"MinAttempts,omitzero"`
 	SentBefore  *timestamp `json:"SentBefore,omitempty"`
+	Set         string     `json:"Set,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) taskView {
@@ -116,10 +123,10 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	f := t.GetCreate().GetFilter()
 	filter := filterView{
 		State: anyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
-		MinAttempts: f.GetMinAttempts(), SentBefore: timestampOrNull(f.GetSentBeforeMs()),
+		MinAttempts: f.GetMinAttempts(), SentBefore: timestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
 	}
 	if f != nil && f.State != nil {
-		filter.State = messageStates[f.GetState()]
+		filter.State = stateName(f.GetState())
 	}
 	_, reason := explainRejection(t.GetError())
 	return taskView{

@@ -1,0 +1,195 @@
+package httpd
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// newSet is the JSON of POST /v1/sets.
+type newSet struct {
+	Name    string         `json:"name"`
+	Queue   string         `json:"queue"`
+	Message *messageFields `json:"message"`
+}
+
+// command validates the request.
+func (in *newSet) command() (c *fsmpb.CreateSet, err error) {
+	c, m := &fsmpb.CreateSet{Name: in.Name, Queue: in.Queue}, in.Message
+	switch {
+	case !isQueueName(in.Name):
+		return nil, invalid("name", "be %s", queueNameRule)
+	case !isQueueName(in.Queue):
+		return nil, invalid("queue", "be the name of a queue, %s. It gets the message of the set, and its right send allows using the set", queueNameRule)
+	case m == nil:
+		return c, nil
+	case m.size() > fsm.MaxSetBytes:
+		return nil, invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxSetBytes, m.size())
+	case m.Key != nil:
+		return nil, invalid("message.MessageDeduplicationId", "not be given, because a set sends its message exactly once")
+	case len(m.Attributes) == fsm.MaxAttributes || slices.ContainsFunc(m.Attributes, func(a *fsmpb.Attribute) bool { return a.Name == fsm.SetAttribute }):
+		return nil, invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", fsm.MaxAttributes-1, fsm.SetAttribute)
+	}
+	c.Message, err = m.encode("message.")
+	return c, err
+}
+
+// setView is the JSON of a set.
+type setView struct {
+	Name      string     `json:"name"`
+	Queue     string     `json:"queue"`
+	Status    string     `json:"status"` // open, sealed, ended or expired
+	Sealed    bool       `json:"sealed"`
+	Total     uint64     `json:"total"`
+	Open      uint64     `json:"open"`
+	Done      uint64     `json:"done"`
+	Dead      uint64     `json:"dead"`
+	Cancelled uint64     `json:"cancelled"`
+	Expired   uint64     `json:"expired"`
+	Sends     bool       `json:"has_message"`
+	MessageID string     `json:"message_id,omitempty"` // of the message that it has sent
+	Error     string     `json:"error,omitempty"`      // why it cannot send its message
+	Created   timestamp  `json:"created"`
+	CreatedBy string     `json:"created_by"`
+	Ended     *timestamp `json:"ended"`           // null: it has not ended
+	Tasks     []string   `json:"tasks,omitempty"` // that cancel its members
+}
+
+func viewOfSet(t *fsmpb.Set) setView {
+	out := setView{
+		Name: t.GetName(), Queue: t.GetQueue(), Status: "open", Sealed: t.GetSealedMs() != 0, Total: t.GetTotal(), Open: fsm.OpenMembers(t),
+		Done: t.GetDone(), Dead: t.GetDead(), Cancelled: t.GetCancelled(), Expired: t.GetExpired(), Sends: t.GetHasMessage(),
+		Created: timestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: timestampOrNull(t.GetEndedMs()),
+	}
+	switch {
+	case out.Ended != nil && out.Sealed:
+		out.Status = "ended"
+	case out.Ended != nil:
+		out.Status = "expired"
+	case out.Sealed:
+		out.Status = "sealed"
+	}
+	if t.GetMessage() != 0 {
+		out.MessageID = fsm.MessageID(t.GetMessage())
+	}
+	for _, id := range t.GetTasks() {
+		out.Tasks = append(out.Tasks, idOf(id))
+	}
+	_, out.Error = explainRejection(t.GetError())
+	return out
+}
+
+// changeSet proposes a command and responds with its set.
+func changeSet(ctx context.Context, r *request, c *fsmpb.Command) (any, error) {
+	result, err := r.caller.Propose(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return viewOfSet(result.GetSet()), nil
+}
+
+func (s *Server) createSet(ctx context.Context, r *request) (any, error) {
+	var in newSet
+	if err := decodeStrict(r.body, &in); err != nil {
+		return nil, err
+	}
+	create, err := in.command()
+	if err != nil {
+		return nil, err
+	}
+	return changeSet(ctx, r, &fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: create}})
+}
+
+// setInPath returns the name in the path. An invalid one belongs to no set.
+func setInPath(r *request) (string, error) {
+	if name := r.param("name"); isQueueName(name) {
+		return name, nil
+	}
+	return "", &fsm.Error{Code: fsm.CodeSetNotFound}
+}
+
+func (s *Server) sealSet(ctx context.Context, r *request) (any, error) {
+	name, err := setInPath(r)
+	if err != nil {
+		return nil, err
+	}
+	return changeSet(ctx, r, &fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: name}}})
+}
+
+func (s *Server) deleteSet(ctx context.Context, r *request) (any, error) {
+	p, err := r.parameters("cancel")
+	if err != nil {
+		return nil, err
+	}
+	cancel := p.Get("cancel") == "true"
+	if p.Has("cancel") && !cancel && p.Get("cancel") != "false" {
+		return nil, invalid("cancel", "be true or false")
+	}
+	if err := decodeOptional(r.body, &struct{}{}); err != nil { // cancel in the body must not be lost
+		return nil, err
+	}
+	name, err := setInPath(r)
+	if err != nil {
+		return nil, err
+	}
+	return changeSet(ctx, r, &fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: name, Cancel: cancel}}})
+}
+
+func (s *Server) getSet(ctx context.Context, r *request) (any, error) {
+	p, err := r.parameters("consistency", "wait")
+	if err != nil {
+		return nil, err
+	}
+	read, err := r.reader(p)
+	if err != nil {
+		return nil, err
+	}
+	query := &fsmpb.Query{}
+	if p.Has("wait") {
+		seconds, err := strconv.ParseUint(p.Get("wait"), 10, 8)
+		if most := uint64(fsm.MaxWait.Seconds()); err != nil || seconds > most || p.Get("consistency") == stale {
+			return nil, invalid("wait", "be a whole number of seconds from 0 to %d, and not be given with consistency=stale", most)
+		}
+		ctx, query.WaitMs = r.ctx, int64(seconds)*1000
+		read = func(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+			return readWaiting(ctx, &r.caller, q)
+		}
+	}
+	name, err := setInPath(r)
+	if err != nil {
+		return nil, err
+	}
+	query.Op = &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}
+	result, err := read(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	return viewOfSet(result.GetSet()), nil
+}
+
+// setList is the response to GET /v1/sets.
+type setList struct {
+	Sets []setView `json:"sets"`
+}
+
+func (s *Server) listSets(ctx context.Context, r *request) (any, error) {
+	p, at, read, err := s.list(r)
+	if err != nil {
+		return nil, err
+	}
+	sets, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.Set, bool, error) {
+		result, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListSets{ListSets: &fsmpb.ListSets{After: after, Limit: limit}}})
+		return result.GetSets().GetSets(), result.GetSets().GetMore(), err
+	}, (*fsmpb.Set).GetName)
+	if err != nil {
+		return nil, err
+	}
+	out := setList{Sets: make([]setView, len(sets))}
+	for i, one := range sets {
+		out.Sets[i] = viewOfSet(one)
+	}
+	return pageOf(r, p, out, next), nil
+}
