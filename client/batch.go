@@ -82,10 +82,26 @@ const readyAtField = `"ReadyAt":"`
 
 func (e entry) hasReadyAt() bool { return bytes.HasPrefix(e, []byte(readyAtField)) }
 
+// hasKeepOrSet reports whether an entry without ReadyAt is that of a message with Keep or Set.
+func (e entry) hasKeepOrSet() bool {
+	return bytes.HasPrefix(e, []byte(`"KeepSeconds":`)) || bytes.HasPrefix(e, []byte(`"Set":`))
+}
+
+// newSendEntry puts the fields first that older nodes do not know.
 func newSendEntry(m Message) (entry, error) {
 	e, err := newEntry("MessageBody", m.Body)
 	if err != nil {
 		return nil, err
+	}
+	if m.Set != "" {
+		set, err := newEntry("Set", m.Set)
+		if err != nil {
+			return nil, err
+		}
+		e = append(append(set, ','), e...)
+	}
+	if m.Keep != 0 {
+		e = append(entry(`"KeepSeconds":`+strconv.FormatInt(max(0, seconds(m.Keep)), 10)+","), e...)
 	}
 	if !m.ReadyAt.IsZero() {
 		e = append(entry(readyAtField+m.ReadyAt.UTC().Format(time.RFC3339Nano)+`",`), e...)
@@ -261,10 +277,12 @@ func (a *batchResponse) results(n int) []EntryResult {
 func entryError(code, detail string) *Error {
 	status := http.StatusBadRequest
 	switch code {
-	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound:
+	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound, CodeSetNotFound:
 		status = http.StatusNotFound
-	case CodeMessageNotLeased, CodeKeyTaken:
+	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired:
 		status = http.StatusConflict
+	case CodeForbidden:
+		status = http.StatusForbidden
 	case CodeQueueFull, CodeBusy:
 		status = http.StatusTooManyRequests
 	case CodeDiskLow:

@@ -17,6 +17,10 @@ const (
 	CodeTaskEnded          = "task_ended"
 	CodeScheduleExists     = "schedule_exists"
 	CodeScheduleNotFound   = "schedule_not_found"
+	CodeSetExists          = "set_exists"
+	CodeSetNotFound        = "set_not_found"
+	CodeSetSealed          = "set_sealed"  // only follow-up jobs of its members can join
+	CodeSetExpired         = "set_expired" // it got neither a member nor its seal for a day
 	CodeUserExists         = "user_exists"
 	CodeUserNotFound       = "user_not_found"
 	CodeUserChanged        = "user_changed" // by another request during the password check

@@ -20,6 +20,11 @@
 // can force either way. A call never waits for a timer. It has its own result, and a call that is
 // invalid or canceled does not affect the others.
 //
+// # Results and sets
+//
+// A job that is sent with Message.Keep stays after its end, and Wait returns its state and result. JSONJob
+// and JSONResult do the same with types. A set counts jobs and sends a message after the last one (CreateSet).
+//
 // # Retries and errors
 //
 // A Client retries a request only if this cannot repeat its effect: the request had no effect, or

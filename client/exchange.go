@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -231,19 +232,33 @@ func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte,
 	if r.header != nil {
 		*r.header = response.Header
 	}
-	c.reportIgnored(response.Header.Get("Ignored-Fields"))
+	if err := c.reportIgnored(response); err != nil {
+		return response.Close, err
+	}
 	if response.StatusCode >= 300 && response.StatusCode < 400 {
 		return false, redirected(request.URL, response)
 	}
 	return response.Close, decode(response, received.Bytes(), r.out)
 }
 
-// reportIgnored calls OnIgnoredFields with the fields in list, which is a JSON array.
-func (c *Client) reportIgnored(list string) {
+// neededFields are the fields without which a caller would wait in vain for a result or a set.
+var neededFields = []string{"KeepSeconds", "Set", "keep_finished", "max_finished"}
+
+// reportIgnored calls OnIgnoredFields with the fields that a node has ignored. It returns an error if a request has succeeded without one
+// of neededFields.
+func (c *Client) reportIgnored(response *http.Response) error {
 	var fields []string
-	if list != "" && c.onIgnoredFields != nil && json.Unmarshal([]byte(list), &fields) == nil {
+	if list := response.Header.Get("Ignored-Fields"); list == "" || json.Unmarshal([]byte(list), &fields) != nil {
+		return nil
+	}
+	if c.onIgnoredFields != nil {
 		c.onIgnoredFields(fields)
 	}
+	if i := slices.IndexFunc(fields, func(f string) bool { return slices.Contains(neededFields, f) }); i >= 0 && response.StatusCode < 300 {
+		return &Error{Status: http.StatusConflict, Code: CodeUpgradeUnfinished, Outcome: Unknown, RequestID: response.Header.Get("X-Request-Id"),
+			Detail: fmt.Sprintf("the cluster has applied the request without %s, which it does not know yet. Upgrade all nodes", fields[i])}
+	}
+	return nil
 }
 
 // redirected returns the Error for a redirect. Its usual reason is a proxy that wants HTTPS.

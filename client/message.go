@@ -28,6 +28,11 @@ type Message struct {
 	// Key names a job within its queue. While the key is taken, another message with it is not
 	// stored (see Sent.Duplicate). Up to 128 bytes of printable UTF-8.
 	Key string
+	// Keep is how long the job stays with its result after its end, in whole seconds up to 30 days. Wait
+	// needs it. 0 means KeepFinished of the queue, and a negative one that the job is not kept.
+	Keep time.Duration
+	// Set names the set that counts the job. Schedules and sets reject a message that has one.
+	Set string
 }
 
 // Sent is the result of a send.
@@ -73,17 +78,36 @@ type FollowUp struct {
 // With follow-up messages, at most MaxFollowUps, the cluster deletes the message and sends the others
 // in one step. If it cannot send one of them, it changes nothing. Retries have the same idempotency key.
 func (c *Client) Delete(ctx context.Context, queue, receiptHandle string, followUps ...FollowUp) error {
-	if len(followUps) == 0 {
-		return c.Cancel(ctx, queue, ByReceipt(receiptHandle))
-	}
-	e, err := ByReceipt(receiptHandle).entry()
+	return c.DeleteWithResult(ctx, queue, receiptHandle, "", followUps...)
+}
+
+// MaxResultBytes limits the result of a job, and MaxProgressBytes its progress.
+const (
+	MaxResultBytes   = 256 << 10
+	MaxProgressBytes = 1 << 10
+)
+
+// DeleteWithResult is Delete, and stores a result if the job is kept.
+func (c *Client) DeleteWithResult(ctx context.Context, queue, receiptHandle, result string, followUps ...FollowUp) error {
+	e, err := deleteEntry(receiptHandle, result)
 	if err != nil {
 		return err
+	}
+	if len(followUps) == 0 {
+		return c.one(ctx, operation{queue, deleteMessage, true}, "", e).Err
 	}
 	if e, err = e.withFollowUps(followUps); err != nil {
 		return err
 	}
 	return c.one(ctx, operation{queue, deleteMessage, true}, rand.Text(), e).Err
+}
+
+func deleteEntry(receiptHandle, result string) (entry, error) {
+	e, err := newEntry("ReceiptHandle", receiptHandle)
+	if err != nil {
+		return nil, err
+	}
+	return e.withText("Result", result)
 }
 
 // Cancel deletes a message. By its ID or key, this works in every state, and a worker that holds the
@@ -116,17 +140,35 @@ func (r *call) deleted(err error) error {
 // attempt fails at once. It fails with status 409 if the message was returned or is dead, and with
 // 404 if another consumer has it. Concurrent calls for one queue share requests.
 func (c *Client) ChangeVisibility(ctx context.Context, queue, receiptHandle string, visibility time.Duration) error {
+	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, nil)
+}
+
+// ReportProgress is ChangeVisibility, and stores a text that PeekOne and Wait show while the message is leased. In a job of Work, use
+// Delivery.SetProgress.
+func (c *Client) ReportProgress(ctx context.Context, queue, receiptHandle string, visibility time.Duration, progress string) error {
+	return c.changeLease(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, &progress)
+}
+
+func (c *Client) changeLease(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, progress *string) error {
 	e, err := newEntry("ReceiptHandle", receiptHandle)
 	if err != nil {
 		return err
 	}
-	e = e.withNumber("VisibilityTimeout", seconds(visibility))
-	return c.one(ctx, operation{queue, changeVisibility, true}, "", e).Err
+	if e = e.withNumber("VisibilityTimeout", seconds(visibility)); progress != nil {
+		field, err := newEntry("Progress", *progress)
+		if err != nil {
+			return err
+		}
+		e = append(append(e, ','), field...)
+	}
+	return c.one(ctx, o, "", e).Err
 }
 
 // single carries out an operation for one message with a request of its own.
 func (c *Client) single(ctx context.Context, o operation, key string, e entry) EntryResult {
-	if e.hasReadyAt() { // older nodes reject the field in a batch, but would otherwise ignore it
+	// Older nodes reject new fields in a batch, but would otherwise ignore them. A caller's own key must stand for the same request on
+	// the stream, so such a send can only report ignored fields afterwards.
+	if e.hasReadyAt() || key == "" && e.hasKeepOrSet() {
 		results, err := c.batch(ctx, o, key, []entry{e})
 		if err != nil {
 			return EntryResult{Err: err}

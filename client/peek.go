@@ -12,7 +12,8 @@ import (
 // anyState selects all messages, because the cluster rejects a filter without conditions.
 const anyState State = "any"
 
-// Filter has the conditions that a message must meet. Zero values are no conditions.
+// Filter has the conditions that a message must meet. Zero values are no conditions. Finished jobs match only a
+// filter with their State.
 type Filter struct {
 	State       State                `json:"State,omitzero"`
 	Group       string               `json:"MessageGroupId,omitzero"`
@@ -22,6 +23,7 @@ type Filter struct {
 	Text        string               `json:"Text,omitzero"`        // part of the body
 	MinAttempts int                  `json:"MinAttempts,omitzero"`
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`
+	Set         string               `json:"Set,omitzero"`
 }
 
 // Peeked is a message that was read without receiving it.
@@ -32,8 +34,8 @@ type Peeked struct {
 
 	State    State      `json:"State"`
 	Since    time.Time  `json:"Since"`             // when the message entered its state
-	Until    *time.Time `json:"Until,omitempty"`   // when the lease or the delay expires
-	Worker   string     `json:"Worker,omitempty"`  // holder of the lease
+	Until    *time.Time `json:"Until,omitempty"`   // when the lease or the delay expires, or a finished job is removed
+	Worker   string     `json:"Worker,omitempty"`  // holder of the lease, or the last worker of a finished job
 	Renewed  *time.Time `json:"Renewed,omitempty"` // when the lease was extended
 	Sent     time.Time  `json:"Sent"`
 	Attempts int        `json:"Attempts"` // without those that were returned without an error
@@ -43,6 +45,14 @@ type Peeked struct {
 	Failures []Failure  `json:"Failures"` // the last 10, from oldest to newest
 
 	DeadLetterQueueSource string `json:"DeadLetterQueueSource,omitempty"` // queue in which it died before it moved
+
+	KeepSeconds int64      `json:"KeepSeconds,omitzero"` // how long the job stays after its end
+	Set         string     `json:"Set,omitempty"`
+	Progress    string     `json:"Progress,omitempty"` // of a leased message
+	Received    *time.Time `json:"Received,omitempty"` // when the last attempt of a finished job began
+	Finished    *time.Time `json:"Finished,omitempty"`
+	Result      string     `json:"Result,omitempty"`
+	Queue       string     `json:"Queue,omitempty"` // where a kept job is now, if it has moved
 }
 
 // Failure is a failed attempt.
@@ -56,12 +66,14 @@ type Failure struct {
 
 // peekRequest is the JSON of PeekMessage.
 type peekRequest struct {
-	Action    string  `json:"Action"`
+	Action    string  `json:"Action,omitzero"`
 	MessageID string  `json:"MessageId,omitzero"`
 	Key       string  `json:"MessageDeduplicationId,omitzero"`
 	Group     string  `json:"MessageGroupId,omitzero"`
 	Filter    *Filter `json:"Filter,omitempty"`
 	After     string  `json:"After,omitzero"`
+	Wait      int64   `json:"WaitTimeSeconds,omitzero"`
+	WaitFor   string  `json:"WaitFor,omitzero"`
 }
 
 // Peek returns the messages of a queue that match a filter, without receiving them. Dead messages
@@ -92,8 +104,17 @@ func (c *Client) Peek(ctx context.Context, queue string, f Filter) iter.Seq2[Pee
 }
 
 // PeekOne returns the message with an ID or key. It fails with CodeMessageNotFound if the queue does
-// not have it.
+// not have it. It also finds finished jobs, and the right send is enough for the caller's own ones.
 func (c *Client) PeekOne(ctx context.Context, queue string, m Ref) (Peeked, error) {
+	in, err := m.peekRequest()
+	if err != nil {
+		return Peeked{}, err
+	}
+	messages, _, err := c.peek(ctx, queue, in)
+	return onlyMessage(messages, err)
+}
+
+func (m Ref) peekRequest() (peekRequest, error) {
 	in := peekRequest{Group: m.group}
 	switch m.field {
 	case keyField:
@@ -101,9 +122,12 @@ func (c *Client) PeekOne(ctx context.Context, queue string, m Ref) (Peeked, erro
 	case idField:
 		in.MessageID = m.value
 	default:
-		return Peeked{}, errors.New("request: to peek at a message, use ByID or ByKey")
+		return in, errors.New("request: to peek at a message, use ByID or ByKey")
 	}
-	messages, _, err := c.peek(ctx, queue, in)
+	return in, nil
+}
+
+func onlyMessage(messages []Peeked, err error) (Peeked, error) {
 	switch {
 	case err != nil:
 		return Peeked{}, err
@@ -119,6 +143,8 @@ func (c *Client) peek(ctx context.Context, queue string, in peekRequest) (messag
 		Messages []Peeked `json:"Messages"`
 		Next     string   `json:"Next"`
 	}
-	err = c.do(ctx, call{method: http.MethodPost, path: "/queue/" + url.PathEscape(queue), in: in, out: &out, repeatable: true})
+	err = c.do(ctx, call{
+		method: http.MethodPost, path: "/queue/" + url.PathEscape(queue), in: in, out: &out, repeatable: true, wait: time.Duration(in.Wait) * time.Second,
+	})
 	return out.Messages, out.Next, err
 }

@@ -40,6 +40,8 @@ type QueueDetails struct {
 	DeduplicationWindow int64             `json:"deduplication_window"`
 	DeduplicateContent  bool              `json:"deduplicate_content"`
 	DeduplicatePerGroup bool              `json:"deduplicate_per_group"`
+	KeepFinished        int64             `json:"keep_finished"`
+	MaxFinished         int64             `json:"max_finished"`
 	Tags                map[string]string `json:"tags"`
 	SQSAttributes       map[string]string `json:"sqs_attributes"`
 
@@ -47,6 +49,7 @@ type QueueDetails struct {
 	Leased           int64     `json:"leased"`
 	Delayed          int64     `json:"delayed"`
 	Dead             int64     `json:"dead"`
+	Finished         int64     `json:"finished"`           // jobs that are kept after their end; not part of MessageCount
 	OldestMessageAge int64     `json:"oldest_message_age"` // seconds since the oldest ready message was sent, or 0
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
@@ -80,6 +83,8 @@ type QueueSettings struct {
 	DeduplicationWindow int64             `json:"deduplication_window,omitzero"`  // seconds for which a Key is taken, at most 604,800; -1: while its message exists; default 300
 	DeduplicateContent  bool              `json:"deduplicate_content,omitzero"`   // the body is the Key of messages without one; only with FIFO
 	DeduplicatePerGroup bool              `json:"deduplicate_per_group,omitzero"` // each group has its own keys; only with FIFO
+	KeepFinished        int64             `json:"keep_finished,omitzero"`         // seconds for which finished jobs stay with their results, at most 2,592,000; default 0
+	MaxFinished         int64             `json:"max_finished,omitzero"`          // above this many, the oldest finished jobs go; default 1,000,000
 	Tags                map[string]string `json:"tags,omitempty"`                 // at most 50
 	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"`       // have an effect only for SQS clients
 }
@@ -103,6 +108,8 @@ type QueueUpdate struct {
 	DeduplicationWindow *int64            `json:"deduplication_window,omitzero"` // 0: a key is taken while its message exists
 	DeduplicateContent  *bool             `json:"deduplicate_content,omitzero"`
 	DeduplicatePerGroup *bool             `json:"deduplicate_per_group,omitzero"`
+	KeepFinished        *int64            `json:"keep_finished,omitzero"`
+	MaxFinished         *int64            `json:"max_finished,omitzero"`
 	Tags                map[string]string `json:"tags,omitempty"`           // added to the others, or replaced
 	RemoveTags          []string          `json:"remove_tags,omitempty"`    // names
 	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"` // like Tags. An empty value removes the attribute

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -19,36 +18,7 @@ type Delivery struct {
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // only with ReceiveOptions.SystemAttributes
 
-	followUps *followUps // nil: the message is not part of a job of Work
-}
-
-// followUps are the messages that a job sends when it succeeds.
-type followUps struct {
-	mu   sync.Mutex
-	list []FollowUp
-}
-
-func (f *followUps) all() []FollowUp {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.list
-}
-
-// Send adds a follow-up message to a job of Work, at most MaxFollowUps. If the job returns nil, the
-// cluster sends it in the same step in which it deletes the message of the job. So both happen, or
-// neither. If the cluster rejects a follow-up message, the attempt has failed.
-//
-// Send panics for a message of Receive. Give the follow-up messages to Delete instead.
-func (d *Delivery) Send(queue string, m Message) {
-	if d.followUps == nil {
-		if d.ReceiptHandle != "" {
-			panic("client: Delivery.Send works only in a job of Work. After Receive, give the follow-up messages to Delete")
-		}
-		d.followUps = &followUps{} // a test has created d
-	}
-	d.followUps.mu.Lock()
-	defer d.followUps.mu.Unlock()
-	d.followUps.list = append(d.followUps.list, FollowUp{queue, m})
+	output *jobOutput // nil: the message is not part of a job of Work
 }
 
 // ReceiveCount returns how often the message was received, including this time. It needs
@@ -82,6 +52,12 @@ func (d *Delivery) Priority() int {
 	}
 	return n
 }
+
+// Set returns the set of which the message is a member, or an empty text. It needs ReceiveOptions.SystemAttributes.
+func (d *Delivery) Set() string { return d.SystemAttributes["Set"] }
+
+// IsKept reports whether the job stays with its result after its end. It needs ReceiveOptions.SystemAttributes.
+func (d *Delivery) IsKept() bool { return d.SystemAttributes["KeepSeconds"] != "" }
 
 func (d *Delivery) timestamp(name string) time.Time {
 	ms, err := strconv.ParseInt(d.SystemAttributes[name], 10, 64)

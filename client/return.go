@@ -17,6 +17,12 @@ const (
 	Delayed State = "delayed" // it is ready after a delay
 	Leased  State = "leased"  // a consumer has received it
 	Dead    State = "dead"    // it has failed and gets no more attempts
+
+	// A job that is kept stays in one of these states after its end.
+	Done      State = "done"      // its worker has deleted it
+	Cancelled State = "cancelled" // it was deleted by its ID or key, or by a task
+	Expired   State = "expired"   // it has reached the retention of its queue
+	Finished  State = "finished"  // only in a Filter: any of these three
 )
 
 // Ref names a message of a queue.

@@ -100,6 +100,8 @@ type messageFields struct {
 	Priority   int                  `json:"Priority"`
 	Group      string               `json:"MessageGroupId"`
 	Key        string               `json:"MessageDeduplicationId"`
+	Keep       *int64               `json:"KeepSeconds"`
+	Set        string               `json:"Set"`
 }
 
 // MarshalJSON writes the fields of SendMessage.
@@ -117,12 +119,18 @@ func (m *Message) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &f); err != nil {
 		return fmt.Errorf("message: %w", err)
 	}
-	*m = Message{Body: f.Body, Attributes: f.Attributes, ReadyAt: f.ReadyAt, Priority: f.Priority, Group: f.Group, Key: f.Key}
-	if f.Delay != nil {
-		m.Delay = time.Duration(*f.Delay) * time.Second
-		if m.Delay == 0 {
-			m.Delay = -1 // not the delay of the queue
-		}
-	}
+	*m = Message{Body: f.Body, Attributes: f.Attributes, ReadyAt: f.ReadyAt, Priority: f.Priority, Group: f.Group, Key: f.Key, Set: f.Set}
+	m.Delay, m.Keep = ownDuration(f.Delay), ownDuration(f.Keep)
 	return nil
+}
+
+// ownDuration converts the seconds of a message. 0 becomes negative, because it does not mean the setting of the queue.
+func ownDuration(seconds *int64) time.Duration {
+	switch {
+	case seconds == nil:
+		return 0
+	case *seconds == 0:
+		return -1
+	}
+	return time.Duration(*seconds) * time.Second
 }

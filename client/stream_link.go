@@ -35,10 +35,11 @@ const (
 	subscribe   = "Subscribe"
 	unsubscribe = "Unsubscribe"
 	heartbeat   = "Heartbeat"
+	peekMessage = "PeekMessage"
 )
 
 // frameOrder has all operations, in the order in which a frame lists them.
-var frameOrder = []string{sendMessage, renewLease, changeVisibility, returnMessage, deleteMessage, subscribe, unsubscribe, heartbeat}
+var frameOrder = []string{sendMessage, renewLease, changeVisibility, returnMessage, deleteMessage, peekMessage, subscribe, unsubscribe, heartbeat}
 
 // link is one connection of the stream. One goroutine reads it and one writes it. The mutex of streams guards the fields after wake.
 type link struct {
@@ -86,11 +87,12 @@ type nodeFrame struct {
 }
 
 type nodeResult struct {
-	Number    uint64 `json:"Number"`
-	MessageID string `json:"MessageId"`
-	Duplicate bool   `json:"Duplicate"`
-	State     State  `json:"State"`
-	Lost      []int  `json:"Lost"`
+	Number    uint64   `json:"Number"`
+	MessageID string   `json:"MessageId"`
+	Duplicate bool     `json:"Duplicate"`
+	State     State    `json:"State"`
+	Lost      []int    `json:"Lost"`
+	Messages  []Peeked `json:"Messages"`
 	Error     *struct {
 		Status     int `json:"status"`
 		RetryAfter int `json:"retry_after"`
@@ -152,7 +154,7 @@ func (l *link) watchStep() time.Duration { return min(time.Second, l.s.c.timeout
 // watch ends a link whose node does not respond, and one that is not used. It replaces a timer for each call.
 func (l *link) watch() {
 	l.s.mu.Lock()
-	if l.silent += l.watchStep(); len(l.pending) == 0 && !l.abandoned && !l.retired {
+	if l.silent += l.watchStep(); !l.owesResult() && !l.abandoned && !l.retired {
 		l.silent = 0
 	}
 	if l.idle += l.watchStep(); !l.isIdle() {

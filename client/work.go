@@ -127,6 +127,7 @@ type worker struct {
 // returns nil, Work deletes the message. If it returns an error or panics, Work returns the message with
 // the reason, and the settings of the queue decide when the next attempt begins and how many there are.
 // A job can decide itself with RetryAfter and GiveUp, and send follow-up messages with Delivery.Send.
+// Delivery.SetProgress and Delivery.SetResult tell those who Wait for it.
 //
 // In a FIFO queue, the jobs of a group run one after the other. Each one begins when the last message is
 // deleted.

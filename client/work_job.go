@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// job is a message that a worker holds. The mutex of the worker guards the fields after sends.
+// job is a message that a worker holds. The mutex of the worker guards the fields after made.
 type job struct {
 	pushedJob
-	sends followUps
+	made jobOutput
 
 	arrived  time.Time
 	leased   time.Time // when the latest lease began, at the latest
 	renewAt  time.Time // zero: a renewal is under way
+	reported time.Time // when a renewal last took its progress
 	began    time.Time // zero: not yet
 	giveUpAt time.Time // when the worker stops waiting for a job whose context has ended; zero: never
 	slot     int       // index in running; -1: it has none
@@ -35,7 +36,7 @@ func (w *worker) add(u *subscription, messages []pushedJob) {
 	defer w.mu.Unlock()
 	for i := range messages {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
-		j.pushedJob, j.slot, j.followUps = messages[i], -1, &j.sends
+		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
 		j.arrived, j.leased, j.renewAt = now, now, now.Add(w.o.VisibilityTimeout/2)
 		w.waiting = append(w.waiting, j)
 	}
@@ -173,7 +174,11 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 func (w *worker) ended(j *job, err error) {
 	cause := context.Cause(j.ctx)
 	j.cancel(nil)
-	followUps, took := j.sends.all(), max(time.Since(j.began), time.Microsecond)
+	took := max(time.Since(j.began), time.Microsecond)
+	followUps, result, unfit := j.final()
+	if err == nil {
+		err = unfit
+	}
 	keepsSlot := j.Confirm || len(followUps) > 0 // a crash must not make a finished job dead
 	w.mu.Lock()
 	isOurs := j.slot >= 0 && !j.over
@@ -190,9 +195,9 @@ func (w *worker) ended(j *job, err error) {
 	}
 	switch {
 	case err == nil && keepsSlot:
-		w.finish(j, followUps, false)
+		w.finish(j, result, followUps, false)
 	case err == nil:
-		w.deleteSoon(j)
+		w.deleteSoon(j, result)
 	case keepsSlot:
 		w.failed(j, err, cause)
 	default:

@@ -17,6 +17,9 @@ const (
 	// longestLeasePause limits the time between two attempts to extend a lease.
 	longestLeasePause = time.Second
 
+	// progressPause is the shortest time between two renewals for the progress of a job.
+	progressPause = time.Second
+
 	// A heartbeat names the jobs that are older than half of busyHeartbeat. Without such jobs, it is needed less often.
 	busyHeartbeat = time.Second
 	idleHeartbeat = 20 * time.Second
@@ -102,15 +105,16 @@ func (j *job) end(cause error, giveUpAt time.Time) {
 	}
 }
 
-// checkLease renews a lease after half of its time, and ends the job just before it expires. The caller holds the mutex.
+// checkLease renews a lease after half of its time or for new progress, and ends the job just before it expires. The caller holds the mutex.
 func (w *worker) checkLease(j *job, now time.Time) {
 	over := j.leased.Add(w.o.VisibilityTimeout)
 	switch {
 	case j.lost:
 	case now.Add(watchStep).After(over):
 		w.lose(j, errors.New("no node has confirmed the renewal in time"))
-	case !j.renewAt.IsZero() && now.After(j.renewAt):
-		j.renewAt = time.Time{}
+	case j.renewAt.IsZero():
+	case now.After(j.renewAt), now.Sub(j.reported) >= progressPause && j.made.unsent() != nil:
+		j.renewAt, j.reported = time.Time{}, now
 		go func() {
 			ctx, cancel := context.WithDeadline(w.requests, over)
 			defer cancel()
@@ -132,15 +136,15 @@ func (w *worker) lose(j *job, why error) {
 	}
 }
 
-// renew extends the lease of a job.
+// renew extends the lease of a job, and stores its progress. An older cluster gets none.
 func (w *worker) renew(ctx context.Context, j *job) error {
-	asked := time.Now()
-	e, err := newEntry("ReceiptHandle", j.ReceiptHandle)
-	if err == nil {
-		e = e.withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout))
-		err = w.c.one(ctx, operation{w.queue, renewLease, true}, "", e).Err
+	asked, o, progress := time.Now(), operation{w.queue, renewLease, true}, j.made.unsent()
+	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, progress)
+	if e, ok := errors.AsType[*Error](err); ok && progress != nil && (e.Code == CodeInvalid || e.Code == CodeUpgradeUnfinished) {
+		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, nil)
 	}
 	if err == nil {
+		j.made.sent(progress)
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		j.leased, j.renewAt = asked, asked.Add(w.o.VisibilityTimeout/2)

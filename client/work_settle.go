@@ -9,28 +9,28 @@ import (
 )
 
 // deleteSoon deletes the message of a job that succeeded, and does not wait. On the stream, this needs no goroutine.
-func (w *worker) deleteSoon(j *job) {
+func (w *worker) deleteSoon(j *job, result string) {
 	if s := w.c.streams; s != nil {
-		fields, _ := newEntry("ReceiptHandle", j.ReceiptHandle) // it comes from valid JSON
+		fields, _ := deleteEntry(j.ReceiptHandle, result) // both are UTF-8
 		l, _ := s.submit(&request{operation: operation{queue: w.queue, action: deleteMessage}, fields: fields, done: func(r *request) {
 			if s.closeWrite(r); r.err == nil {
 				w.settled()
 			} else {
-				go w.finish(j, nil, r.doubt)
+				go w.finish(j, result, nil, r.doubt)
 			}
 		}})
 		if l != nil {
 			return
 		}
 	}
-	go w.finish(j, nil, false)
+	go w.finish(j, result, nil, false)
 }
 
 // finish deletes the message of a job that succeeded, and sends its follow-up messages. With doubt, an earlier delete may have
 // been applied.
-func (w *worker) finish(j *job, followUps []FollowUp, doubt bool) {
+func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
 	err := w.retry("delete message "+j.MessageID+", which may be received again", doubt, func() error {
-		return w.c.Delete(w.requests, w.queue, j.ReceiptHandle, followUps...)
+		return w.c.DeleteWithResult(w.requests, w.queue, j.ReceiptHandle, result, followUps...)
 	})
 	if len(followUps) > 0 && isRejected(err) {
 		w.returnMessage(j, ReturnOptions{Error: reason(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))})
@@ -59,7 +59,7 @@ func isRejected(err error) bool {
 	switch e.Code {
 	case CodeMessageNotFound, CodeReceiptSuperseded, CodeMessageNotLeased:
 		return false
-	case CodeQueueFull:
+	case CodeQueueFull, CodeSetSealed:
 		return e.Outcome == NotApplied
 	}
 	return isFinal(err) && e.Outcome == NotApplied

@@ -1,0 +1,111 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/go-json-experiment/json"
+)
+
+// SetSettings say what a set sends when it is sealed and all its members have ended.
+type SetSettings struct {
+	Queue   string   `json:"queue"`            // gets the message. The right send on it allows using the set
+	Message *Message `json:"message,omitzero"` // without a Key, and at most 16 KiB; nil: the set only counts
+}
+
+// SetCounts are the members of a set.
+type SetCounts struct {
+	Name      string `json:"name"`
+	Total     int64  `json:"total"`
+	Done      int64  `json:"done"`
+	Dead      int64  `json:"dead"`
+	Cancelled int64  `json:"cancelled"` // also by a purge
+	Expired   int64  `json:"expired"`
+}
+
+// Set counts the jobs that name it in Message.Set.
+type Set struct {
+	SetCounts
+	Open       int64      `json:"open"` // members that have not ended
+	Queue      string     `json:"queue"`
+	Status     string     `json:"status"` // open, sealed, ended, or expired after a day without a new member or its seal
+	Sealed     bool       `json:"sealed"`
+	HasMessage bool       `json:"has_message"`
+	MessageID  string     `json:"message_id,omitempty"` // of the message that it has sent
+	Error      string     `json:"error,omitempty"`      // why it cannot send its message. It tries again
+	Created    time.Time  `json:"created"`
+	CreatedBy  string     `json:"created_by"`
+	Ended      *time.Time `json:"ended"`           // nil: it has neither ended nor expired
+	Tasks      []string   `json:"tasks,omitempty"` // only from CancelSet
+}
+
+// CreateSet creates a set. It fails with CodeSetExists if the name is taken.
+func (c *Client) CreateSet(ctx context.Context, name string, s SetSettings) (Set, error) {
+	in := struct {
+		Name string `json:"name"`
+		SetSettings
+	}{name, s}
+	return c.setCall(ctx, call{method: http.MethodPost, path: "/sets", in: in})
+}
+
+// SealSet says that a set has all its members, apart from their follow-up jobs. It is safe to repeat the call.
+func (c *Client) SealSet(ctx context.Context, name string) (Set, error) {
+	return c.setCall(ctx, call{method: http.MethodPost, path: setPath(name) + "/seal", repeatable: true})
+}
+
+// Set returns one set. It fails with CodeSetNotFound if it does not exist.
+func (c *Client) Set(ctx context.Context, name string) (Set, error) {
+	return c.setCall(ctx, call{method: http.MethodGet, path: setPath(name), repeatable: true})
+}
+
+// Sets returns all sets in the order of their names. It ends after an error.
+func (c *Client) Sets(ctx context.Context) iter.Seq2[Set, error] {
+	return pages(ctx, c, "/sets", nil, func(p *struct {
+		Sets []Set `json:"sets"`
+	}) []Set {
+		return p.Sets
+	}, func(s Set) string { return s.Name })
+}
+
+// WaitForSet returns a set when it has ended or expired. If ctx ends first, it returns the error of ctx. onProgress is called about once a
+// second until then, and can be nil.
+func (c *Client) WaitForSet(ctx context.Context, name string, onProgress func(Set)) (Set, error) {
+	return await(ctx, onProgress, func(wait int64) (Set, bool, error) {
+		s, err := c.setCall(ctx, call{
+			method: http.MethodGet, path: setPath(name) + "?wait=" + strconv.FormatInt(wait, 10), repeatable: true, wait: time.Duration(wait) * time.Second,
+		})
+		return s, s.Ended != nil, err
+	})
+}
+
+// DeleteSet deletes a set, which then never sends its message. Its members go on.
+func (c *Client) DeleteSet(ctx context.Context, name string) (Set, error) {
+	return c.setCall(ctx, call{method: http.MethodDelete, path: setPath(name)})
+}
+
+// CancelSet is DeleteSet, and starts a task in each queue with open members that cancels them. It needs the right manage on these queues.
+func (c *Client) CancelSet(ctx context.Context, name string) (Set, error) {
+	return c.setCall(ctx, call{method: http.MethodDelete, path: setPath(name) + "?cancel=true"})
+}
+
+func (c *Client) setCall(ctx context.Context, r call) (s Set, err error) {
+	r.out = &s
+	err = c.do(ctx, r)
+	return s, err
+}
+
+func setPath(name string) string { return "/sets/" + url.PathEscape(name) }
+
+// SetAttribute is the attribute in which the message of a set has its counts as JSON.
+const SetAttribute = "fastqueue.set"
+
+// SetCounts returns the counts in the message of a set. It returns false for other messages.
+func (d *Delivery) SetCounts() (counts SetCounts, ok bool) {
+	a, ok := d.Attributes[SetAttribute]
+	ok = ok && json.Unmarshal([]byte(a.StringValue), &counts) == nil
+	return counts, ok
+}

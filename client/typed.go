@@ -1,0 +1,54 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+)
+
+// Typed jobs have JSON as their bodies and results. They use encoding/json, because that is what the types of callers are written for.
+
+// JSONMessage returns a message whose body is the JSON of a value.
+func JSONMessage(value any) (Message, error) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return Message{}, fmt.Errorf("encode job: %w", err)
+	}
+	return Message{Body: string(body)}, nil
+}
+
+// JSONJob turns a function with typed input and output into a job for Work. If the body does not fit In, or the result of a kept job
+// cannot be encoded, the job is dead at once.
+func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out, error)) func(context.Context, Delivery) error {
+	return func(ctx context.Context, d Delivery) error {
+		var in In
+		if err := json.Unmarshal([]byte(d.Body), &in); err != nil {
+			return GiveUp(fmt.Errorf("invalid payload: %w", err))
+		}
+		out, err := job(ctx, d, in)
+		if err != nil || !d.IsKept() {
+			return err
+		}
+		result, err := json.Marshal(out)
+		if err != nil {
+			return GiveUp(fmt.Errorf("invalid result: %w", err))
+		}
+		d.SetResult(string(result))
+		return nil
+	}
+}
+
+// JSONResult waits for a job like Client.Wait, and decodes its result. It returns a *NotDoneError if the job has ended without one.
+func JSONResult[Out any](ctx context.Context, c *Client, queue string, m Ref) (out Out, err error) {
+	job, err := c.Wait(ctx, queue, m, WaitOptions{})
+	if err == nil {
+		err = job.Err()
+	}
+	if err != nil || job.Result == "" {
+		return out, err
+	}
+	if err := json.Unmarshal([]byte(job.Result), &out); err != nil {
+		return out, fmt.Errorf("result of job %s: %w", job.MessageID, err)
+	}
+	return out, nil
+}

@@ -1,0 +1,96 @@
+package client
+
+import (
+	"fmt"
+	"sync"
+	"unicode/utf8"
+)
+
+// jobOutput is what a job of Work has produced so far.
+type jobOutput struct {
+	mu        sync.Mutex
+	followUps []FollowUp
+	result    string
+	progress  *string // nil: the cluster has the latest one
+}
+
+// write changes the output of a job. method is the name of the caller.
+func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
+	if d.output == nil {
+		if d.ReceiptHandle != "" {
+			panic("client: Delivery." + method + " works only in a job of Work. After Receive, " + otherwise)
+		}
+		d.output = &jobOutput{} // a test has created d
+	}
+	d.output.mu.Lock()
+	defer d.output.mu.Unlock()
+	change(d.output)
+}
+
+// Send adds a follow-up message to a job of Work, at most MaxFollowUps. If the job returns nil, the
+// cluster sends it in the same step in which it deletes the message of the job. So both happen, or
+// neither. If the cluster rejects a follow-up message, the attempt has failed.
+//
+// Send panics for a message of Receive. Give the follow-up messages to Delete instead.
+func (d *Delivery) Send(queue string, m Message) {
+	d.write("Send", "give the follow-up messages to Delete", func(o *jobOutput) { o.followUps = append(o.followUps, FollowUp{queue, m}) })
+}
+
+// SetResult sets the result of a job of Work. It is stored if the job returns nil and is kept. If it is not UTF-8 or has more than
+// MaxResultBytes, a kept job is dead at once, because another attempt would do the work again for nothing.
+//
+// SetResult panics for a message of Receive. Use DeleteWithResult instead.
+func (d *Delivery) SetResult(result string) {
+	d.write("SetResult", "use DeleteWithResult", func(o *jobOutput) { o.result = result })
+}
+
+// SetProgress sets the text that PeekOne and Wait show while a job of Work runs. It does not block, and the worker stores the latest text
+// at most once a second. It returns an error if the text is not UTF-8 or has more than MaxProgressBytes.
+//
+// SetProgress panics for a message of Receive. Use ReportProgress instead.
+func (d *Delivery) SetProgress(progress string) error {
+	if err := checkText("progress", progress, MaxProgressBytes); err != nil {
+		return err
+	}
+	d.write("SetProgress", "use ReportProgress", func(o *jobOutput) { o.progress = &progress })
+	return nil
+}
+
+func checkText(what, text string, most int) error {
+	switch {
+	case len(text) > most:
+		return fmt.Errorf("%s too large: it has %d bytes, and the limit is %d", what, len(text), most)
+	case !utf8.ValidString(text):
+		return fmt.Errorf("%s not valid: it must be text in UTF-8, so encode binary data in base64", what)
+	}
+	return nil
+}
+
+// final returns what a job has produced by its end. Only a kept job has a result.
+func (j *job) final() (followUps []FollowUp, result string, err error) {
+	j.made.mu.Lock()
+	defer j.made.mu.Unlock()
+	if j.made.result == "" || !j.IsKept() {
+		return j.made.followUps, "", nil
+	}
+	if err := checkText("result", j.made.result, MaxResultBytes); err != nil {
+		return nil, "", GiveUp(err)
+	}
+	return j.made.followUps, j.made.result, nil
+}
+
+// unsent returns the progress that the cluster does not have, or nil.
+func (o *jobOutput) unsent() *string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.progress
+}
+
+// sent records that a progress needs no more attempts.
+func (o *jobOutput) sent(progress *string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.progress == progress {
+		o.progress = nil
+	}
+}
