@@ -40,6 +40,11 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 		handled += 1 + len(m.Content)*maxDuePerEntry/maxExpiredBytes
 		return true
 	})
+	for i := range old { // before any of them is kept, which can remove a finished one
+		if known, ok := s.storedOrFinished(q, old[i].number); ok {
+			old[i] = known
+		}
+	}
 	for _, m := range old {
 		s.expireMessage(q, m)
 	}
@@ -72,9 +77,6 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 
 // expireMessage deletes a message at the end of its retention, unless it never expires.
 func (s *state) expireMessage(q *queue, m message) {
-	if known, ok := s.storedOrFinished(q, m.number); ok {
-		m = known
-	}
 	if m.state < dead && !m.kept {
 		s.finish(q, &m, expired, "")
 		q.rec.Expired++

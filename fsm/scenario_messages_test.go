@@ -23,6 +23,7 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 			s.t.Fatal(err)
 		}
 		m := &fsmpb.NewMessage{Content: content, Key: a.options["name"], Group: a.options["group"], Priority: s.priority(a)}
+		m.KeepS, m.Set = s.seconds(a, "keep"), a.options["set"]
 		if d := s.seconds(a, "delay"); d != nil {
 			m.DelayS = d
 		}
@@ -94,8 +95,8 @@ func (s *scenario) receive(queue string, a arguments) string {
 			s.t.Fatal(err)
 		}
 		fmt.Fprintf(&out, "%s%s %q receipt=r%d count=%d lease=%s%s\n", replayed(r),
-			s.messages[d.Number], strings.TrimRight(content.Body, "."), len(s.receipts), d.Count,
-			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+pushedMarks(r.GetReceive(), d))
+			s.nameOf(d.Number), strings.TrimRight(content.Body, "."), len(s.receipts), d.Count,
+			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+keptMarks(d)+pushedMarks(r.GetReceive(), d))
 	}
 	if out.Len() == 0 {
 		return "nothing\n"
@@ -138,8 +139,8 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 	return receipts
 }
 
-func (s *scenario) deleteMessages(queue string, names []string) string {
-	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names)}
+func (s *scenario) deleteMessages(queue string, names []string, a arguments) string {
+	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names), Results: s.results(a)}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)
@@ -164,6 +165,9 @@ func (s *scenario) changeVisibility(queue string, names []string, a arguments) s
 	c := &fsmpb.ChangeVisibility{Queue: queue}
 	for _, r := range s.named(names) {
 		c.Changes = append(c.Changes, &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: *s.seconds(a, "visibility"), Renewal: a.options["renewal"] == "true"})
+		if progress, ok := a.options["progress"]; ok {
+			c.Changes[len(c.Changes)-1].Progress = &progress
+		}
 	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: c}})
 	if r.Error != nil {

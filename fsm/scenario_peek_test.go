@@ -66,6 +66,7 @@ func (s *scenario) groups(queue string, a arguments) string {
 func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 	f := &fsmpb.MessageFilter{
 		Worker: a.options["worker"], Error: a.options["error"], Text: a.options["text"], Group: a.options["group"], MinAttempts: uint32(s.number(a, "attempts", 0)),
+		Set: a.options["set"],
 	}
 	if state, ok := a.options["state"]; ok {
 		f.State = fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(state)]).Enum()
@@ -78,7 +79,11 @@ func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 
 func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 	ago := func(ms int64) time.Duration { return -s.until(ms) }
-	line := fmt.Sprintf("%s %s for %s, sent %s ago, attempts=%d", s.messages[m.Number], strings.ToLower(m.State.String()), ago(m.SinceMs), ago(m.Message.SentMs), m.Attempts)
+	sent := "no content"
+	if m.Message.SentMs != 0 {
+		sent = fmt.Sprintf("sent %s ago", ago(m.Message.SentMs))
+	}
+	line := fmt.Sprintf("%s %s for %s, %s, attempts=%d", s.nameOf(m.Number), strings.ToLower(m.State.String()), ago(m.SinceMs), sent, m.Attempts)
 	if m.Message.Group != "" {
 		line += " group=" + m.Message.Group
 	}
@@ -97,5 +102,5 @@ func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 	for _, f := range m.Failures {
 		line += " failure=" + f.Error
 	}
-	return line + source(m.Source) + "\n"
+	return line + source(m.Source) + outputs(m) + "\n"
 }

@@ -71,7 +71,7 @@ func (s *scenario) step(t *fsmpb.Task, a arguments) string {
 	n := min(len(numbers), int(s.number(a, "numbers", MaxTaskMessages)))
 	c := &fsmpb.StepTask{Id: t.Id, After: t.Position, Numbers: numbers[:n], Last: n == len(numbers), Total: count}
 	if gone, ok := a.options["after-delete"]; ok {
-		s.deleteMessages(t.Create.Queue, []string{gone})
+		s.deleteMessages(t.Create.Queue, []string{gone}, a)
 	}
 	if taken, ok := a.options["after-return"]; ok {
 		s.returnMessages(t.Create.Queue, []string{taken}, a)

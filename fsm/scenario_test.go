@@ -335,7 +335,7 @@ func (s *scenario) command(line string) string {
 	case "receive":
 		return s.receive(args[0], a)
 	case "delete":
-		return s.deleteMessages(args[0], args[1:])
+		return s.deleteMessages(args[0], args[1:], a)
 	case "return":
 		return s.returnMessages(args[0], args[1:], a)
 	case "undelivered": // a node returns messages without a principal
@@ -354,6 +354,10 @@ func (s *scenario) command(line string) string {
 		return s.deleteAndSend(args[0], args[1], args[2:], a)
 	case "merged", "clients", "check-leases":
 		return s.streamCommand(verb, args, a)
+	case "wait", "finished", "trim":
+		return s.finishedCommand(verb, args, a)
+	case "create-set", "seal-set", "delete-set", "set", "sets", "counts":
+		return s.setCommand(verb, args, a)
 	case "failures":
 		return s.failures(args[0], args[1])
 	default:
