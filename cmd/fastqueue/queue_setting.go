@@ -30,6 +30,8 @@ var settingUsages = map[string]string{
 	"max_leased":            "messages that consumers can lease at the same time, MIN to MAX; DEFAULT in a new queue",
 	"max_leased_per_group":  "messages of each group that consumers can lease at the same time, at most MAX; 0 means no limit, as in a new queue",
 	"max_per_second":        "messages that consumers receive in each second, at most MAX; 0 means no limit, as in a new queue",
+	"keep_finished":         "how long finished jobs stay with their results, at most MAX; 0 means that they are deleted at once, as in a new queue",
+	"max_finished":          "finished jobs that the queue keeps, MIN to MAX; above that, the oldest ones are deleted; DEFAULT in a new queue",
 	"fifo":                  "deliver each group in order, one message after the other; each message then needs a group",
 	"deduplication_window":  "how long the key of a message is taken, at most MAX; 0 means while the message exists; DEFAULT in a new queue",
 	"deduplicate_content":   "use the body as the key of messages without one; only with --fifo",
