@@ -116,6 +116,7 @@ func withPortHint(err error, flag string) error {
 
 // serve runs the node until ctx ends. start makes it a member, and greet follows when it votes.
 func (d *daemon) serve(ctx context.Context, start func(context.Context) error, greet func()) error {
+	go limitGarbage(ctx)
 	stopProfile, err := startCPUProfile(d.options.cpuProfile)
 	if err == nil {
 		defer func() {
