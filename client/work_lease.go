@@ -42,7 +42,10 @@ func (w *worker) watch() {
 		}
 		now := time.Now()
 		w.checkJobs(now)
-		if since := now.Sub(lastBeat); since >= busyHeartbeat && w.heartbeat(now, since >= idleHeartbeat) {
+		// Idle workers send at the start of a second, because a node needs far less CPU time for heartbeats that come together.
+		since := now.Sub(lastBeat)
+		isDue := since >= idleHeartbeat+time.Second/2 || since >= idleHeartbeat-time.Second/2 && now.Nanosecond() < int(watchStep)
+		if since >= busyHeartbeat && w.heartbeat(now, isDue) {
 			lastBeat = now
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
@@ -91,8 +92,8 @@ func startIdleNode(b *testing.B) (*nodes.Node, string) {
 	return c.Nodes[0], key.Key
 }
 
-// stayIdle subscribes, and sends heartbeats until something fails. The workers take turns evenly, which costs the node most. Like a
-// real worker, it subscribes again if a node without CPU time has ended the subscription.
+// stayIdle subscribes, and sends heartbeats until something fails. Like a real worker, it sends them at the start of a second, and
+// subscribes again if a node without CPU time has ended the subscription.
 func stayIdle(ctx context.Context, ws *websocket.Conn, worker int, resubscribed *atomic.Int64) error {
 	defer ws.CloseNow()
 	number := 0
@@ -107,7 +108,7 @@ func stayIdle(ctx context.Context, ws *websocket.Conn, worker int, resubscribed 
 		return err
 	}
 	err := subscribe()
-	for turn := idleHeartbeat * time.Duration(worker) / idleWorkers; err == nil; {
+	for turn := (idleHeartbeat * time.Duration(worker) / idleWorkers).Truncate(time.Second) + rand.N(100*time.Millisecond); err == nil; {
 		nodes.Pause(ctx, time.Until(time.Now().Add(-turn).Truncate(idleHeartbeat).Add(idleHeartbeat+turn)))
 		err = send("Heartbeat", "")
 		var frame []byte
