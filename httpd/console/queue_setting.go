@@ -36,6 +36,8 @@ var settingRows = []setting{
 	{Name: "retention", Label: "Retention", Unit: "seconds", Help: "Older messages are deleted unless they are dead. 0 means never."},
 	{Name: "wait_time", Label: "Wait time", Unit: "seconds", Help: "For receives without their own wait time."},
 	{Name: "deduplication_window", Label: "Deduplication window", Unit: "seconds", Help: "How long a key is taken. 0 means while its message exists."},
+	{Section: "Finished jobs", Name: "keep_finished", Label: "Keep finished jobs", Unit: "seconds", Help: "How long a job stays with its result. 0 deletes it at once."},
+	{Name: "max_finished", Label: "Most finished jobs", Unit: "jobs", Help: "Above this number, the oldest ones are deleted."},
 	{Section: "Dead letters", Name: deadLetterQueue, Label: "Dead-letter queue", Help: "Empty: dead messages stay in this queue."},
 }
 
@@ -112,6 +114,10 @@ func (q *queue) effect(s setting) string {
 		return "The " + count(q.Leased, "running job") + " can finish."
 	case s.Name == "retention" && n > 0:
 		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
+	case s.Name == "keep_finished":
+		return "Jobs that are finished already keep their time."
+	case s.Name == "max_finished" && n < q.Finished:
+		return "The queue has " + count(q.Finished, "finished job") + ", so the oldest ones are deleted at once."
 	}
 	return ""
 }

@@ -1,10 +1,13 @@
 package console
 
 import (
+	"maps"
+	"net/url"
 	"slices"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // The form has no switches: a queue is paused with a button, and the others belong to FIFO queues.
@@ -13,5 +16,23 @@ func TestEveryNumberOfAQueueHasARow(t *testing.T) {
 		if !s.Switch && !s.Fixed && !slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name }) {
 			t.Errorf("settingRows lacks %s", s.Name)
 		}
+	}
+}
+
+// A cluster at level 1 rejects the settings of finished jobs, so the form must not send them along with others.
+func TestSavingSendsOnlyChangedSettings(t *testing.T) {
+	q := &queue{QueueInfo: &fsmpb.QueueInfo{Name: "q", Settings: &fsmpb.QueueSettings{MaxLength: 10}}}
+	p := &page{Queues: []*queue{q}, Queue: q, Query: url.Values{"name": {"q"}}, Form: url.Values{}}
+	for _, s := range p.settingsOfForm() {
+		p.Form.Set(s.Name, s.Value)
+		p.Form.Set("was."+s.Name, s.Was)
+		if s.Name == "max_finished" && s.Allowed != "" {
+			t.Errorf("the default of max_finished is shown as %s", s.Value)
+		}
+	}
+	p.Form.Set("max_attempts", "8")
+	a := &action{page: p}
+	if err := updateQueue(a); err != nil || !maps.Equal(a.calls[0].body, object{"max_attempts": int64(8)}) {
+		t.Errorf("%+v, %v", a.calls, err)
 	}
 }
