@@ -55,7 +55,7 @@ node. Sending and receiving messages is not recorded. Equal requests within a mi
 	})
 	f := c.Flags()
 	f.BoolVar(&follow, "follow", false, "continue with new records until stopped")
-	f.Lookup("follow").Annotations = map[string][]string{noSettingAnnotation: {"true"}} // FASTQUEUE_FOLLOW is for workers
+	ignoreSetting(f, "follow") // FASTQUEUE_FOLLOW is for workers
 	f.StringVar(&filter.By, "by", "", "show only what this user or API key did")
 	f.StringVar(&filter.Queue, "queue", "", "show only what concerns this queue")
 	return c

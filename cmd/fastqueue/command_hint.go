@@ -14,6 +14,7 @@ var otherNames = map[string]string{
 	"enqueue": "send", "publish": "send", "push": "send", "put": "send",
 	"dequeue": "receive", "consume": "receive", "pop": "receive", "work": "receive", "worker": "receive",
 	"start": "serve", "server": "serve", "ls": "list", "rm": "delete", "add": "create", "retry": "return", "redrive": "return", "health": "status",
+	"result": "wait", "await": "wait", "batch": "set", "close": "seal",
 }
 
 // unknownCommand returns an error that names the commands that the user may mean.

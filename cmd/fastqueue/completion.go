@@ -53,6 +53,10 @@ func valuesOf(f *pflag.Flag) cobra.CompletionFunc {
 		return func(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return complete(c, queueNames)
 		}
+	case "set":
+		return func(c *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			return complete(c, setNames)
+		}
 	case "username", "url", "group", "key", "tag", "remove-tag", "prefix", "cron", "time-zone", "body": // no files
 	default:
 		if values == nil {
@@ -73,7 +77,7 @@ func namesFor(c *cobra.Command) (lists []lister) {
 	if c.Name() == "create" {
 		return nil
 	}
-	known := map[string]lister{"QUEUE": queueNames, "NODE": nodeNames, "USER": userNames, "KEY-ID": apiKeyIDs, "SCHEDULE": scheduleNames,
+	known := map[string]lister{"QUEUE": queueNames, "NODE": nodeNames, "USER": userNames, "KEY-ID": apiKeyIDs, "SCHEDULE": scheduleNames, "SET": setNames,
 		"RIGHT":  func(context.Context, *client.Client) []string { return commonRights },
 		"ACTION": func(context.Context, *client.Client) []string { return actions }}
 	for _, word := range strings.Fields(c.Use)[1:] {
@@ -98,6 +102,16 @@ func queueNames(ctx context.Context, api *client.Client) (names []string) {
 
 func scheduleNames(ctx context.Context, api *client.Client) (names []string) {
 	for s, err := range api.Schedules(ctx) {
+		if err != nil || len(names) == maxCompletions {
+			break
+		}
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+func setNames(ctx context.Context, api *client.Client) (names []string) {
+	for s, err := range api.Sets(ctx) {
 		if err != nil || len(names) == maxCompletions {
 			break
 		}

@@ -23,10 +23,10 @@ const (
 )
 
 // isFlagOnly reports whether only the command line sets a flag. Such flags confirm, create, delete
-// or run something, name a single message or time, or hold a secret.
+// or run something, name a single message, set or time, or hold a secret.
 func isFlagOnly(name string) bool {
 	switch name {
-	case "yes", "at", "can", "create", "delete", "exec", "key", "token":
+	case "yes", "at", "can", "cancel", "create", "delete", "exec", "key", "result", "set", "token":
 		return true
 	}
 	return false
@@ -184,6 +184,11 @@ func isSetting(f *pflag.Flag) bool {
 		return false
 	}
 	return !f.Hidden && !isFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
+}
+
+// ignoreSetting makes a flag ignore the setting with its name, which is for another command.
+func ignoreSetting(f *pflag.FlagSet, name string) {
+	f.Lookup(name).Annotations = map[string][]string{noSettingAnnotation: {"true"}}
 }
 
 // origin returns where the value of a flag comes from.

@@ -23,22 +23,29 @@ type demoQueue struct {
 	failure   string        // of the jobs that fail
 	failing   float64       // their share
 	flood     int           // jobs of one customer at the start
+	result    string        // of its jobs, with a verb for a number
+	pages     int           // steps of the progress that its jobs report
 }
 
 const demoAttempts = 3
 
 var (
+	demoKeep = client.QueueSettings{KeepFinished: 3600, MaxFinished: 10_000}
+	// demoInvoices gets its jobs in sets.
+	demoInvoices = demoQueue{name: "invoices.render", settings: demoKeep, result: `{"file":"invoices/INV-%d.pdf"}`, pages: 8, workers: 6, takes: 6 * time.Second,
+		failure: "template_error: the address has no country", failing: 0.02}
 	demoQueues = []demoQueue{
 		{name: "orders.place", perSecond: 8, workers: 8, takes: 80 * time.Millisecond},
 		{name: "orders.fulfil", settings: client.QueueSettings{FIFO: true}, perSecond: 3, workers: 8, takes: 400 * time.Millisecond},
-		{name: "payments.capture", perSecond: 6, workers: 16, takes: 300 * time.Millisecond, flood: 150,
+		{name: "payments.capture", settings: demoKeep, result: `{"capture":"CAP-%d","status":"settled"}`, perSecond: 6, workers: 16, takes: 300 * time.Millisecond, flood: 150,
 			failure: "acquirer_timeout: POST /v2/captures answered 504", failing: 0.1},
-		{name: "shipping.labels", perSecond: 2, workers: 4, takes: 600 * time.Millisecond,
+		{name: "shipping.labels", settings: demoKeep, result: `{"carrier":"parcel-post","tracking":"PP%dDE"}`, perSecond: 2, workers: 4, takes: 600 * time.Millisecond,
 			failure: "carrier_unavailable: the label service is in maintenance", failing: 0.01},
 		{name: "webhooks.out", settings: client.QueueSettings{MaxLeasedPerGroup: 3}, perSecond: 8, workers: 16, takes: 700 * time.Millisecond, flood: 9_000},
 		{name: "emails.send", perSecond: 4, workers: 4, takes: 150 * time.Millisecond},
 		{name: "carts.remind", settings: client.QueueSettings{Delay: 300}, perSecond: 2, workers: 2, takes: 50 * time.Millisecond},
 		{name: "search.index", perSecond: 10, workers: 4, takes: 40 * time.Millisecond},
+		demoInvoices,
 		{name: "prices.import", perSecond: 0.5, flood: 120}, // nobody receives
 	}
 	demoSchedules = map[string]client.ScheduleSettings{
@@ -115,6 +122,9 @@ func (s *demoShop) newJob(q demoQueue, customer string) client.Message {
 }
 
 func (s *demoShop) produce(ctx context.Context, q demoQueue) error {
+	if q.name == demoInvoices.name {
+		return s.produceSets(ctx, q)
+	}
 	for left := q.flood; left > 0; left -= client.MaxBatch {
 		batch := make([]client.Message, min(left, client.MaxBatch))
 		for i := range batch {
@@ -136,11 +146,49 @@ func (s *demoShop) produce(ctx context.Context, q demoQueue) error {
 	}
 }
 
+// produceSets sends the invoices of one customer after the other as a set, whose message is an email.
+func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
+	for i := 0; ; i++ {
+		customer := demoCustomers[i%len(demoCustomers)]
+		name := "invoices-" + time.Now().UTC().Format("0102-150405") + "-" + customer
+		email := client.Message{Group: customer, Body: fmt.Sprintf(`{"template":"invoices-ready","shop":%q}`, customer)}
+		if _, err := s.api.CreateSet(ctx, name, client.SetSettings{Queue: "emails.send", Message: &email}); err != nil {
+			return err
+		}
+		batch := make([]client.Message, 30+rand.IntN(30))
+		for i := range batch {
+			batch[i] = s.newJob(q, customer)
+			batch[i].Set = name
+		}
+		if _, err := s.api.SendBatch(ctx, q.name, batch); err != nil {
+			return err
+		}
+		if _, err := s.api.SealSet(ctx, name); err != nil {
+			return err
+		}
+		if _, err := s.api.WaitForSet(ctx, name, nil); err != nil && !hasCode(err, client.CodeSetNotFound) { // the user can delete it
+			return err
+		}
+		if err := pauseFor(ctx, time.Second); err != nil { // names differ by their seconds
+			return err
+		}
+	}
+}
+
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
 	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond}
 	return s.api.Work(ctx, q.name, options, func(ctx context.Context, job client.Delivery) error {
-		if err := pauseFor(ctx, q.takes/2+rand.N(q.takes)); err != nil {
-			return err
+		steps, takes := max(q.pages, 1), q.takes/2+rand.N(q.takes)
+		for step := range steps {
+			if q.pages > 0 {
+				_ = job.SetProgress(fmt.Sprintf("page %d of %d", step+1, q.pages)) // it is short enough
+			}
+			if err := pauseFor(ctx, takes/time.Duration(steps)); err != nil {
+				return err
+			}
+		}
+		if q.result != "" {
+			job.SetResult(fmt.Sprintf(q.result, 1_000_000+rand.IntN(9_000_000)))
 		}
 		left, fails := s.doomed.LoadAndDelete(job.Body)
 		if !fails {

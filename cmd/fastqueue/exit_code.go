@@ -19,6 +19,9 @@ const (
 	exitConflict    = 6
 	exitPartly      = 7
 	exitUnknown     = 8
+	exitDead        = 9
+	exitCancelled   = 10
+	exitTimeout     = 11
 )
 
 // exitMeaning is one line of "fastqueue help exit-codes".
@@ -33,12 +36,15 @@ func exitMeanings() []exitMeaning {
 		{0, "success"},
 		{exitFailed, "failed; the error message explains why"},
 		{exitUsage, "a flag, argument, variable or configuration file is wrong; nothing was changed"},
-		{exitNotFound, "the queue, message, user, API key, node or join token does not exist"},
+		{exitNotFound, "the queue, message, set, user, API key, node or join token does not exist"},
 		{exitDenied, "not logged in, or not allowed"},
 		{exitUnavailable, "no leader, overloaded or not reachable; nothing was changed, so try again"},
 		{exitConflict, "conflict: a name is taken, a queue is full or a limit is reached"},
 		{exitPartly, "partly done; the error message explains which part"},
 		{exitUnknown, "the outcome is unknown: check it before you try again"},
+		{exitDead, "the job that the command has waited for is dead, or a member of the set is"},
+		{exitCancelled, "that job, set or member was cancelled or has expired"},
+		{exitTimeout, "the time to wait is over; the job or set has not ended, and you can wait again"},
 		{cluster.ExitStorage, "a disk is full or failed"},
 		{cluster.ExitDiverged, "the state of this node differs from that of two others; see its log"},
 	}

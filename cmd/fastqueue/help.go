@@ -163,8 +163,9 @@ const configurationHelp = `You can set most flags in four ways. The first one in
 The variable of a flag is its name in capitals, with FASTQUEUE_ in front and _ instead of -. An empty variable has no effect. Use
 commas for several values.
 
-These flags work only on the command line: --yes, --at, --can, --create, --delete, --exec, --key and --token. So do
-"audit --follow" and "cluster status --wait". The update commands and "task resume" change only what the command line says.
+These flags work only on the command line: --yes, --at, --can, --cancel, --create, --delete, --exec, --key, --result, --set and
+--token. So do "audit --follow", "cluster status --wait", "send --wait" and "set create --queue".
+The update commands and "task resume" change only what the command line says.
 
 Values have the same forms in all places:
 

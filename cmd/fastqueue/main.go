@@ -34,7 +34,7 @@ func run(ctx context.Context, args []string) error {
 	root.SetOut(protected(os.Stdout))
 	root.SetErr(protected(os.Stderr))
 	cmd, err := root.ExecuteContextC(ctx)
-	return withOrigins(cmd, withRightHint(cmd, withAddressHint(ctx, err)))
+	return withOrigins(cmd, withRightHint(cmd, withUpgradeHint(cmd, withAddressHint(ctx, err))))
 }
 
 // newRootCommand returns the program with all its commands.
@@ -52,7 +52,8 @@ func newRootCommand() *cobra.Command {
 	}
 	root.PersistentFlags().String(configFlag, "", "configuration file (default: $"+configVariable+", or fastqueue/config.yaml in your configuration directory)")
 	addGroup(root, "Commands for nodes:", newServeCommand(), newJoinCommand(), newDevCommand(), newClusterCommand(), newBackupCommand(), newRestoreCommand())
-	addGroup(root, "Commands for messages:", newSendCommand(), newReceiveCommand(), newPeekCommand(), newReturnCommand(), newDeleteCommand(), newTaskCommand(), newQueueCommand(), newScheduleCommand())
+	addGroup(root, "Commands for messages:", newSendCommand(), newWaitCommand(), newReceiveCommand(), newPeekCommand(), newReturnCommand(), newDeleteCommand(), newTaskCommand(),
+		newQueueCommand(), newScheduleCommand(), newSetCommand())
 	root.AddCommand(newAuthCommand(), newAuditCommand(), newBenchCommand(), newConfigCommand(), newVersionCommand())
 	root.AddCommand(newHelpTopics()...)
 	addDeprecated(root)

@@ -26,10 +26,12 @@ type filterFlags struct {
 }
 
 // filterNames are the flags of filterFlags.
-var filterNames = []string{"state", "group", "worker", "error", "attribute", "text", "min-attempts", "sent-before"}
+var filterNames = []string{"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before"}
 
 func (o *filterFlags) add(f *pflag.FlagSet) {
-	addChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any", "ready", "delayed", "leased", "dead", "any")
+	addChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
+		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, finishedStates)...)
+	f.StringVar(&o.filter.Set, "set", "", "set of which the messages are members")
 	f.StringVar(&o.filter.Group, "group", "", "group of the messages")
 	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")
 	f.StringVar(&o.filter.Error, "error", "", "beginning of the newest error, such as smtp_timeout")

@@ -15,17 +15,23 @@ import (
 type messageFlags struct {
 	attributes []string
 	delay      secondsFlag
+	keep       secondsFlag
 	priority   int
 	group      string
 	key        string
 }
 
 func (o *messageFlags) add(f *pflag.FlagSet) {
+	o.addWithoutKey(f)
+	f.StringVar(&o.key, "key", "", "name of the job; while it is taken, the queue does not store another message with it")
+}
+
+func (o *messageFlags) addWithoutKey(f *pflag.FlagSet) {
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
 	f.Var(&o.delay, "delay", "time until the messages are ready, at most 3650d; by default, the delay of the queue")
 	f.IntVar(&o.priority, "priority", 0, fmt.Sprintf("%d to %d; messages with a higher priority are delivered first", -fsm.MaxPriority, fsm.MaxPriority))
 	f.StringVar(&o.group, "group", "", "customer, order or import to which the messages belong; groups share the workers fairly, and a FIFO queue delivers each in order")
-	f.StringVar(&o.key, "key", "", "name of the job; while it is taken, the queue does not store another message with it")
+	f.Var(&o.keep, "keep", "how long the jobs stay with their results after their end, at most 30d; by default, --keep-finished of the queue")
 }
 
 // put sets the fields of a message whose flags were given.
@@ -35,6 +41,9 @@ func (o *messageFlags) put(f *pflag.FlagSet, m *client.Message) error {
 	}
 	if o.delay.value > fsm.MaxDelay {
 		return fmt.Errorf("--delay %s: use at most %s", shownSeconds(o.delay.seconds()), shownSeconds(int64(fsm.MaxDelay.Seconds())))
+	}
+	if o.keep.value > fsm.MaxKeep {
+		return fmt.Errorf("--keep %s: use at most %s", shownSeconds(o.keep.seconds()), shownSeconds(int64(fsm.MaxKeep.Seconds())))
 	}
 	if err := cmp.Or(checkName(f, "group", o.group, fsm.MaxGroupBytes), checkName(f, "key", o.key, fsm.MaxKeyBytes)); err != nil {
 		return err
@@ -48,6 +57,9 @@ func (o *messageFlags) put(f *pflag.FlagSet, m *client.Message) error {
 	}
 	if o.delay.given {
 		m.Delay = cmp.Or(o.delay.value, -1) // 0 would be the delay of the queue
+	}
+	if o.keep.given {
+		m.Keep = cmp.Or(o.keep.value, -1) // 0 would be the setting of the queue
 	}
 	if f.Changed("priority") {
 		m.Priority = o.priority

@@ -39,9 +39,13 @@ func newPeekCommand() *cobra.Command {
 Without IDs, the command lists the messages that match all filters. Dead messages come first, from newest to oldest. Then come leased
 and delayed ones, and ready ones in the order of delivery. With IDs or a --key, it shows the history and the body of each message.
 
+Jobs that are kept after their end are listed only with --state done, cancelled or expired, or finished for all three. IDs and keys
+find them too, with their results.
+
 To retry messages, give their IDs to "fastqueue return". To cancel them, give the IDs to "fastqueue delete".`,
 		Example: `  fastqueue peek jobs --state dead
   fastqueue peek jobs --error smtp_timeout --sent-before 2h --max 500
+  fastqueue peek jobs --state done --set import-17
   fastqueue peek jobs 2f
   fastqueue peek reminders --key order-4711`,
 		Args:    cobra.MinimumNArgs(1),
@@ -106,14 +110,18 @@ func (o *peekOptions) list(c *cobra.Command, api *client.Client, queue string) e
 	})
 }
 
-// details returns what matters most in the state of a message: who holds the lease, when the delay
-// expires, or the last error.
+// details returns what matters most in the state of a message: its progress or result, who holds
+// the lease, when the delay expires, or the last error.
 func details(m *client.Peeked) string {
 	reason := ""
 	if n := len(m.Failures); n > 0 {
 		reason = m.Failures[n-1].Error
 	}
 	switch {
+	case m.State == client.Done:
+		return m.Result
+	case m.State == client.Leased && m.Progress != "":
+		return m.Progress + ", leased" + by(m.Worker)
 	case m.State == client.Leased:
 		return "until " + shownTime(m.Until) + by(m.Worker)
 	case m.State == client.Delayed && reason != "":
@@ -161,6 +169,10 @@ func (o *peekOptions) show(c *cobra.Command, api *client.Client, queue string, n
 func showMessage(w io.Writer, m *client.Peeked) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, place(m.Group, m.Key, m.Priority))
+	b.WriteString(labelled("set", m.Set) + labelled("now in queue", m.Queue) + labelled("progress", m.Progress))
+	if m.KeepSeconds > 0 && m.Finished == nil {
+		fmt.Fprintf(&b, "kept for %s after its end\n", shownSeconds(m.KeepSeconds))
+	}
 	for _, name := range sortedNames(m.Attributes) {
 		fmt.Fprintf(&b, "attribute %s=%s\n", name, shownAttribute(m.Attributes[name]))
 	}
@@ -172,10 +184,19 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 		fmt.Fprintf(&b, "%s  failed after %s%s: %s\n", shownTime(&f.Failed), f.Failed.Sub(f.Received), by(f.Worker), f.Error)
 	}
 	fmt.Fprintf(&b, "%s  %s%s", shownTime(&m.Since), m.State, by(m.Worker))
+	if m.Finished != nil && m.Received != nil && m.State == client.Done {
+		fmt.Fprintf(&b, " after %s", m.Finished.Sub(*m.Received))
+	}
+	if m.Finished != nil {
+		b.WriteString(", kept")
+	}
 	if m.Until != nil {
 		fmt.Fprintf(&b, " until %s", shownTime(m.Until))
 	}
 	fmt.Fprintf(&b, "\n%s\n\n", m.Body)
+	if m.Result != "" {
+		fmt.Fprintf(&b, "result\n%s\n\n", strings.TrimSuffix(m.Result, "\n"))
+	}
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
@@ -184,17 +205,19 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 
 // place returns a line for each of the fields that decide the order of messages and their names.
 func place(group, key string, priority int) string {
-	text := ""
-	if group != "" {
-		text += "group " + group + "\n"
-	}
-	if key != "" {
-		text += "key " + key + "\n"
-	}
+	text := labelled("group", group) + labelled("key", key)
 	if priority != 0 {
 		text += fmt.Sprintf("priority %d\n", priority)
 	}
 	return text
+}
+
+// labelled returns a line with a label and a value, or nothing without a value.
+func labelled(label, value string) string {
+	if value == "" {
+		return ""
+	}
+	return label + " " + value + "\n"
 }
 
 func by(worker string) string {

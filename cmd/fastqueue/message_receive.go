@@ -25,6 +25,7 @@ type receiveOptions struct {
 	create      createFlag
 	follow      bool
 	command     string // of --exec
+	result      bool
 	concurrency int
 	timeLimit   time.Duration
 	drainTime   time.Duration
@@ -51,6 +52,10 @@ messages are ready again. Press Ctrl-C a second time to stop them at once. If th
 
 After --time-limit, the processes of a job get SIGTERM, and SIGKILL one second later. The attempt has failed.
 
+With --result, the standard output of CMD is the result of a job that is kept, which "fastqueue wait" prints. If it has more than
+256 KiB or is not UTF-8, the job is dead at once. The output of other jobs is printed as usual. To report progress, CMD writes lines
+such as: echo "page 3 of 20" >&$FASTQUEUE_PROGRESS_FD. The worker stores the latest line once a second, up to 1 KiB of it.
+
 CMD inherits the variables of the worker, except its credentials for FastQueue: user name, password, tokens and API key,
 also if a variable names their file. It also gets these:
 
@@ -60,7 +65,9 @@ also if a variable names their file. It also gets these:
   FASTQUEUE_SENT                time when it was sent (RFC 3339)
   FASTQUEUE_MESSAGE_GROUP       group of the message, or empty
   FASTQUEUE_MESSAGE_KEY         key of the message, or empty
+  FASTQUEUE_MESSAGE_SET         set of which the job is a member, or empty
   FASTQUEUE_MESSAGE_ATTRIBUTES  attributes as JSON, if they have at most 64 KiB
+  FASTQUEUE_PROGRESS_FD         file descriptor for lines of progress
 
 A terminal shows control characters of messages as escapes such as \u001b. Files and pipes get the original bytes.`
 
@@ -72,7 +79,8 @@ func newReceiveCommand() *cobra.Command {
 		Long:  receiveLong,
 		Example: `  fastqueue receive jobs --wait 20s --delete
   fastqueue receive jobs --max 10 -o json
-  fastqueue receive jobs --follow --exec './handle-job "$FASTQUEUE_MESSAGE_ID"' --concurrency 4`,
+  fastqueue receive jobs --follow --exec './handle-job "$FASTQUEUE_MESSAGE_ID"' --concurrency 4
+  fastqueue receive resize --follow --exec ./resize --result`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return o.receive(c, args[0]) },
 	}
@@ -86,6 +94,7 @@ func newReceiveCommand() *cobra.Command {
 	o.create.addFlag(f)
 	f.BoolVar(&o.follow, "follow", false, "continue until stopped")
 	f.StringVar(&o.command, "exec", "", "command to run for each message, with the body on standard input")
+	f.BoolVar(&o.result, "result", false, "store the standard output of --exec commands as the result of jobs that are kept")
 	f.IntVar(&o.concurrency, "concurrency", 1, "number of --exec commands that run at the same time")
 	f.DurationVar(&o.timeLimit, "time-limit", 0, "how long an --exec command can run before it is stopped and has failed (default: no limit)")
 	f.DurationVar(&o.drainTime, "job-drain-time", client.DefaultDrainTime, "how long --exec commands can continue after SIGTERM or Ctrl-C")
@@ -95,7 +104,7 @@ func newReceiveCommand() *cobra.Command {
 // validate returns an error for flags that are out of range or contradict each other. Variables and
 // the configuration file may set flags that have no effect here.
 func (o *receiveOptions) validate(f *pflag.FlagSet) error {
-	for _, name := range []string{"concurrency", "time-limit", "job-drain-time"} {
+	for _, name := range []string{"result", "concurrency", "time-limit", "job-drain-time"} {
 		if !f.Changed("exec") && isTyped(f.Lookup(name)) {
 			return fmt.Errorf("--%s has no effect without --exec", name)
 		}
@@ -240,7 +249,7 @@ func (o *receiveOptions) show(c *cobra.Command, deliveries []client.Delivery) er
 		if !o.delete {
 			fmt.Fprintf(&b, "handle %s\n", d.ReceiptHandle)
 		}
-		b.WriteString(place(d.Group(), d.Key(), d.Priority()))
+		b.WriteString(place(d.Group(), d.Key(), d.Priority()) + labelled("set", d.Set()))
 		for _, name := range sortedNames(d.Attributes) {
 			fmt.Fprintf(&b, "attribute %s=%s\n", name, shownAttribute(d.Attributes[name]))
 		}

@@ -44,7 +44,8 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 	}
 	var count jobCount
 	settled := make(chan struct{})
-	r := &runner{c: c, command: o.command, queue: queue, timeLimit: o.timeLimit, hurry: hurried(c.Context()), stopping: c.Context().Done(), settled: settled}
+	r := &runner{c: c, command: o.command, queue: queue, result: o.result, timeLimit: o.timeLimit,
+		hurry: hurried(c.Context()), stopping: c.Context().Done(), settled: settled}
 	defer r.guard.close()
 	untold := context.AfterFunc(c.Context(), func() {
 		time.AfterFunc(sharedStopTime, func() { close(settled) })
@@ -117,6 +118,8 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		"FASTQUEUE_SENT="+shownTime(new(d.Sent())),
 		"FASTQUEUE_MESSAGE_GROUP="+d.Group(),
 		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
+		"FASTQUEUE_MESSAGE_SET="+d.Set(),
+		"FASTQUEUE_PROGRESS_FD="+progressDescriptor,
 	)
 	if attributes, err := json.Marshal(d.Attributes); err == nil && len(attributes) <= maxAttributesText {
 		env = append(env, attributesVariable+"="+string(attributes))

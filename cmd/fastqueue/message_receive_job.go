@@ -39,6 +39,7 @@ type runner struct {
 	c         *cobra.Command
 	command   string
 	queue     string
+	result    bool            // the output of a kept job is its result
 	timeLimit time.Duration   // 0: none
 	hurry     <-chan struct{} // closed by the second signal
 	stopping  <-chan struct{} // closed by the first one
@@ -46,11 +47,33 @@ type runner struct {
 	guard     guard
 }
 
-// run runs the command for one message. If the command is stopped, run returns when all its processes have ended. A command that ends
-// by itself can leave processes in the background.
+// run runs the job of one message. A result that cannot be stored ends its attempts, because the next one would do the work again for nothing.
 func (r *runner) run(ctx context.Context, d *client.Delivery) error {
+	if !r.result || !d.IsKept() {
+		return r.execute(ctx, d, unprotected(r.c.OutOrStdout()))
+	}
+	output, file, err := newResultOutput()
+	if err != nil {
+		return err
+	}
+	err = r.execute(ctx, d, file)
+	file.Close()
+	if err != nil {
+		return err
+	}
+	result, err := output.result()
+	if err != nil {
+		return client.GiveUp(err)
+	}
+	d.SetResult(result)
+	return nil
+}
+
+// execute runs the command. If it is stopped, execute returns when all its processes have ended. A command that ends by itself can leave
+// processes in the background.
+func (r *runner) execute(ctx context.Context, d *client.Delivery, stdout io.Writer) error {
 	began := time.Now()
-	cmd, input, stderr, err := r.start(d)
+	cmd, input, stderr, err := r.start(d, stdout)
 	if err != nil {
 		return fmt.Errorf("start command: %w", err)
 	}
@@ -95,19 +118,25 @@ func (r *runner) run(ctx context.Context, d *client.Delivery) error {
 }
 
 // start starts the shell, which waits for the first line of its input.
-func (r *runner) start(d *client.Delivery) (cmd *exec.Cmd, input *os.File, stderr *errorOutput, err error) {
+func (r *runner) start(d *client.Delivery, stdout io.Writer) (cmd *exec.Cmd, input *os.File, stderr *errorOutput, err error) {
 	stderr, errorFile, err := newErrorOutput(unprotected(r.c.ErrOrStderr()))
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	defer errorFile.Close() // the command has its own copies
+	progressFile, err := newProgressFile(d.SetProgress)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	defer progressFile.Close()
 	inputFile, input, err := os.Pipe()
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	defer inputFile.Close()
 	cmd = exec.Command("sh", "-c", awaitGuard+r.command)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = inputFile, unprotected(r.c.OutOrStdout()), errorFile
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = inputFile, stdout, errorFile
+	cmd.ExtraFiles = []*os.File{progressFile}
 	cmd.Env = jobEnvironment(os.Environ(), r.queue, d)
 	cmd.SysProcAttr = childAttributes()
 	cmd.WaitDelay = lastOutput

@@ -31,6 +31,8 @@ type sendOptions struct {
 	at             string
 	idempotencyKey string
 	create         createFlag
+	set            string
+	wait           time.Duration
 
 	sent       int // lines, with the duplicates
 	duplicates int // lines that were not stored, because earlier messages have their keys
@@ -48,7 +50,15 @@ for each input with --lines.
 
 With --key, the message is a job with a name. While the name is taken, the command sends nothing and prints the ID of the first
 message. The queue decides how long this is: see "fastqueue queue create --help". You can cancel the job with "fastqueue delete
-QUEUE --key KEY".`
+QUEUE --key KEY".
+
+With --keep, the job stays after its end, and "fastqueue wait" prints its result. --wait does both: the command prints the result
+instead of the ID, and has the exit codes of "fastqueue wait". Unless --keep or the queue says how long, it keeps the job for an hour.
+
+With --set, the jobs are members of a set: see "fastqueue set --help".`
+
+// keepForWait is how long --wait keeps a job by default. After a timeout, it is the time to fetch the result.
+const keepForWait = time.Hour
 
 func newSendCommand() *cobra.Command {
 	var o sendOptions
@@ -62,6 +72,7 @@ func newSendCommand() *cobra.Command {
   fastqueue send reminders "order 4711 is not paid" --key order-4711 --delay 3d
   fastqueue send reports "daily totals" --at "2030-12-24 18:00 Europe/Berlin"
   fastqueue send jobs --idempotency-key order-4711 --body-file order.json
+  fastqueue send resize '{"image": "a.png"}' --wait 30s
   cat jobs.txt | fastqueue send jobs --lines`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error { return o.send(c, args[0], args[1:]) },
@@ -74,12 +85,16 @@ func newSendCommand() *cobra.Command {
 	c.Flags().StringVar(&o.at, "at", "", "time at which the messages are ready, such as 18:00, '2030-12-24 18:00' or 2030-12-24T18:00:00Z; local unless it names a zone")
 	o.create.addFlag(c.Flags())
 	c.Flags().StringVar(&o.idempotencyKey, "idempotency-key", "", "key that makes it safe to run the command again; 1 to 128 bytes of printable UTF-8 (default: a random key)")
+	c.Flags().StringVar(&o.set, "set", "", "set that counts the jobs")
+	c.Flags().DurationVar(&o.wait, "wait", 0, "keep the job, wait this long for its end, and print its result instead of its ID")
+	ignoreSetting(c.Flags(), "wait") // FASTQUEUE_WAIT is how long "fastqueue receive" waits
 	return c
 }
 
 func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error {
-	var template client.Message // without its body
-	if err := cmp.Or(o.put(c.Flags(), &template), o.putTime(c.Flags(), &template, time.Now()), o.checkKeys()); err != nil {
+	template := client.Message{Set: o.set} // without its body
+	if err := cmp.Or(o.put(c.Flags(), &template), o.putTime(c.Flags(), &template, time.Now()), o.checkKeys(), o.checkWait(c.Flags()),
+		checkName(c.Flags(), "set", o.set, fsm.MaxQueueNameBytes)); err != nil {
 		return usage(err)
 	}
 	source, err := o.source(c, body)
@@ -99,6 +114,12 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 		return err
 	}
 	warnOfEncoding(c, template.Body)
+	if o.wait > 0 && template.Keep <= 0 {
+		template.Keep = keepForWait
+		if q, err := api.Queue(c.Context(), queue); err == nil && q.KeepFinished > 0 { // the send reports errors that matter
+			template.Keep = 0
+		}
+	}
 	var sent client.Sent
 	err = o.create.try(c.Context(), api, queue, func() (err error) {
 		sent, err = api.Send(c.Context(), queue, template, client.IdempotencyKey(o.idempotencyKey))
@@ -107,7 +128,43 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 	if err != nil {
 		return fmt.Errorf("send to %s: %w", queue, err)
 	}
+	if o.wait > 0 {
+		return o.printResult(c, api, queue, sent)
+	}
 	return printSent(c, &o.out, sent)
+}
+
+func (o *sendOptions) checkWait(f *pflag.FlagSet) error {
+	switch {
+	case !f.Changed("wait"):
+	case o.wait <= 0:
+		return fmt.Errorf("--wait %s: use a positive time, such as 30s", o.wait)
+	case o.lines:
+		return errors.New(`--wait does not work with --lines: send the lines with --set, and use "fastqueue set wait"`)
+	case isTyped(f.Lookup("keep")) && o.keep.value == 0:
+		return errors.New("--wait does not work with --keep 0, because only a job that is kept has a result")
+	}
+	return nil
+}
+
+// printResult waits for the job that was sent. If the wait fails, the error must not suggest sending the job again.
+func (o *sendOptions) printResult(c *cobra.Command, api *client.Client, queue string, sent client.Sent) error {
+	id := shortID(sent.MessageID)
+	if sent.Duplicate {
+		c.PrintErrf("Nothing was sent, because job %s has the same key. The command waits for that job.\n", id)
+	}
+	w := jobWait{queue: queue, job: client.ByID(sent.MessageID), name: []string{id}, timeout: o.wait}
+	job, err := w.wait(c, api)
+	if err == nil {
+		return w.print(c, &o.out, &job)
+	}
+	if has[*client.Error](err) && !sent.Duplicate {
+		err = partly(fmt.Errorf("the job was sent, but the wait has failed: %w\nTo wait again: %s", err, w.again(c)))
+	}
+	if o.out.json() {
+		return errors.Join(err, printID(c, &o.out, sent))
+	}
+	return err
 }
 
 // putTime sets the time of --at, which takes the place of a delay from the settings.

@@ -54,6 +54,7 @@ queue twice.`,
   fastqueue queue create jobs --max-attempts 5 --dead-letter-queue failed-jobs
   fastqueue queue create webhooks --max-leased-per-group 40 --tag team=payments
   fastqueue queue create reports --deduplication-window 0
+  fastqueue queue create resize --keep-finished 24h
   fastqueue queue create orders --fifo --retention 14d`,
 		Args: cobra.ExactArgs(1),
 		PreRunE: func(c *cobra.Command, _ []string) error {

@@ -49,6 +49,9 @@ func detailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		}
 		fmt.Fprintf(t, "messages\t%d of %d\n", q.MessageCount, q.MaxLength)
 		fmt.Fprintf(t, "  delayed\t%d\n  ready\t%d\n  leased\t%d\n  dead\t%d\n", q.Delayed, q.Ready, q.Leased, q.Dead)
+		if q.Finished > 0 || q.KeepFinished > 0 {
+			fmt.Fprintf(t, "finished jobs\t%d of %d\n", q.Finished, q.MaxFinished)
+		}
 		fmt.Fprintf(t, "oldest ready message\t%s\nvisibility timeout\t%ds\n", oldest, q.VisibilityTimeout)
 		if q.DeadLetterQueue != "" {
 			fmt.Fprintf(t, "dead-letter queue\t%s\n", q.DeadLetterQueue)
@@ -73,6 +76,7 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	add("order", "FIFO", q.FIFO)
 	add("delay", shownSeconds(q.Delay), q.Delay > 0)
 	add("retention", shownSeconds(q.Retention), q.Retention > 0)
+	add("keep finished", shownSeconds(q.KeepFinished), q.KeepFinished > 0)
 	add("wait time", shownSeconds(q.WaitTime), q.WaitTime > 0)
 	add("max message size", dataSize(q.MaxMessageBytes).String(), q.MaxMessageBytes != maxBodyBytes)
 	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
