@@ -105,6 +105,7 @@ func TestSystemSecondSignalStopsTheNodeAtOnce(t *testing.T) {
 	n := c.nodes[0]
 	n.term()
 	n.waitUnready()
+	time.Sleep(500 * time.Millisecond) // signals within 300 ms are one stop
 	n.term()
 	n.wait()
 }
