@@ -17,14 +17,17 @@ func (s *streams) peek(ctx context.Context, queue string, in peekRequest) (messa
 	if err != nil {
 		return nil, true, fmt.Errorf("request: %w", err)
 	}
-	for range freeMoves {
-		if !s.mayConnect() {
-			break
-		}
+	retries, cancel := context.WithTimeout(ctx, s.c.retryFor)
+	defer cancel()
+	for moves := 0; moves < freeMoves && s.mayConnect(); {
 		var l *link
 		if l, err = s.connect(ctx); err != nil {
+			if e, known := errors.AsType[*Error](err); s.forced && known && isUnavailable(e) && pauseAfter(retries, err, longestPause/2) {
+				continue
+			}
 			break
 		}
+		moves++
 		messages, err = l.await(ctx, &request{operation: operation{queue: queue, action: peekMessage}, fields: text[1 : len(text)-1]}, in.Wait)
 		if e, known := errors.AsType[*Error](err); !known || ctx.Err() != nil || e.Status != http.StatusUnauthorized && (!isUnavailable(e) || isOverloaded(err)) {
 			return messages, true, err

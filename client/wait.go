@@ -19,8 +19,9 @@ type WaitOptions struct {
 // Wait returns a job when it is done, cancelled, expired or dead. Peeked.Err tells these apart. The job must be kept (see Message.Keep), and
 // is named by its ID or key. The right send is enough for the caller's own jobs.
 //
-// Wait follows a job to other queues, and outlives a failed node or leader. If ctx ends first, it returns the error of ctx, and the job goes
-// on. It fails with CodeMessageNotFound if the job is unknown or no longer kept.
+// Wait follows a job to other queues, and outlives a failed node or leader. Once a node has responded, it goes on through an outage of up to
+// a minute. If ctx ends first, it returns the error of ctx, and the job goes on. It fails with CodeMessageNotFound if the job is unknown or
+// no longer kept.
 func (c *Client) Wait(ctx context.Context, queue string, m Ref, o WaitOptions) (Peeked, error) {
 	in, err := m.peekRequest()
 	if err != nil {
@@ -53,39 +54,36 @@ func (c *Client) WaitForKey(ctx context.Context, queue string, m Ref) (Peeked, e
 }
 
 // await calls look until it reports the end or fails. look may wait for a number of seconds. onProgress can be nil.
+//
+// The first look is short. Its response shows that the cluster can be reached, and only then does an outage not end the wait.
 func await[T any](ctx context.Context, onProgress func(T), look func(wait int64) (value T, isOver bool, err error)) (T, error) {
-	wait := seconds(longestWait)
-	if onProgress != nil {
-		wait = 1
-	}
 	var last T
-	var responded time.Time
-	for pause := firstPause; ; {
+	var responded bool
+	var failing time.Time // since when no node has responded
+	for wait, pause := int64(1), firstPause; ; {
 		began := time.Now()
 		value, isOver, err := look(wait)
-		e, known := errors.AsType[*Error](err)
 		switch {
 		case err == nil && isOver:
 			return value, nil
 		case ctx.Err() != nil:
 			return last, ctx.Err()
 		case err == nil:
-			if last, responded, pause = value, time.Now(), firstPause; onProgress != nil {
+			if last, responded, failing, pause = value, true, (time.Time{}), firstPause; onProgress != nil {
 				onProgress(value)
+			} else {
+				wait = seconds(longestWait)
 			}
 			sleep(ctx, firstPause-time.Since(began)) // a node that is stopping responds at once
 			continue
-		case !known || !isUnavailable(e):
-			if known {
-				e.Outcome = NotApplied
-			}
-			return last, err
-		case time.Since(began) > time.Second: // a node has held the request
-			if responded.IsZero() {
-				responded = began
-			}
+		case failing.IsZero():
+			failing = time.Now()
 		}
-		if time.Since(responded) > waitOutage {
+		e, known := errors.AsType[*Error](err)
+		if known {
+			e.Outcome = NotApplied
+		}
+		if !known || !isUnavailable(e) || !responded || time.Since(failing) > waitOutage {
 			return last, err
 		}
 		pauseAfter(ctx, err, pause)

@@ -128,12 +128,12 @@ func TestSlowOnErrorDoesNotProlongAJobWithoutALease(t *testing.T) {
 
 func TestLongJobDoesNotKeepOtherMessagesInMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var finished atomic.Pointer[weak.Pointer[followUps]]
+		var finished atomic.Pointer[weak.Pointer[jobOutput]]
 		job := func(_ context.Context, d Delivery) error {
 			if d.MessageID == "0" {
 				time.Sleep(5 * time.Second)
 			} else {
-				finished.Store(new(weak.Make(d.followUps)))
+				finished.Store(new(weak.Make(d.output)))
 			}
 			return nil
 		}
