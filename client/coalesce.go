@@ -198,7 +198,7 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 	}
 	results, err := c.batch(ctx, o, "", entries)
 	switch half := len(entries) / 2; {
-	case isInvalid(err):
+	case isInvalid(err), isTooNew(err):
 		return append(c.each(ctx, o, entries[:half]), c.each(ctx, o, entries[half:])...)
 	case err != nil:
 		results = make([]EntryResult, len(entries))
@@ -213,6 +213,12 @@ func (c *Client) each(ctx context.Context, o operation, entries []entry) []Entry
 func isInvalid(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Outcome == NotApplied && (e.Status == http.StatusBadRequest || e.Status == http.StatusRequestEntityTooLarge)
+}
+
+// isTooNew reports whether the cluster has rejected a field that not all of its nodes know.
+func isTooNew(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Outcome == NotApplied && e.Code == CodeUpgradeUnfinished
 }
 
 // copyOf returns an error that its caller can change.

@@ -143,7 +143,7 @@ func (w *worker) lose(j *job, why error) {
 func (w *worker) renew(ctx context.Context, j *job) error {
 	asked, o, progress := time.Now(), operation{w.queue, renewLease, true}, j.made.unsent()
 	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, progress)
-	if e, ok := errors.AsType[*Error](err); ok && progress != nil && (e.Code == CodeInvalid || e.Code == CodeUpgradeUnfinished) {
+	if progress != nil && (isInvalid(err) || isTooNew(err)) {
 		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, nil)
 	}
 	if err == nil {
