@@ -17,6 +17,7 @@ import (
 func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	r := m.auditRecord(c)
 	result := m.carryOut(c)
+	m.endSets()
 	if r == nil || result.Error.GetCode() == CodeUnauthenticated {
 		return result
 	}
@@ -142,6 +143,12 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		return "update_task", "queue " + m.task(op.UpdateTask.Id).GetCreate().GetQueue()
 	case *fsmpb.Command_CancelTask:
 		return "cancel_task", "queue " + m.task(op.CancelTask.Id).GetCreate().GetQueue()
+	case *fsmpb.Command_TrimFinished:
+		return "trim_finished", ""
+	case *fsmpb.Command_DeleteSet:
+		if op.DeleteSet.Cancel {
+			return "cancel_set", op.DeleteSet.Name
+		}
 	case *fsmpb.Command_CreateSchedule:
 		return "create_schedule", op.CreateSchedule.Schedule.Name
 	case *fsmpb.Command_UpdateSchedule:

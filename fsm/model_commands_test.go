@@ -72,7 +72,9 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 		return latest(t, "which", s.said)
 	}
 	var c *fsmpb.Command
-	switch draw(t, "about", 0, 21) {
+	switch draw(t, "about", 0, map[bool]int{false: 21, true: 24}[s.model.level >= ResultsLevel]) {
+	case 22, 23, 24:
+		c = s.setCommand(t, one(t, "queue", []string{"a", "b", "c"}))
 	case 20, 21:
 		c = s.scheduleCommand(t, one(t, "queue", []string{"a", "a", "b", "c"}))
 	case 0, 1, 2, 3:
@@ -134,6 +136,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	c := &fsmpb.Command{Principal: s.principal(t)}
 	switch n := draw(t, "command", 0, 99); {
 	case n < 6:
+		keep, most := s.keeping(t)
 		c.Op = &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: queue, Settings: &fsmpb.QueueSettings{
 			RetentionS: one(t, "retention", []uint32{0, 0, 0, 5, 60}), MaxPerSecond: one(t, "max_per_second", []uint32{0, 0, 0, 0, 3}),
 			MaxLength: one(t, "max_length", []uint64{3, 20, unlimited, unlimited, unlimited}), VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 5)),
@@ -142,7 +145,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 			DeduplicationWindowS: one(t, "deduplication_window", []uint32{0, 0, 1, 4, 300}),
 			DeduplicateContent:   one(t, "deduplicate_content", []uint32{0, 0, 0, 0, 1}), DeduplicatePerGroup: one(t, "deduplicate_per_group", []uint32{0, 0, 0, 0, 1}),
 			Fifo: one(t, "fifo", []uint32{0, 0, 1}), MaxLeasedPerGroup: one(t, "max_leased_per_group", []uint64{0, 0, 1, 3}),
-			DelayS: one(t, "delay", []uint32{0, 0, 3, 6}),
+			DelayS: one(t, "delay", []uint32{0, 0, 3, 6}), KeepFinishedS: keep, MaxFinished: most,
 		}}}
 	case n < 11:
 		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
@@ -155,7 +158,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 72:
 		c.Op = &fsmpb.Command_ReceiveMessage{ReceiveMessage: s.receive(t, queue)}
 	case n < 84:
-		d := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)}
+		d := s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)})
 		if draw(t, "with follow-up jobs", 0, 2) == 0 {
 			d = s.followUps(t, queue)
 		}
@@ -163,7 +166,9 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 91:
 		m := &fsmpb.ChangeVisibility{Queue: queue}
 		for _, r := range s.some(t) {
-			m.Changes = append(m.Changes, &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 60)), Renewal: s.atLevel2(t, "renewal")})
+			m.Changes = append(m.Changes, &fsmpb.VisibilityChange{
+				Receipt: r, VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 60)), Renewal: s.atLevel2(t, "renewal"), Progress: s.progress(t),
+			})
 		}
 		c.Op = &fsmpb.Command_ChangeVisibility{ChangeVisibility: m}
 	case n < 97:
@@ -198,6 +203,10 @@ func (s *speaker) update(t *rapid.T, queue string) *fsmpb.UpdateQueue {
 	}
 	if draw(t, "with order", 0, 1) == 0 {
 		u.DelayS, u.MaxLeasedPerGroup = new(one(t, "delay", []uint32{0, 5})), new(one(t, "max_leased_per_group", []uint64{0, 1, 2}))
+	}
+	if s.atLevel2(t, "with keeping") {
+		keep, most := s.keeping(t)
+		u.KeepFinishedS, u.MaxFinished = &keep, &most
 	}
 	if draw(t, "with dead letters", 0, 2) == 0 {
 		u.DeadLetterQueue = proto.String(one(t, "dead_letter_queue", []string{"", "a", "b", "c", "missing"}))
@@ -239,7 +248,7 @@ func (s *speaker) send(t *rapid.T, queue string) *fsmpb.SendMessage {
 
 // message returns one that the queue accepts, with few exceptions.
 func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMessage {
-	m := &fsmpb.NewMessage{Content: content, Group: one(t, "group", []string{"", "", "g1", "g2", "g3"}), Key: s.deduplicationKey(t)}
+	m := s.withExtras(t, &fsmpb.NewMessage{Content: content, Group: one(t, "group", []string{"", "", "g1", "g2", "g3"}), Key: s.deduplicationKey(t)})
 	if q := s.model.queues[queue]; q != nil && q.settings.Fifo != 0 && draw(t, "invalid", 0, 19) > 0 {
 		m.Group = one(t, "group", []string{"g1", "g2", "g3"})
 		return m

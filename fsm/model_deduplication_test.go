@@ -77,14 +77,6 @@ func (q *modelQueue) freeUnique(number uint64) {
 	q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k.number == number && k.untilMS == 0 })
 }
 
-// drop deletes a message, which can be nil.
-func (m *model) drop(q *modelQueue, x *modelMessage) {
-	if x != nil {
-		q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
-		q.freeUnique(x.number)
-	}
-}
-
 // keysDue deletes the records of expired keys, at most 100 in a turn.
 func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
 	delete(q.timers, "keys")

@@ -17,17 +17,19 @@ func (c *comparison) failJobs(t *rapid.T) {
 	}
 	fifo := uint32(draw(t, "fifo", 0, 1))
 	for _, q := range [][2]string{{"b", ""}, {"a", "b"}} {
+		keep, most := s.keeping(t)
 		say(&fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: q[0]}}})
 		say(&fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: q[0], Settings: &fsmpb.QueueSettings{
 			Fifo: fifo, DeadLetterQueue: q[1], MaxAttempts: uint32(draw(t, "max_attempts", 1, 3)), MaxLength: one(t, "max_length", []uint64{unlimited, unlimited, 2}),
 			RetentionS: one(t, "retention", []uint32{0, 3, 8}), MaxPerSecond: one(t, "max_per_second", []uint32{0, 0, 3}),
+			KeepFinishedS: keep, MaxFinished: most,
 		}}}})
 	}
 	for range draw(t, "steps", 8, 25) {
 		queue := one(t, "queue", []string{"a", "a", "b"})
 		switch n := draw(t, "step", 0, 9); {
 		case n < 2 || len(c.model.queues["a"].all()) == 0:
-			m := &fsmpb.NewMessage{Content: []byte("fails"), Group: one(t, "group", []string{"g1", "g2"}), Key: s.deduplicationKey(t)}
+			m := s.withExtras(t, &fsmpb.NewMessage{Content: []byte("fails"), Group: one(t, "group", []string{"g1", "g2"}), Key: s.deduplicationKey(t)})
 			say(&fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: "a", Messages: []*fsmpb.NewMessage{m}}}})
 		case n < 6:
 			receive := &fsmpb.ReceiveMessage{Queue: queue, Max: 3, VisibilityTimeoutS: new(uint32(draw(t, "visibility", 0, 1))), Pushed: s.atLevel2(t, "pushed")}
@@ -35,7 +37,7 @@ func (c *comparison) failJobs(t *rapid.T) {
 		case n < 8:
 			say(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: s.returns(t, queue)}})
 		case n < 9:
-			say(&fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)}}})
+			say(&fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)})}})
 		default:
 			changes := []*fsmpb.VisibilityChange{{Receipt: s.some(t)[0], VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 1)), Renewal: s.atLevel2(t, "renewal")}}
 			say(&fsmpb.Command{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: queue, Changes: changes}}})

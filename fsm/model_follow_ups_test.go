@@ -21,28 +21,29 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		if code != "" {
 			return coded(code), false
 		}
-		if i, code := m.cannotSend(q, x, c.Send); code != "" {
-			return &fsmpb.Result{Error: &fsmpb.Error{Code: code, FollowUp: uint32(i + 1)}}, false
+		if i, err := m.cannotSend(by, q, x, c.Send); err != nil {
+			err.FollowUp = uint32(i + 1)
+			return &fsmpb.Result{Error: err}, false
 		}
-		m.deleteAll(q, c.Receipts)
+		m.deleteAll(q, c.Receipts, c.Results)
 		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 		for _, f := range c.Send {
-			result.Sent = append(result.Sent, m.send(m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}).GetSend())
+			result.Sent = append(result.Sent, m.send(by, m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, x).GetSend())
 		}
 		return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
 	})
 }
 
 // cannotSend returns the first follow-up job that cannot be sent after the message x of q is deleted.
-func (m *model) cannotSend(q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage) (int, string) {
+func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
 	added, keys := map[string]int{}, map[string]bool{}
 	for i, f := range jobs {
 		to := m.queues[f.Queue]
 		if to == nil {
-			return i, CodeQueueNotFound
+			return i, &fsmpb.Error{Code: CodeQueueNotFound}
 		}
 		if code := m.unsendable(to, f.Message); code != "" {
-			return i, code
+			return i, &fsmpb.Error{Code: code}
 		}
 		key := to.keyOf(f.Message)
 		first := to.takenBy(m, key)
@@ -53,16 +54,19 @@ func (m *model) cannotSend(q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedM
 			continue // a duplicate
 		}
 		keys[f.Queue+" "+key] = true
+		if _, err := m.setToJoin(by, f.Message.Set, x); err != nil {
+			return i, err
+		}
 		length := len(to.messages) + added[f.Queue]
 		if to == q {
 			length--
 		}
 		if uint64(length) >= to.settings.MaxLength {
-			return i, CodeQueueFull
+			return i, &fsmpb.Error{Code: CodeQueueFull}
 		}
 		added[f.Queue]++
 	}
-	return 0, ""
+	return 0, nil
 }
 
 // followUps adds follow-up jobs to the delete of one message.
@@ -72,5 +76,5 @@ func (s *speaker) followUps(t *rapid.T, queue string) *fsmpb.DeleteMessage {
 		to := one(t, "to", []string{"a", "a", "b", "b", "c"})
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.send(t, to).Messages[0]})
 	}
-	return c
+	return s.withResults(t, c)
 }

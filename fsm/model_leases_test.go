@@ -11,7 +11,7 @@ func (m *model) receive(q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 	if c.VisibilityTimeoutS != nil {
 		visibility = *c.VisibilityTimeoutS
 	}
-	result := &fsmpb.ReceiveResult{Queue: q.id, DeleteErrors: m.deleteAll(q, c.Delete)}
+	result := &fsmpb.ReceiveResult{Queue: q.id, DeleteErrors: m.deleteAll(q, c.Delete, nil)}
 	leases := q.settings.MaxLeased
 	result.Limited = c.Pushed && (q.settings.MaxPerSecond > 0 || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
 	var received []*modelMessage
@@ -39,7 +39,7 @@ func (m *model) receive(q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool { return f.Error == "lease_expired" })
 		result.Deliveries = append(result.Deliveries, &fsmpb.Delivery{
 			Number: x.number, Delivery: x.deliveries, Count: x.attempts, FirstReceiveMs: x.firstMS,
-			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source,
+			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keeps(x), Member: x.member != nil,
 			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease,
 		})
 	}
@@ -82,6 +82,9 @@ func (m *model) changeVisibility(q *modelQueue, changes []*fsmpb.VisibilityChang
 			code = CodeMessageNotLeased
 		}
 		if code == "" {
+			if c.Progress != nil {
+				x.output = *c.Progress
+			}
 			if x.unconfirmed = false; c.Renewal {
 				m.renew(q, x, c.VisibilityTimeoutS)
 			} else {

@@ -131,7 +131,7 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 		return nil
 	case o.Delete != nil:
 		c.Op = &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
-			Queue: queue, Receipts: []*fsmpb.Receipt{r}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
+			Queue: queue, Receipts: []*fsmpb.Receipt{r}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
 		}}
 	case o.Return != nil:
 		c.Op = &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{o.Return}}}

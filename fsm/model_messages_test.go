@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -11,7 +12,8 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-func (m *model) send(q *modelQueue, messages []*fsmpb.NewMessage) *fsmpb.Result {
+// send stores messages. parent is the job that they follow, or nil.
+func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessage, parent *modelMessage) *fsmpb.Result {
 	result := &fsmpb.SendResult{Queue: q.id, First: m.sent + 1}
 	for i, n := range messages {
 		key := q.keyOf(n)
@@ -23,28 +25,42 @@ func (m *model) send(q *modelQueue, messages []*fsmpb.NewMessage) *fsmpb.Result 
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Duplicate: first})
 			continue
 		}
+		set, err := m.setToJoin(by, n.Set, parent)
+		if err != nil {
+			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
+			continue
+		}
 		if uint64(len(q.messages)) >= q.settings.GetMaxLength() {
 			result.Error = &fsmpb.Error{Code: CodeQueueFull}
 			continue
 		}
-		m.sent++
-		x := &modelMessage{number: m.sent, content: n.Content, key: q.ownKey(n), sentMS: m.now, group: n.Group, priority: n.Priority}
-		wait := int64(q.settings.DelayS) * 1000
-		if n.DelayS != nil {
-			wait = int64(*n.DelayS) * 1000
-		}
-		wait, late := q.inOrder(m.now, wait)
-		q.messages = append(q.messages, x)
-		m.takeKey(q, key, x.number)
-		if late {
-			m.hold(q, x, "delayed", wait)
-		} else {
-			m.delay(q, x, wait)
-		}
-		m.willExpire(q, x)
+		m.takeKey(q, key, m.push(by.id, q, n, q.ownKey(n), set).number)
 		result.Stored++
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: result}}
+}
+
+// push stores a new message. set can be nil.
+func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet) *modelMessage {
+	m.sent++
+	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS}
+	if set != nil {
+		x.set, x.member, set.members = set.Name, set, append(set.members, x)
+		set.JoinedMs, set.Error, set.FailingMs = m.now, nil, 0
+	}
+	wait := int64(q.settings.DelayS) * 1000
+	if n.DelayS != nil {
+		wait = int64(*n.DelayS) * 1000
+	}
+	wait, late := q.inOrder(m.now, wait)
+	q.messages = append(q.messages, x)
+	if late {
+		m.hold(q, x, "delayed", wait)
+	} else {
+		m.delay(q, x, wait)
+	}
+	m.willExpire(q, x)
+	return x
 }
 
 // delay makes a message ready after some time, or at once.
@@ -88,6 +104,7 @@ func (q *modelQueue) due(place string) store.Due {
 
 var places = map[store.DueKind]string{
 	store.DueDelayed: "delayed", store.DueLeased: "leased", store.DueKey: "keys", store.DueRetention: "retention", store.DueRate: "rate",
+	store.DueFinished: "finished",
 }
 
 func (m *model) queueOf(d store.Due) *modelQueue {
@@ -131,8 +148,19 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 	}
 }
 
-// clear deletes all messages of a queue and frees its keys.
+// clear deletes all messages and finished jobs of a queue and frees its keys.
 func (m *model) clear(q *modelQueue) {
+	for _, t := range m.setsByID() {
+		m.changeMember(t, func() {
+			for _, x := range q.messages {
+				if x.member == t && x.place != "dead" {
+					x.end = "cancelled"
+				}
+			}
+		})
+	}
+	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.queue == q })
+	q.finished, q.toTrim = nil, 0
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent
 	for place := range q.timers {
 		if place != "rate" {
@@ -199,12 +227,19 @@ func (m *model) earlier(q *modelQueue, r *fsmpb.Receipt) (in *modelQueue, x *mod
 	return in, x
 }
 
-func (m *model) deleteAll(q *modelQueue, receipts []*fsmpb.Receipt) (errors []*fsmpb.Error) {
-	for _, r := range receipts {
+func (m *model) deleteAll(q *modelQueue, receipts []*fsmpb.Receipt, results []string) (errors []*fsmpb.Error) {
+	for i, r := range receipts {
+		how, result := "done", ""
+		if r.Delivery == 0 {
+			how = "cancelled"
+		}
+		if len(results) > 0 {
+			result = results[i]
+		}
 		x, code := m.named(q, r)
-		m.drop(q, x)
+		m.finish(q, x, how, result)
 		if in, x := m.earlier(q, r); code != "" && x != nil {
-			m.drop(in, x)
+			m.finish(in, x, how, result)
 			code = ""
 		}
 		errors = append(errors, &fsmpb.Error{Code: code})
@@ -270,6 +305,8 @@ func (x *modelMessage) state() fsmpb.MessageState {
 	return fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(x.place)])
 }
 
+func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.String()) }
+
 // endAttempt has the rules for attempts that did not delete their message. It returns the queue in which the message continues.
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
@@ -298,6 +335,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, wait)
 	x.recordFailure(m.now, r.Error)
+	m.leaveNote(q, to, x, died)
 	if returned || died {
 		x.receivedMS = 0
 	}

@@ -32,6 +32,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	if from == to {
 		return
 	}
+	to.remove(to.findFinished(x.number))
 	m.moved += max(len(x.content), 1_048)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	if died && to.settings.Fifo != 0 && m.level >= 2 {
@@ -86,6 +87,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	x.attempts, x.firstMS, x.receivedMS, x.kept = 0, 0, 0, true
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, int64(r.GetDelayS())*1000)
+	m.leaveNote(q, to, x, died)
 	return to, ""
 }
 
@@ -94,12 +96,16 @@ func (m *model) settle(from, to *modelQueue, x *modelMessage, died bool, wait in
 	if died || from != to {
 		from.freeUnique(x.number)
 	}
-	switch {
-	case died && from == to:
-		m.put(from, x, "dead", m.now)
-	case died:
-		m.delay(to, x, 0)
-	default:
-		m.delay(to, x, wait)
-	}
+	x.output = ""
+	m.changeMember(x.member, func() {
+		switch {
+		case died && from == to:
+			m.put(from, x, "dead", m.now)
+		case died:
+			x.member, x.end = nil, "dead"
+			m.delay(to, x, 0)
+		default:
+			m.delay(to, x, wait)
+		}
+	})
 }

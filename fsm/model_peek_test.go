@@ -14,10 +14,21 @@ import (
 
 var placeOrder = []string{"dead", "leased", "delayed", "ready"}
 
+// hasState reports whether a message has the state of a filter. Without one, finished jobs do not match. Notes never do.
+func (x *modelMessage) hasState(f *fsmpb.MessageFilter) bool {
+	if f.State == nil {
+		return slices.Contains(placeOrder, x.place)
+	}
+	return x.place != "moved" && x.place == placeOf(*f.State) || *f.State == fsmpb.MessageState_FINISHED && x.isFinished()
+}
+
 // peek returns the numbers of the messages that match a filter, in the order of PeekMessages.
 func (q *modelQueue) peek(f *fsmpb.MessageFilter) (numbers []uint64) {
-	found := slices.Clone(q.messages)
+	found := slices.DeleteFunc(slices.Concat(q.messages, q.finished), func(x *modelMessage) bool { return !x.hasState(f) })
 	slices.SortFunc(found, func(a, b *modelMessage) int {
+		if a.isFinished() {
+			return olderFinished(b, a)
+		}
 		place := cmp.Compare(slices.Index(placeOrder, a.place), slices.Index(placeOrder, b.place))
 		inPlace := cmp.Or(cmp.Compare(a.atMS, b.atMS), cmp.Compare(a.number, b.number))
 		if a.place == "ready" {
@@ -33,7 +44,8 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter) (numbers []uint64) {
 		if n := len(x.failures); n > 0 {
 			reason = x.failures[n-1].Error
 		}
-		if (f.State == nil || strings.EqualFold(f.State.String(), x.place)) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
+		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
+		if inSet && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
 			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) {
 			numbers = append(numbers, x.number)
 		}
@@ -55,6 +67,10 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if state := draw(t, "in", -2, 3); state >= 0 {
 		filter.State = fsmpb.MessageState(state).Enum()
 	}
+	if len(q.finished) > 0 && rapid.Bool().Draw(t, "finished") {
+		filter = &fsmpb.MessageFilter{State: fsmpb.MessageState(one(t, "as", []int{8, 4, 5, 6, 7})).Enum(), Group: filter.Group}
+	}
+	filter.Set = one(t, "in set", []string{"", "", "", "s1"})
 	if draw(t, "old", 0, 3) == 0 {
 		filter.SentBeforeMs = m.now - int64(draw(t, "age", 0, 10_000))
 	}
@@ -66,8 +82,8 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		v.Close()
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)
-			x := q.find(p.Number)
-			if p.Attempts != x.attempts || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
+			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
+			if p.Attempts != x.attempts || p.Progress+p.Result != x.output || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
 				t.Fatalf("peek returned %v, the model has %+v", p, x)
 			}
 		}

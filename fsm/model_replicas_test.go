@@ -36,6 +36,7 @@ func TestStateMachineMatchesModel(t *testing.T) {
 			"append":       c.append,
 			"append more":  c.append,
 			"fail jobs":    c.failJobs,
+			"finish jobs":  c.finishJobs,
 			"stream":       c.stream,
 			"apply":        c.apply,
 			"apply more":   c.apply,
@@ -205,7 +206,7 @@ func withPublicErrors(r *fsmpb.Result) *fsmpb.Result {
 	if schedule := r.GetSchedule(); schedule != nil {
 		schedule.Error, _, _ = strings.Cut(schedule.Error, ".")
 	}
-	all := append([]*fsmpb.Error{r.Error, r.GetSend().GetError()}, r.GetReceive().GetDeleteErrors()...)
+	all := append([]*fsmpb.Error{r.Error, r.GetSend().GetError(), r.GetSet().GetError()}, r.GetReceive().GetDeleteErrors()...)
 	all = append(append(all, r.GetDelete().GetErrors()...), r.GetChangeVisibility().GetErrors()...)
 	for _, m := range r.GetReturn().GetMessages() {
 		all = append(all, m.Error)
@@ -306,6 +307,8 @@ func (c *comparison) settle(t *rapid.T, i int) {
 	r := c.replicas[i]
 	c.hand(t, r, int(r.Applied()), len(c.logs))
 	c.model.wantState(t, r.FSM)
+	c.model.wantJobs(t, r.FSM)
+	c.model.wantSets(t, r.FSM)
 	c.model.wantPeek(t, r.FSM)
 	c.model.wantLeases(t, r.FSM, c.speaker.receipts)
 	c.model.wantTasks(t, r.FSM)

@@ -44,7 +44,7 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		if err != nil {
 			return err
 		}
-		result := m.sendScheduled(r)
+		result := m.sendScheduled(by, r)
 		if result.Error == nil && r.NextMs != 0 && r.Error != "" {
 			r.Error, r.DuplicateOf = "", m.duplicateOf(result)
 		}
@@ -107,7 +107,7 @@ func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 		return &fsmpb.Result{}
 	}
 	r.LastMs, r.NextMs = c.PlannedMs, c.NextMs
-	result := m.sendScheduled(r)
+	result := m.sendScheduled(&modelCaller{}, r)
 	r.DuplicateOf = m.duplicateOf(result)
 	if r.Error = result.Error.GetCode(); r.NextMs == 0 {
 		r.Error = CodeInvalid
@@ -125,17 +125,17 @@ func (m *model) duplicateOf(r *fsmpb.Result) (number uint64) {
 	return number
 }
 
-func (m *model) sendScheduled(r *fsmpb.Schedule) *fsmpb.Result {
+func (m *model) sendScheduled(by *modelCaller, r *fsmpb.Schedule) *fsmpb.Result {
 	if m.queues[r.Queue] == nil {
 		return coded(CodeQueueNotFound)
 	}
-	result := m.send(m.queues[r.Queue], []*fsmpb.NewMessage{r.Message})
+	result := m.send(by, m.queues[r.Queue], []*fsmpb.NewMessage{r.Message}, nil)
 	err := result.GetSend().Error
 	for _, e := range result.GetSend().Exceptions {
 		err = e.Error
 	}
 	if err != nil {
-		return coded(err.Code)
+		return &fsmpb.Result{Error: err}
 	}
 	return result
 }

@@ -34,16 +34,39 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 	}
 }
 
+const (
+	finishedCounters = "finished in %d: %d with %d notes, %d to trim, %d trimmed; %d members"
+	messageExtras    = "extras of %d/%d: sender %d, keep %d, joined %q, member of %d, progress %q"
+)
+
 // state formats the model as sorted lines, one for each item.
 func (m *model) state() string {
-	lines := []string{fmt.Sprintf("next id %d", m.nextID)}
+	lines := append(m.setLines(), fmt.Sprintf("next id %d", m.nextID))
 	for name, q := range m.queues {
 		lines = append(lines, fmt.Sprintf("queue %d %s %x, created %d: %d ready, %d delayed, %d leased, %d dead", q.id, name,
 			encode(q.settings), q.createdMS, q.count("ready"), q.count("delayed"), q.count("leased"), q.count("dead")))
+		notes, members := 0, uint64(0)
+		for _, x := range q.finished {
+			if lines = append(lines, x.finishedLine(q.id)); x.place == "moved" {
+				notes++
+			}
+		}
+		for _, t := range m.sets {
+			members += t.openIn(q)
+		}
+		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
 		for _, k := range q.keys {
 			lines = append(lines, k.line(q.id))
 		}
 		for _, x := range q.messages {
+			keep, set := uint32(0), uint64(0)
+			if x.keepS != nil {
+				keep = *x.keepS + 1
+			}
+			if x.member != nil {
+				set = x.member.Id
+			}
+			lines = append(lines, fmt.Sprintf(messageExtras, q.id, x.number, x.sender, keep, x.set, set, x.output))
 			if x.unconfirmed && x.place == "leased" {
 				lines = append(lines, fmt.Sprintf("unconfirmed %d/%d", q.id, x.number))
 			}
@@ -125,11 +148,32 @@ func (s *stored) add(key, value []byte) {
 		q := decoded(s.t, value, &fsmpb.Queue{})
 		s.note("queue %d %s %x, created %d: %d ready, %d delayed, %d leased, %d dead", q.Id, q.Name,
 			encode(q.Settings), q.CreatedMs, q.Ready, q.Delayed, q.Leased, q.Dead)
+		all := q.Finished
+		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
+	case 'S':
+		set := decoded(s.t, value, &fsmpb.Set{})
+		for _, open := range set.Open {
+			s.note("set %d has %d open members in %d", set.Id, open.Count, open.Queue)
+		}
+		s.note("set %v", withPublicErrors(&fsmpb.Result{Value: &fsmpb.Result_Set{Set: withoutQueues(set)}}).GetSet())
+	case 'M':
+		s.note("message of set %d: %x", bigEndian(key[1:]), value)
+	case 'e':
+		if m := s.state(bigEndian(key[1:9]), store.Number(key)); m.flags&largeResult == 0 {
+			s.t.Fatalf("the result under %q belongs to no job", key)
+		}
 	case 'm':
 		s.addMessage(bigEndian(key[1:9]), store.Number(key), decoded(s.t, value, &fsmpb.Message{}))
 	case 't':
 		if key[9] == byte(restarted) {
 			s.note("retention of %d/%d from %d", bigEndian(key[1:9]), store.Number(key), store.TimelineTime(key))
+			return
+		}
+		if line := fsmpb.MessageState(key[9]); line == finishedLine || line == earlyLine {
+			j, _ := decodeFinished(line, key, value)
+			if m := s.state(bigEndian(key[1:9]), j.number); m.state <= dead || m.finishedJob() != j || !slices.Contains(j.lines(), line) {
+				s.t.Fatalf("%q belongs to no finished job; the state is %+v", key, m)
+			}
 			return
 		}
 		if key[9] == byte(taken) {
@@ -143,8 +187,14 @@ func (s *stored) add(key, value []byte) {
 			s.t.Fatalf("%q belongs to no message; the state is %+v", key, m)
 		}
 	case 'r', 's', 'x':
-		if _, ok := s.r.Get(store.MessageKey(bigEndian(key[1:9]), store.Number(key))); !ok {
+		queue := bigEndian(key[1:9])
+		m := s.state(queue, store.Number(key))
+		content, ok := s.r.Get(store.MessageKey(queue, store.Number(key)))
+		if ok == (m.state == moved) || key[0] == 'r' && m.state != ready || key[0] == 'x' && !m.failed {
 			s.t.Fatalf("%q belongs to no message", key)
+		}
+		if key[0] == 's' && m.state > dead {
+			s.addFinished(queue, m, decoded(s.t, content, &fsmpb.Message{}))
 		}
 	case 'v':
 		k, ok := decodeKey(value)
@@ -191,14 +241,42 @@ func (s *stored) add(key, value []byte) {
 	}
 }
 
-// addMessage checks that a message is in exactly one list, that of its state.
-func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
-	m := message{number: number, size: uint32(len(content.Content))}
+// state reads the record of a message's state, if it has one.
+func (s *stored) state(queue, number uint64) (m message) {
 	if v, ok := s.r.Get(store.StateKey(queue, number)); ok {
 		if m, ok = decodeMessage(number, v); !ok {
 			s.t.Fatalf("the state of message %d/%d is %x", queue, number, v)
 		}
 	}
+	return m
+}
+
+// addFinished checks that a finished job or a note is in its timelines. A note has an empty content.
+func (s *stored) addFinished(queue uint64, m message, content *fsmpb.Message) {
+	for _, line := range m.finishedJob().lines() {
+		if _, ok := s.r.Get(m.finishedJob().key(queue, line)); !ok {
+			s.t.Fatalf("the finished job %+v is not in the timeline %d", m, line)
+		}
+	}
+	failures, _ := s.r.Get(store.FailuresKey(queue, m.number))
+	large, _ := s.r.Get(store.OutputKey(queue, m.number))
+	x := modelMessage{
+		number: m.number, sender: m.sender + content.Sender, place: placeOf(m.state), sinceMS: m.since, atMS: m.at,
+		diedHere: m.flags&diedHere != 0, output: m.output + string(large), failures: decoded(s.t, failures, &fsmpb.Failures{}).Failures,
+	}
+	s.lines = append(s.lines, x.finishedLine(queue))
+}
+
+// addMessage checks that a message is in exactly one list, that of its state.
+func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
+	m := s.state(queue, number)
+	if m.state > dead { // see addFinished
+		return
+	}
+	if !m.stored {
+		m = readySinceSent(number, content)
+	}
+	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output)
 	if m.unconfirmed && m.state == leased {
 		s.note("unconfirmed %d/%d", queue, number)
 	}

@@ -124,7 +124,9 @@ func (m *model) willExpire(q *modelQueue, x *modelMessage) {
 // expire deletes the messages at the end of their retention. A large one counts as much as several others.
 func (m *model) expire(q *modelQueue) (work int, more bool) {
 	m.unplan(q, "retention")
-	for _, x := range slices.Clone(q.messages) {
+	contents := slices.DeleteFunc(slices.Concat(q.messages, q.finished), func(x *modelMessage) bool { return x.place == "moved" })
+	slices.SortFunc(contents, func(a, b *modelMessage) int { return cmp.Compare(a.number, b.number) })
+	for _, x := range contents {
 		if x.number <= q.switches.looked {
 			continue
 		}
@@ -160,9 +162,9 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 
 // outlive deletes a message at the end of its retention, unless it never expires.
 func (m *model) outlive(q *modelQueue, x *modelMessage) {
-	if x.place != "dead" && !x.kept {
+	if x.place != "dead" && !x.kept && !x.isFinished() {
 		q.switches.expired++
-		m.drop(q, x)
+		m.finish(q, x, "expired", "")
 	}
 }
 

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,6 +40,8 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	case c.Return.GetQueue() != "" && m.queues[c.Return.Queue] == nil:
 		return coded(CodeQueueNotFound)
 	case c.Return.GetQueue() != "" && m.queues[c.Return.Queue].settings.GetFifo() != q.settings.GetFifo():
+		return coded(CodeInvalid)
+	case c.Return != nil && c.Filter.GetState() > fsmpb.MessageState_DEAD:
 		return coded(CodeInvalid)
 	case m.activeTask(q) != nil:
 		return coded(CodeTaskRunning)
@@ -106,7 +109,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 	}
 	q, bytes, handled := m.queueOf(store.Due{Owner: t.Queue}), 0, 0
 	for _, number := range c.Numbers {
-		x := q.find(number)
+		x := cmp.Or(q.find(number), q.findFinished(number))
 		if x != nil {
 			bytes += len(x.content)
 		}
@@ -144,10 +147,13 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 // error code.
 func (m *model) handle(q *modelQueue, x *modelMessage, c *fsmpb.CreateTask) (code string) {
 	switch {
-	case x == nil || c.Filter.State != nil && *c.Filter.State != x.state():
+	case x == nil || !x.hasState(c.Filter):
 		return CodeMessageNotFound
+	case x.isFinished():
+		m.removeEarly(q, x)
+		return ""
 	case c.Return == nil:
-		m.drop(q, x)
+		m.finish(q, x, "cancelled", "")
 		return ""
 	}
 	if source := m.queues[x.source]; c.MustMove && c.Return.Queue == "" && !c.Return.Dead && (source == nil || source.settings.Fifo != q.settings.Fifo) {
@@ -195,7 +201,7 @@ func (s *speaker) taskCommand(t *rapid.T, queue string) *fsmpb.Command {
 	if q != nil {
 		task = s.model.activeTask(q)
 	}
-	if task == nil && (q == nil || len(q.messages) == 0) && draw(t, "without messages", 0, 9) < 9 {
+	if task == nil && (q == nil || len(q.messages)+len(q.finished) == 0) && draw(t, "without messages", 0, 9) < 9 {
 		return s.queueCommand(t)
 	}
 	if len(s.model.tasks) > 0 && draw(t, "other task", 0, 19) == 19 {
@@ -226,6 +232,9 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	}}
 	if state := draw(t, "in", 0, 7); state > 3 {
 		c.Filter.State = fsmpb.MessageState(state - 4).Enum()
+	}
+	if q := s.model.queues[queue]; q != nil && len(q.finished) > 0 && rapid.Bool().Draw(t, "finished") {
+		c.Filter.State = fsmpb.MessageState(one(t, "as", []int{8, 4, 5, 6})).Enum()
 	}
 	if draw(t, "with limits", 0, 2) == 0 {
 		c.PerSecond, c.Max = one(t, "rate", []uint32{0, 1, 3}), uint64(draw(t, "max", 0, 5))

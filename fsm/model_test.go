@@ -26,6 +26,10 @@ type model struct {
 
 	schedules map[string]*fsmpb.Schedule // by name
 
+	promises map[uint64]modelPromise // by the number of the job
+	sets     map[string]*modelSet    // by name
+	emptied  []*modelSet             // their last open members have just ended
+
 	clients  map[clientName]*modelClient
 	decided  map[modelOperation]bool // operations that have ever had a result in a session
 	unmerged []unmerged              // commands of the current entry, each merged one after those of its operations
@@ -49,10 +53,14 @@ type modelQueue struct {
 	turn        uint64            // deliveries and new groups
 	served      map[string]uint64 // group -> its last turn
 	fifoReadyMS int64             // when the newest message of a FIFO queue becomes ready
+
+	finished []*modelMessage // and notes
+	toTrim   int
+	trimmed  uint64
 }
 
 type modelMessage struct {
-	place       string // ready, delayed, leased or dead
+	place       string // ready, delayed, leased or dead. Later done, cancelled or expired. A note is moved
 	number      uint64
 	content     []byte
 	key         string
@@ -73,6 +81,14 @@ type modelMessage struct {
 	priority    int32
 	joined      bool // it counts for its group
 	unconfirmed bool // it was pushed, and its lease was not changed since
+
+	sender   uint64
+	keepS    *uint32   // nil: as its queue says
+	output   string    // progress, result, or the queue that a note names
+	diedHere bool      // of a note
+	set      string    // that it has joined
+	member   *modelSet // nil: it has joined none, or has been in a dead-letter queue
+	end      string    // how it has left its set for good
 }
 
 func newModel() *model {
@@ -80,12 +96,14 @@ func newModel() *model {
 		nextID: 1, rates: map[uint64]modelRate{}, users: map[string]*fsmpb.User{},
 		queues: map[string]*modelQueue{}, member: map[string]bool{}, due: map[store.Due]bool{}, schedules: map[string]*fsmpb.Schedule{},
 		clients: map[clientName]*modelClient{}, decided: map[modelOperation]bool{},
+		promises: map[uint64]modelPromise{}, sets: map[string]*modelSet{},
 	}
 }
 
 // entry applies the commands of one entry.
 func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Result) {
 	m.advance(now)
+	m.endSets()
 	m.unmerged = nil
 	for _, c := range commands {
 		results = append(results, m.once(c))
@@ -118,6 +136,10 @@ func (m *model) advance(now int64) {
 			handled, more = m.keysDue(m.queueOf(d))
 		case store.DueRetention:
 			handled, more = m.expire(m.queueOf(d))
+		case store.DueFinished:
+			handled, more = m.finishedDue(m.queueOf(d))
+		case store.DueSet:
+			m.setDue(d.Owner)
 		case store.DueRate:
 			if delete(m.queueOf(d).timers, "rate"); m.level >= 2 {
 				m.awaitRate(m.queueOf(d))
@@ -225,6 +247,15 @@ func (m *model) updateQueue(c *fsmpb.UpdateQueue) *fsmpb.Result {
 	if c.MaxLeasedPerGroup != nil {
 		q.settings.MaxLeasedPerGroup = *c.MaxLeasedPerGroup
 	}
+	if c.KeepFinishedS != nil {
+		q.settings.KeepFinishedS = *c.KeepFinishedS
+	}
+	if c.MaxFinished != nil {
+		q.settings.MaxFinished = *c.MaxFinished
+	}
+	if q.mustTrim() {
+		m.wakeBy(q, "finished", m.now)
+	}
 	return m.showQueue(c.Name)
 }
 
@@ -233,7 +264,7 @@ func (m *model) showQueue(name string) *fsmpb.Result {
 	return &fsmpb.Result{Value: &fsmpb.Result_Queue{Queue: &fsmpb.QueueInfo{
 		Name: name, Settings: proto.CloneOf(q.settings), CreatedMs: q.createdMS, ModifiedMs: q.changedMS,
 		Ready: q.count("ready"), Leased: q.count("leased"), Delayed: q.count("delayed"), Dead: q.count("dead"),
-		Expired: q.switches.expired,
+		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed,
 	}}}
 }
 

@@ -44,6 +44,8 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return m.registerSession(op.RegisterSession)
 	case *fsmpb.Command_StepTask:
 		return m.stepTask(op.StepTask)
+	case *fsmpb.Command_TrimFinished:
+		return m.trimFinished(int(op.TrimFinished.Percent))
 	case *fsmpb.Command_RegisterUser:
 		return m.registerUser(c.Principal, op.RegisterUser)
 	case *fsmpb.Command_Login:
@@ -87,6 +89,9 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	if result := m.scheduleCommand(by, c); result != nil {
 		return result
 	}
+	if result := m.setCommand(by, c); result != nil {
+		return result
+	}
 	return m.queueCommand(by, c)
 }
 
@@ -123,7 +128,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		return m.createTask(by, q, op.CreateTask)
 	case *fsmpb.Command_SendMessage:
 		return m.onceForKey(by.id, q, op.SendMessage.IdempotencyKey, func() (*fsmpb.Result, bool) {
-			result := m.send(q, op.SendMessage.Messages)
+			result := m.send(by, q, op.SendMessage.Messages, nil)
 			return result, result.GetSend().Stored > 0 || slices.ContainsFunc(result.GetSend().Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate > 0 })
 		})
 	case *fsmpb.Command_ReceiveMessage:
@@ -132,7 +137,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		if len(op.DeleteMessage.Send) > 0 {
 			return m.deleteAndSend(by, q, op.DeleteMessage)
 		}
-		errors := m.deleteAll(q, op.DeleteMessage.Receipts)
+		errors := m.deleteAll(q, op.DeleteMessage.Receipts, op.DeleteMessage.Results)
 		return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: &fsmpb.DeleteResult{Errors: errors}}}
 	case *fsmpb.Command_ReturnMessage:
 		return m.returnAll(c.Principal, op.ReturnMessage)

@@ -1,0 +1,167 @@
+package fsm
+
+import (
+	"strings"
+
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const setBody = "all members have ended"
+
+var setNames = []string{"s1", "s1", "s2", "s3"}
+
+// result is small, or so large that it has a record of its own. Below level 2, it is empty.
+func (s *speaker) result(t *rapid.T) string {
+	if !s.atLevel2(t, "with result") {
+		return ""
+	}
+	return one(t, "result", []string{"42", "yes", strings.Repeat("r", maxContentRead+1)})
+}
+
+// withResults sometimes gives each receipt of a delete a result.
+func (s *speaker) withResults(t *rapid.T, c *fsmpb.DeleteMessage) *fsmpb.DeleteMessage {
+	if s.atLevel2(t, "with results") {
+		for range c.Receipts {
+			c.Results = append(c.Results, s.result(t))
+		}
+	}
+	return c
+}
+
+func (s *speaker) progress(t *rapid.T) *string {
+	if !s.atLevel2(t, "with progress") {
+		return nil
+	}
+	return new(one(t, "progress", []string{"1/2", "2/2", ""}))
+}
+
+// keeping returns keep_finished and max_finished.
+func (s *speaker) keeping(t *rapid.T) (seconds uint32, most uint64) {
+	if s.model.level < ResultsLevel {
+		return 0, 0
+	}
+	return one(t, "keep_finished", []uint32{0, 60, 2, 7_200}), one(t, "max_finished", []uint64{0, 3, 1, 0})
+}
+
+// withExtras sometimes keeps a message for its own time, or lets it join a set. Few name a set that does not exist.
+func (s *speaker) withExtras(t *rapid.T, m *fsmpb.NewMessage) *fsmpb.NewMessage {
+	if s.model.level < ResultsLevel {
+		return m
+	}
+	if seconds := one(t, "keep", []int{-1, -1, -1, 0, 1, 5, 600}); seconds >= 0 {
+		m.KeepS = new(uint32(seconds))
+	}
+	name := one(t, "set", setNames)
+	if set, n := s.model.sets[name], draw(t, "joins", 0, 19); n == 19 || n > 7 && set != nil && set.SealedMs+set.EndedMs == 0 {
+		m.Set = name
+	}
+	return m
+}
+
+// setCommand creates, seals or deletes a set, or trims finished jobs.
+func (s *speaker) setCommand(t *rapid.T, queue string) *fsmpb.Command {
+	c, name := &fsmpb.Command{Principal: s.principal(t)}, one(t, "set", setNames)
+	set := s.model.sets[name]
+	switch n := draw(t, "set command", 0, 9); {
+	case n == 9:
+		return &fsmpb.Command{Op: &fsmpb.Command_TrimFinished{TrimFinished: &fsmpb.TrimFinished{Percent: one(t, "percent", []uint32{10, 50, 100})}}}
+	case n == 8 || set == nil && n < 7:
+		c.Op = &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, name, queue)}
+	case n == 6 || set != nil && set.EndedMs != 0 && n < 5:
+		c.Op = &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: name, Cancel: draw(t, "cancel", 0, 2) < 2}}
+	default:
+		c.Op = &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: name}}
+	}
+	return c
+}
+
+func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
+	c := &fsmpb.CreateSet{Name: name, Queue: queue}
+	if draw(t, "only counts", 0, 4) < 4 {
+		c.Message = s.message(t, queue, encode(&fsmpb.Content{Body: setBody}))
+		c.Message.Key, c.Message.Set = "", ""
+	}
+	return c
+}
+
+// finishJobs replaces the queues and the set s1, and lets its members end in every way. Independent random commands seldom end a set.
+func (c *comparison) finishJobs(t *rapid.T) {
+	s := c.speaker
+	if c.model.level < ResultsLevel {
+		t.Skip("no results")
+	}
+	say := func(command *fsmpb.Command) {
+		command.Principal = s.users[0]
+		s.now += one(t, "pause", []int64{0, 10, 300, 1_000})
+		c.add(s.now, []*fsmpb.Command{command})
+	}
+	sendTo := func(queue string) {
+		send := &fsmpb.SendMessage{Queue: queue}
+		for range draw(t, "messages", 1, 3) {
+			m := s.withExtras(t, &fsmpb.NewMessage{Content: []byte("member"), Group: one(t, "group", []string{"", "g1"})})
+			m.Set = one(t, "set", []string{"s1", "s1", "s1", ""})
+			send.Messages = append(send.Messages, m)
+		}
+		say(&fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: send}})
+	}
+	for _, q := range [][2]string{{"c", ""}, {"b", ""}, {"a", one(t, "dead_letter_queue", []string{"b", ""})}} {
+		create := createQueue(q[0])
+		settings := create.GetCreateQueue().Settings
+		settings.DeadLetterQueue, settings.MaxAttempts, settings.RetentionS = q[1], 1, one(t, "retention", []uint32{0, 3, 8})
+		settings.KeepFinishedS, settings.MaxFinished = s.keeping(t)
+		if q[0] == "c" {
+			settings.MaxLength = one(t, "max_length", []uint64{1, unlimited})
+		}
+		say(deleteQueue(q[0]))
+		say(create)
+	}
+	say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: "s1"}}})
+	say(&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, "s1", "c")}})
+	sendTo("a")
+	steps := draw(t, "steps", 10, 25)
+	seal := draw(t, "seal", 0, steps/2)
+	for i := range steps {
+		if i == seal {
+			say(&fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "s1"}}})
+		}
+		queue := one(t, "queue", []string{"a", "a", "a", "b", "c"})
+		if all := c.model.queues[queue].all(); len(all) > 0 && draw(t, "sends", 0, 7) < 7 {
+			say(s.jobCommand(t, queue, one(t, "job", all)))
+		} else {
+			sendTo(queue)
+		}
+	}
+	r := c.any(t) // later commands may delete the results and the message of the set
+	c.hand(t, r, int(r.Applied()), len(c.logs))
+	c.model.wantJobs(t, r.FSM)
+	c.model.wantSets(t, r.FSM)
+}
+
+// jobCommand takes a job one step further. It uses the receipt if there is a valid one.
+func (s *speaker) jobCommand(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command {
+	r, n := &fsmpb.Receipt{Number: x.number}, draw(t, "step", 0, 11)
+	if x.place == "ready" && draw(t, "receive", 0, 2) < 2 {
+		receive := &fsmpb.ReceiveMessage{Queue: queue, Max: 3, VisibilityTimeoutS: new(one(t, "visibility", []uint32{30, 1, 0}))}
+		return &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: receive}}
+	}
+	if x.attempts > 0 && draw(t, "by ID", 0, 3) < 3 {
+		r.Queue, r.Delivery = s.model.queues[queue].id, x.deliveries
+	}
+	switch {
+	case n < 5:
+		c := s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{r}})
+		if n%3 == 1 {
+			c.Send = []*fsmpb.QueuedMessage{{Queue: one(t, "to", []string{"a", "b"}), Message: &fsmpb.NewMessage{Content: []byte("follows"), Set: "s1"}}}
+		}
+		return &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}}
+	case n < 6:
+		change := &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: 2, Progress: s.progress(t)}
+		return &fsmpb.Command{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: queue, Changes: []*fsmpb.VisibilityChange{change}}}}
+	case n < 7:
+		return &fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}}
+	}
+	back := &fsmpb.MessageReturn{Receipt: r, Error: one(t, "error", []string{"crash", ""}), Queue: one(t, "to", []string{"", "", "a", "b", "c"})}
+	return &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{back}}}}
+}

@@ -1,0 +1,309 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+const modelDay = 24 * 3_600_000
+
+// modelSet has no counters. It looks at its members each time.
+type modelSet struct {
+	*fsmpb.Set
+	message *fsmpb.NewMessage
+	members []*modelMessage
+	final   map[string]uint64 // the counts when it ended after its seal
+}
+
+// inSet returns whether a member is open, done, dead, cancelled or expired.
+func (x *modelMessage) inSet() string {
+	switch {
+	case x.end != "":
+		return x.end
+	case x.place == "dead":
+		return "dead"
+	}
+	return "open"
+}
+
+func (t *modelSet) counts() map[string]uint64 {
+	if t.final != nil {
+		return t.final
+	}
+	counts := map[string]uint64{}
+	for _, x := range t.members {
+		counts[x.inSet()]++
+	}
+	return counts
+}
+
+// open returns the number of members for which a set, which can be nil, waits.
+func (t *modelSet) open() (n int) {
+	if t == nil || t.final != nil {
+		return 0
+	}
+	for _, x := range t.members {
+		if x.inSet() == "open" {
+			n++
+		}
+	}
+	return n
+}
+
+// openIn returns the number of these members in one queue.
+func (t *modelSet) openIn(q *modelQueue) (n uint64) {
+	for _, x := range q.messages {
+		if x.member == t && t.final == nil && x.place != "dead" {
+			n++
+		}
+	}
+	return n
+}
+
+func (t *modelSet) hasExpired() bool { return t.EndedMs != 0 && t.SealedMs == 0 }
+
+// shown returns the set as the API shows it.
+func (t *modelSet) shown() *fsmpb.Set {
+	rec, n := proto.CloneOf(t.Set), t.counts()
+	rec.Total, rec.Done, rec.Dead, rec.Cancelled, rec.Expired = uint64(len(t.members)), n["done"], n["dead"], n["cancelled"], n["expired"]
+	return rec
+}
+
+func showSet(t *modelSet) *fsmpb.Result {
+	return &fsmpb.Result{Value: &fsmpb.Result_Set{Set: t.shown()}}
+}
+
+// content returns the message of a set with its counts.
+func (t *modelSet) content() *fsmpb.Content {
+	n := t.counts()
+	counts := fmt.Sprintf(`{"name":%q,"total":%d,"done":%d,"dead":%d,"cancelled":%d,"expired":%d}`,
+		t.Name, len(t.members), n["done"], n["dead"], n["cancelled"], n["expired"])
+	return &fsmpb.Content{Body: setBody, Attributes: []*fsmpb.Attribute{{Name: "fastqueue.set", Value: &fsmpb.Attribute_StringValue{StringValue: counts}}}}
+}
+
+func (t *modelSet) withCounts() *fsmpb.NewMessage {
+	n := proto.CloneOf(t.message)
+	n.Content = encode(t.content())
+	return n
+}
+
+func (m *model) setsByID() []*modelSet {
+	return slices.SortedFunc(maps.Values(m.sets), func(a, b *modelSet) int { return cmp.Compare(a.Id, b.Id) })
+}
+
+// setCommand applies a command on a set. It returns nil for others.
+func (m *model) setCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
+	if create := c.GetCreateSet(); create != nil {
+		return m.createSet(by, create)
+	}
+	if c.GetSealSet() == nil && c.GetDeleteSet() == nil {
+		return nil
+	}
+	t, err := m.setOf(by, c.GetSealSet().GetName()+c.GetDeleteSet().GetName())
+	switch {
+	case err != nil:
+		return err
+	case c.GetDeleteSet() != nil:
+		return m.deleteSet(by, t, c.GetDeleteSet().Cancel)
+	case t.hasExpired():
+		return coded(CodeSetExpired)
+	case t.SealedMs == 0:
+		t.SealedMs = m.now
+		m.planSet(t, 0)
+		m.tryToEnd(t)
+	}
+	return showSet(t)
+}
+
+func (m *model) setOf(by *modelCaller, name string) (*modelSet, *fsmpb.Result) {
+	t := m.sets[name]
+	if t == nil {
+		return nil, coded(CodeSetNotFound)
+	}
+	return t, by.lacks(fsmpb.Verb_SEND, t.Queue)
+}
+
+func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
+	if err := by.lacks(fsmpb.Verb_SEND, c.Queue); err != nil {
+		return err
+	}
+	q, t := m.queues[c.Queue], &modelSet{message: c.Message, Set: &fsmpb.Set{
+		Name: c.Name, Queue: c.Queue, HasMessage: c.Message != nil, Creator: by.id, CreatedBy: by.name, CreatedMs: m.now,
+	}}
+	switch {
+	case q == nil:
+		return coded(CodeQueueNotFound)
+	case m.sets[c.Name] != nil:
+		return coded(CodeSetExists)
+	case t.HasMessage && q.invalid(t.withCounts()) != "":
+		return coded(q.invalid(t.withCounts()))
+	}
+	t.Id, m.sets[c.Name] = m.newID(), t
+	m.planSet(t, m.now+modelDay)
+	return showSet(t)
+}
+
+func (m *model) deleteSet(by *modelCaller, t *modelSet, cancel bool) *fsmpb.Result {
+	queues := slices.SortedFunc(maps.Values(m.queues), func(a, b *modelQueue) int { return cmp.Compare(a.id, b.id) })
+	queues = slices.DeleteFunc(queues, func(q *modelQueue) bool { return !cancel || t.openIn(q) == 0 })
+	for _, q := range queues {
+		if err := by.lacks(fsmpb.Verb_MANAGE, m.nameOf(q)); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(queues, func(q *modelQueue) bool { return m.activeTask(q) != nil }) {
+		return coded(CodeTaskRunning)
+	}
+	result := showSet(t)
+	for _, q := range queues {
+		task := m.createTask(by, q, &fsmpb.CreateTask{Queue: m.nameOf(q), Filter: &fsmpb.MessageFilter{Set: t.Name, OpenIn: t.Id}})
+		result.GetSet().Tasks = append(result.GetSet().Tasks, task.GetTask().Id)
+	}
+	m.planSet(t, 0)
+	delete(m.sets, t.Name)
+	return result
+}
+
+// setToJoin returns the set that a new message joins, or nil. parent is the job that it follows, or nil.
+func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*modelSet, *fsmpb.Error) {
+	t, err := m.setOf(by, name)
+	inherits := t != nil && parent != nil && parent.member == t
+	switch {
+	case name == "", parent != nil && (t == nil || t.hasExpired()), inherits && t.EndedMs != 0:
+		return nil, nil
+	case err != nil:
+		return nil, err.Error
+	case t.hasExpired():
+		return nil, &fsmpb.Error{Code: CodeSetExpired}
+	case t.SealedMs != 0 && !inherits:
+		return nil, &fsmpb.Error{Code: CodeSetSealed}
+	}
+	return t, nil
+}
+
+// changeMember calls change, and notes if it has ended the last open member of a set. t can be nil.
+func (m *model) changeMember(t *modelSet, change func()) {
+	before := t.open()
+	change()
+	if t.open() > 0 {
+		t.Error, t.FailingMs = nil, 0
+	} else if before > 0 {
+		m.emptied = append(m.emptied, t)
+	}
+}
+
+// endSets runs after the timers and after each command.
+func (m *model) endSets() {
+	for _, t := range m.emptied {
+		m.tryToEnd(t)
+	}
+	m.emptied = nil
+}
+
+// tryToEnd ends a sealed set without open members. If it cannot send its message, it tries again later.
+func (m *model) tryToEnd(t *modelSet) {
+	if m.sets[t.Name] != t || t.SealedMs == 0 || t.EndedMs != 0 || t.open() > 0 {
+		return
+	}
+	if code := m.sendSetMessage(t); code != "" {
+		t.Error, t.FailingMs = &fsmpb.Error{Code: code}, cmp.Or(t.FailingMs, m.now)
+		m.planSet(t, m.now+min(max((m.now-t.FailingMs)/4, 1_000), 60_000))
+		return
+	}
+	t.Error, t.FailingMs, t.final, t.EndedMs = nil, 0, t.counts(), m.now
+	m.planSet(t, m.now+7*modelDay)
+}
+
+func (m *model) sendSetMessage(t *modelSet) (code string) {
+	q := m.queues[t.Queue]
+	switch {
+	case !t.HasMessage:
+		return ""
+	case q == nil:
+		return CodeQueueNotFound
+	case uint64(len(q.messages)) >= q.settings.MaxLength:
+		return CodeQueueFull
+	}
+	n := t.withCounts()
+	if code = m.unsendable(q, n); code == "" {
+		t.Message = m.push(t.Creator, q, n, "", nil).number
+	}
+	return code
+}
+
+// planSet replaces the timer of a set. 0 means none.
+func (m *model) planSet(t *modelSet, at int64) {
+	delete(m.due, store.Due{At: t.DueMs, Kind: store.DueSet, Owner: t.Id})
+	if t.DueMs = at; at != 0 {
+		m.due[store.Due{At: at, Kind: store.DueSet, Owner: t.Id}] = true
+	}
+}
+
+func (m *model) setDue(id uint64) {
+	all := m.setsByID()
+	t := all[slices.IndexFunc(all, func(t *modelSet) bool { return t.Id == id })]
+	t.DueMs = 0
+	switch idleUntil := max(t.CreatedMs, t.JoinedMs) + modelDay; {
+	case t.EndedMs != 0:
+		delete(m.sets, t.Name)
+	case t.SealedMs != 0:
+		m.tryToEnd(t)
+	case idleUntil > m.now:
+		m.planSet(t, idleUntil)
+	default:
+		t.EndedMs = m.now
+		m.planSet(t, m.now+7*modelDay)
+	}
+}
+
+// setLines formats the sets as storedState does.
+func (m *model) setLines() (lines []string) {
+	for _, t := range m.sets {
+		lines = append(lines, fmt.Sprintf("set %v", t.shown()))
+		if t.HasMessage && t.EndedMs == 0 {
+			lines = append(lines, fmt.Sprintf("message of set %d: %x", t.Id, encode(t.message)))
+		}
+		for _, q := range m.queues {
+			if n := t.openIn(q); n > 0 {
+				lines = append(lines, fmt.Sprintf("set %d has %d open members in %d", t.Id, n, q.id))
+			}
+		}
+	}
+	return lines
+}
+
+// wantSets checks that a sealed set has sent its message if and only if no member is open, unless it shows why it cannot. The message
+// must have the counts of the members. A second one would change the numbers of all later messages.
+func (m *model) wantSets(t *rapid.T, f *FSM) {
+	v := f.View()
+	defer v.Close()
+	var counters SetCounters
+	for name, want := range m.sets {
+		got := v.getSet(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
+		complete := want.SealedMs != 0 && want.counts()["open"] == 0
+		if want.HasMessage && (got.GetMessage() != 0) != (complete && got.GetError() == nil) || got.GetMessage() != want.Message {
+			t.Fatalf("the set is %v, and its members are %v", got, want.counts())
+		}
+		for _, q := range m.queues {
+			if sent := v.Message(q.id, want.Message); sent != nil && !proto.Equal(decoded(t, sent.Content, &fsmpb.Content{}), want.content()) {
+				t.Fatalf("set %s has sent %q, the model %v", name, sent.Content, want.content())
+			}
+		}
+		if want.EndedMs != 0 {
+			counters.Ended++
+		} else if counters.Running++; want.Error != nil {
+			counters.Failing++
+		}
+	}
+	if f.SetCounters() != counters || f.state.nextNumber != m.sent+1 {
+		t.Fatalf("the sets are %+v and the next message is %d; the model has %+v after message %d", f.SetCounters(), f.state.nextNumber, counters, m.sent)
+	}
+}
