@@ -87,6 +87,38 @@ func TestRestoredStates(t *testing.T) {
 	}
 }
 
+func TestRestoredStatesHaveResultsAndSets(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	d.apply(keepingQueue("jobs", 60), createQueue("end"), createSet("s", "end"), sendMembers("jobs", "s", 2), sealSet("s"))
+	result := strings.Repeat("r", MaxResultBytes)
+	d.apply(finishReceived("jobs", d.apply(receive("jobs", 1))[0], result))
+
+	r := d.restored()
+	defer r.close()
+	if c := r.recount(); c.Ready != 1 || r.fsm.FinishedJobs() != 1 {
+		t.Errorf("the restored state has %+v and %d finished jobs", c, r.fsm.FinishedJobs())
+	}
+	peek := &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: "jobs", Number: 1}}
+	if m := only(r.query(&fsmpb.Query{Op: peek}).GetPeek().GetMessages()); m.GetResult() != result {
+		t.Errorf("the job is %s, and its result has %d bytes", m.GetState(), len(m.GetResult()))
+	}
+	r.apply(deleteReceived("jobs", r.apply(receive("jobs", 1))[0]))
+	if set := r.set("s"); set.Done != 2 || set.Message == 0 {
+		t.Errorf("after its last member, the set is %v", set)
+	}
+
+	q := r.fsm.state.queues["jobs"]
+	q.rec.Finished.Count, q.rec.Finished.Notes = 3, 1
+	r.fsm.state.touch(q)
+	r.apply()
+	v := r.fsm.View()
+	defer v.Close()
+	if _, err := v.Recount(); err == nil {
+		t.Error("Recount accepts a wrong number of finished jobs")
+	}
+}
+
 func TestRecountFindsWrongCounters(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()

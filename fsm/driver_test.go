@@ -128,3 +128,49 @@ func returnOf(receipts []*fsmpb.Receipt) *fsmpb.ReturnMessage {
 	}
 	return c
 }
+
+// keepingQueue creates a queue that keeps any number of finished jobs.
+func keepingQueue(name string, seconds uint32) *fsmpb.Command {
+	c := createQueue(name)
+	settings := c.GetCreateQueue().Settings
+	settings.KeepFinishedS, settings.MaxFinished = seconds, uint64(QueueSettingOf("max_finished").Max)
+	return c
+}
+
+// finishReceived is deleteReceived with the same result for each message.
+func finishReceived(queue string, received *fsmpb.Result, result string) *fsmpb.Command {
+	c := deleteReceived(queue, received)
+	for range c.GetDeleteMessage().Receipts {
+		c.GetDeleteMessage().Results = append(c.GetDeleteMessage().Results, result)
+	}
+	return c
+}
+
+// createSet creates a set that sends an empty message.
+func createSet(name, queue string) *fsmpb.Command {
+	return &fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Name: name, Queue: queue, Message: &fsmpb.NewMessage{}}}}
+}
+
+func sealSet(name string) *fsmpb.Command {
+	return &fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: name}}}
+}
+
+// sendMembers is send for members of a set.
+func sendMembers(queue, set string, n int) *fsmpb.Command {
+	c := send(queue, n)
+	for _, m := range c.GetSendMessage().Messages {
+		m.Set = set
+	}
+	return c
+}
+
+// query runs a query of the admin.
+func (d *driver) query(q *fsmpb.Query) *fsmpb.QueryResult {
+	q.Principal = &fsmpb.Principal{Name: "admin", User: 1, Version: 1}
+	return d.fsm.Query(q)
+}
+
+// set returns a set, or nil.
+func (d *driver) set(name string) *fsmpb.Set {
+	return d.query(&fsmpb.Query{Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}}).GetSet()
+}

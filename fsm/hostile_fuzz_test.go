@@ -98,6 +98,20 @@ func hostileCommands() (commands [][]byte) {
 			{Session: "s", LowestOpen: 1<<64 - 1, Operations: []*fsmpb.Operation{{Number: 1<<64 - 1, TimeMs: 1<<63 - 1}, {Number: 1<<64 - 1, TimeMs: -1 << 63}, {}}}}}}},
 		{Principal: admin, Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
 			Queue: "q0", Max: 9, VisibilityTimeoutS: new(uint32), AttemptId: "a", Pushed: true}}},
+		{Principal: admin, Op: &fsmpb.Command_UpdateQueue{UpdateQueue: &fsmpb.UpdateQueue{Name: "q0", MaxLength: new(uint64(200)),
+			KeepFinishedS: new(uint32(1<<32 - 1)), MaxFinished: new(uint64(1<<64 - 1))}}},
+		{Principal: admin, Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Queue: "q0"}}},
+		{Principal: admin, Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Name: "\x00\"", Queue: "q0", Message: &fsmpb.NewMessage{
+			Content: []byte{0xff}, Key: "k", Set: "\x00\""}}}},
+		{Principal: admin, Op: &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: "q0", Messages: []*fsmpb.NewMessage{
+			{KeepS: new(uint32(1<<32 - 1))}, {Set: "\x00\"", Key: "k"}, {Set: "missing"}}}}},
+		{Principal: admin, Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "\x00\""}}},
+		{Principal: admin, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{
+			Queue: "q0", Receipts: []*fsmpb.Receipt{{Key: "k"}}, Results: []string{"more", "results"}}}},
+		{Principal: admin, Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: "q0", Filter: &fsmpb.MessageFilter{State: moved.Enum(), OpenIn: 1}}}},
+		{Principal: admin, Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Cancel: true}}},
+		{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{}}},
+		{Op: &fsmpb.Command_TrimFinished{TrimFinished: &fsmpb.TrimFinished{Percent: 1<<32 - 1}}},
 	} {
 		commands = append(commands, encode(c))
 	}
@@ -209,6 +223,10 @@ func FuzzQuery(f *testing.F) {
 		{Principal: admin, Op: &fsmpb.Query_ListUsers{ListUsers: &fsmpb.ListUsers{After: "\x7f", Limit: 1<<32 - 1}}},
 		{Principal: admin, Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: 1<<64 - 1, Limit: 1<<32 - 1}}},
 		{Principal: admin, Op: &fsmpb.Query_CheckLeases{CheckLeases: &fsmpb.CheckLeases{Queue: "q0", Receipts: []*fsmpb.Receipt{{}, {Key: "k"}}}}},
+		{Principal: admin, Op: &fsmpb.Query_ListSets{ListSets: &fsmpb.ListSets{After: "\x00", Limit: 1<<32 - 1}}},
+		{Principal: admin, Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{}}},
+		{Principal: admin, Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: "q0", Limit: 1,
+			Filter: &fsmpb.MessageFilter{State: done.Enum()}, After: &fsmpb.PeekPosition{State: finishedLine, AtMs: -1, UntilMs: -1}}}},
 		{Principal: admin, Op: &fsmpb.Query_ListJoinKeys{ListJoinKeys: &fsmpb.ListJoinKeys{}}},
 		{Principal: &fsmpb.Principal{ApiKey: []byte{0}}, Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: 99, Pattern: "*"}, Admins: true}}},
 	} {

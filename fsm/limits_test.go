@@ -40,6 +40,12 @@ func TestLimits(t *testing.T) {
 				state.tasks[i] = &fsmpb.Task{Id: uint64(i)}
 			}
 		}, &fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Queue: "q", Filter: &fsmpb.MessageFilter{}}}}},
+		{CodeTooManySets, MaxSets, func(n int) {
+			clear(state.sets.byID)
+			for i := range uint64(n) {
+				state.sets.byID[1<<32+i] = nil
+			}
+		}, createSet("one-more", "q")},
 		{CodeTooManySchedules, MaxSchedules, func(n int) {
 			state.schedules = make([]*fsmpb.Schedule, n)
 			for i := range n {

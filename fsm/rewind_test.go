@@ -99,6 +99,40 @@ func TestRewindOfClientSessions(t *testing.T) {
 	}
 }
 
+func TestRewindOfFinishedJobsAndSets(t *testing.T) {
+	s := newScenario(t)
+	right := s.now
+	s.run(`create-queue q keep_finished=60
+create-queue other
+tick 8760h
+create-set idle q
+create-set ended q
+seal-set ended
+send q long moves
+send q short keep=10s
+delete q m1 m3
+return q m2 to=other
+----`)
+	s.fsm.Rewind(right, nil)
+	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
+	const day = 24 * 3_600
+	for _, step := range []struct {
+		seconds  int64
+		finished uint64
+		sets     SetCounters
+	}{
+		{8, 3, SetCounters{Running: 1, Ended: 1}}, {12, 2, SetCounters{Running: 1, Ended: 1}}, {58, 2, SetCounters{Running: 1, Ended: 1}},
+		{62, 0, SetCounters{Running: 1, Ended: 1}}, {day - 2, 0, SetCounters{Running: 1, Ended: 1}}, {day + 2, 0, SetCounters{Ended: 2}},
+		{7*day - 2, 0, SetCounters{Ended: 2}}, {7*day + 2, 0, SetCounters{Ended: 1}},
+	} {
+		d.now = right + step.seconds*1_000
+		if d.apply(); s.fsm.FinishedJobs() != step.finished || s.fsm.SetCounters() != step.sets {
+			t.Errorf("there are %d finished jobs and the sets %+v, want %+v", s.fsm.FinishedJobs(), s.fsm.SetCounters(), step)
+		}
+		d.recount()
+	}
+}
+
 // After a rewind, the timers of every scenario must still find their records.
 func TestRewindOfScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")

@@ -103,8 +103,13 @@ func checkCounters(t *testing.T, f *FSM) {
 		if got := count(store.Keys(q.rec.Id)); got != q.rec.Keys {
 			t.Errorf("%s: %d deduplication keys by the record, %d in the table", name, q.rec.Keys, got)
 		}
-		if got := count(store.Messages(q.rec.Id)); got != q.length() {
-			t.Errorf("%s: %d messages by the record, %d in the table", name, q.length(), got)
+		all := q.rec.Finished
+		if got, early := count(store.Timeline(q.rec.Id, byte(finishedLine))), count(store.Timeline(q.rec.Id, byte(earlyLine))); got != all.GetCount() || early != all.GetEarly() {
+			t.Errorf("%s: the finished jobs are %v by the record, %d and %d in the tables", name, all, got, early)
+		}
+		contents := q.length() + all.GetCount() - all.GetNotes()
+		if got := count(store.Messages(q.rec.Id)); got != contents {
+			t.Errorf("%s: %d messages by the record, %d in the table", name, contents, got)
 		}
 	}
 }
