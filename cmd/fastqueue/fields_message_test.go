@@ -37,6 +37,13 @@ func (f fieldTest) message(number int) (m client.Message) {
 	return m
 }
 
+// withoutSet returns a message for a schedule or a set, which cannot be a member of a set.
+func (f fieldTest) withoutSet(number int) client.Message {
+	m := f.message(number)
+	m.Set = ""
+	return m
+}
+
 // changed returns m with one field of another message.
 func changed(m client.Message, field reflect.StructField, other client.Message) client.Message {
 	reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Set(reflect.ValueOf(other).FieldByIndex(field.Index))
@@ -94,7 +101,7 @@ func (f fieldTest) wantMessage(got any, want client.Message) {
 // peekedMessage has the fields of a message that a peek shows in another form.
 type peekedMessage struct {
 	client.Peeked
-	Delay time.Duration
+	Delay, Keep time.Duration
 }
 
 // wantQueued checks the only message of the queue, and deletes it.
@@ -104,7 +111,7 @@ func (f fieldTest) wantQueued(want client.Message) {
 	if err != nil || len(all) != 1 {
 		f.Fatalf("the queue has %+v, %v; want one message", all, err)
 	}
-	got := peekedMessage{Peeked: all[0]}
+	got := peekedMessage{Peeked: all[0], Keep: time.Duration(all[0].KeepSeconds) * time.Second}
 	if got.Until != nil {
 		got.Delay = got.Until.Sub(got.Sent)
 	}
@@ -132,10 +139,10 @@ func (f fieldTest) createSchedule(m client.Message) {
 
 // storedMessage uses a schedule, because it stores a message just as a command has it.
 func (f fieldTest) storedMessage() {
-	f.createSchedule(f.message(1))
+	f.createSchedule(f.withoutSet(1))
 	result := f.stored(&fsmpb.Query{Op: &fsmpb.Query_ListSchedules{ListSchedules: &fsmpb.ListSchedules{Name: f.name, Limit: 1}}})
 	m := result.GetSchedules().GetSchedules()[0].GetMessage()
-	f.wantFilled(m)
+	f.wantFilled(m, "set")
 	var content fsmpb.Content
 	f.check(proto.Unmarshal(m.GetContent(), &content))
 	f.wantFilled(&content)
@@ -162,11 +169,19 @@ func (f fieldTest) receiveOne(m client.Message) *client.Delivery {
 	return &all[0]
 }
 
+// receivedMessage has the fields of a message that a receive shows in another form.
+type receivedMessage struct {
+	*client.Delivery
+	Keep time.Duration
+}
+
 func (f fieldTest) receive() {
 	f.createQueue()
 	m := f.message(1)
 	m.Delay = 0
-	f.wantMessage(f.receiveOne(m), m)
+	got := receivedMessage{Delivery: f.receiveOne(m)}
+	got.Keep, _ = time.ParseDuration(got.SystemAttributes["KeepSeconds"] + "s")
+	f.wantMessage(&got, m)
 }
 
 // idempotency changes one field at a time. If requestHash in httpd lacks it, the node takes the request for a retry.
@@ -191,9 +206,9 @@ func (f fieldTest) followUp() {
 }
 
 func (f fieldTest) schedule() {
-	f.createSchedule(f.message(1))
-	f.wantScheduled(f.message(1))
-	m := f.message(2)
+	f.createSchedule(f.withoutSet(1))
+	f.wantScheduled(f.withoutSet(1))
+	m := f.withoutSet(2)
 	m.Delay = -1 // none, unlike 0
 	f.done(f.api.UpdateSchedule(f.Context(), f.name, client.ScheduleUpdate{Message: &m}))
 	f.wantScheduled(m)
@@ -213,13 +228,30 @@ func (f fieldTest) sendCommand() {
 	send(line, "send", f.name, "--lines")
 }
 
+// setCommand follows the message of a set, which gets the counts as another attribute.
+func (f fieldTest) setCommand() {
+	f.createQueue()
+	m := f.withoutSet(1)
+	m.Key = ""
+	flags := m
+	flags.Body = ""
+	f.command("", append([]string{"set", "create", f.name, m.Body, "--queue", f.name}, flagsOfMessage(flags, fieldsOfMessage...)...)...)
+	f.command("", "set", "seal", f.name)
+	f.command("", "set", "wait", f.name)
+	m.Attributes[client.SetAttribute] = client.StringAttribute(`{"name":"set-command","total":0,"done":0,"dead":0,"cancelled":0,"expired":0}`)
+	f.wantQueued(m)
+}
+
 // scheduleCommand changes one field at a time. The others must stay.
 func (f fieldTest) scheduleCommand() {
 	f.createQueue()
-	m := f.message(1)
+	m := f.withoutSet(1)
 	f.command("", append([]string{"schedule", "create", f.name, "--cron", rarely, "--queue", f.name}, flagsOfMessage(m, fieldsOfMessage...)...)...)
 	f.wantScheduled(m)
 	for _, field := range fieldsOfMessage {
+		if field.Name == "Set" {
+			continue
+		}
 		m = changed(m, field, f.message(2))
 		f.command("", append([]string{"schedule", "update", f.name}, flagsOfMessage(m, field)...)...)
 		f.wantScheduled(m)

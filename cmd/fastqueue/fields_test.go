@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -27,6 +29,7 @@ func TestEveryFieldArrives(t *testing.T) {
 		"schedule":         fieldTest.schedule,
 		"send command":     fieldTest.sendCommand,
 		"schedule command": fieldTest.scheduleCommand,
+		"set command":      fieldTest.setCommand,
 		"queue":            fieldTest.queueSettings,
 		"queue command":    fieldTest.queueCommand,
 		"queue show":       fieldTest.queueShow,
@@ -76,6 +79,11 @@ func startFieldNode(t *testing.T) fieldNode {
 	f.check(err)
 	t.Setenv(apiKeyVariable, key.Key)
 	t.Setenv(variableName("url"), o.apiURL())
+	_, err = api.CreateQueue(t.Context(), "sets", client.QueueSettings{})
+	f.check(err)
+	for _, name := range []string{"Set-1", "Set-2"} { // see fieldTest.message
+		f.done(api.CreateSet(t.Context(), name, client.SetSettings{Queue: "sets"}))
+	}
 	return fieldNode{d, api}
 }
 
@@ -116,11 +124,11 @@ func (f fieldTest) stored(q *fsmpb.Query) *fsmpb.QueryResult {
 }
 
 // wantFilled finds fields of the state machine that the client or the API cannot set.
-func (f fieldTest) wantFilled(m proto.Message) {
+func (f fieldTest) wantFilled(m proto.Message, except ...protoreflect.Name) {
 	f.Helper()
 	fields := m.ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
-		if !m.ProtoReflect().Has(fields.Get(i)) && fields.Get(i).Name() != "trace_header" { // only the SQS API sets it
+		if !m.ProtoReflect().Has(fields.Get(i)) && fields.Get(i).Name() != "trace_header" && !slices.Contains(except, fields.Get(i).Name()) { // only the SQS API sets the header
 			f.Errorf("%s is empty, although the client has set all its fields", fields.Get(i).FullName())
 		}
 	}

@@ -256,6 +256,7 @@ func TestCompletionOfQueuesAndNodes(t *testing.T) {
 		_, _ = io.WriteString(w, map[string]string{
 			"/v1/queues":    `{"queues":[{"name":"jobs"},{"name":"mail"}]}`,
 			"/v1/cluster":   `{"members":[{"name":"n1"},{"name":"n2"}]}`,
+			"/v1/sets":      `{"sets":[{"name":"import"}]}`,
 			"/v1/schedules": `{"schedules":[{"name":"nightly"}]}`,
 		}[r.URL.Path])
 	}))
@@ -281,6 +282,9 @@ func TestCompletionOfQueuesAndNodes(t *testing.T) {
 	complete("schedule run", "nightly")
 	complete("schedule create nightly --queue", "jobs mail")
 	complete("return jobs 2f --to", "jobs mail")
+	complete("set wait", "import")
+	complete("send jobs --set", "import")
+	complete("wait", "jobs mail")
 	complete("delete jobs", "")
 	complete("cluster remove", "n1 n2")
 	complete("cluster transfer", "n1 n2")

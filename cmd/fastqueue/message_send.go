@@ -108,7 +108,7 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 	}
 	defer api.Close()
 	if o.lines {
-		return o.sendLines(c, api, queue, source, template)
+		return o.withSetHint(c, o.sendLines(c, api, queue, source, template), queue)
 	}
 	if template.Body, err = readBody(source); err != nil {
 		return err
@@ -126,12 +126,23 @@ func (o *sendOptions) send(c *cobra.Command, queue string, body []string) error 
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("send to %s: %w", queue, err)
+		return o.withSetHint(c, fmt.Errorf("send to %s: %w", queue, err), queue)
 	}
 	if o.wait > 0 {
 		return o.printResult(c, api, queue, sent)
 	}
 	return printSent(c, &o.out, sent)
+}
+
+// withSetHint replaces the advice of the API for an unknown set by commands.
+func (o *sendOptions) withSetHint(c *cobra.Command, err error, queue string) error {
+	e, _ := errors.AsType[*client.Error](err)
+	if e == nil || e.Code != client.CodeSetNotFound {
+		return err
+	}
+	advice := fmt.Sprintf("There is no set %s. Look for it with `%s`, or create it with `%s`.",
+		o.set, commandLine(c, "set", "list"), commandLine(c, "set", "create", o.set, "--queue", queue))
+	return explainedError{err, strings.Replace(err.Error(), e.Detail, advice, 1)}
 }
 
 func (o *sendOptions) checkWait(f *pflag.FlagSet) error {

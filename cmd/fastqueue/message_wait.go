@@ -109,6 +109,8 @@ func (w *jobWait) wait(c *cobra.Command, api *client.Client) (client.Peeked, err
 		return job, unfinished(ctx, "the job", w.timeout, "It stays in its queue. To wait again: "+w.again(c))
 	case hasCode(err, client.CodeMessageNotFound):
 		err = fmt.Errorf("%w A job that has ended stays only as long as --keep or the queue says", err)
+	case hasCode(err, client.CodeInvalid) && strings.Contains(err.Error(), "not kept"):
+		err = explainedError{err, `the job is not kept after its end, so nobody can wait for it: send jobs with --keep, or use "fastqueue queue update --keep-finished"`}
 	}
 	return job, fmt.Errorf("wait for job %s in %s: %w", strings.Join(w.name, " "), w.queue, err)
 }

@@ -141,7 +141,7 @@ func thousands(n int64) string {
 func documentedTime(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {
-	case d%day == 0:
+	case d > day && d%day == 0:
 		return fmt.Sprintf("%d days", d/day)
 	case d%time.Hour == 0:
 		return fmt.Sprintf("%d h", d/time.Hour)

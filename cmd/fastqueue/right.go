@@ -18,7 +18,7 @@ import (
 const rightsHelp = `A right is one of these texts. Put it in quotes, because the shell replaces *:
 
   'look QUEUE'     see the settings and numbers of a queue, but no messages
-  'send QUEUE'     look, and send messages
+  'send QUEUE'     look, send messages, wait for their results, and use the sets of the queue
   'receive QUEUE'  look, and receive, delete and return messages
   'manage QUEUE'   all of the above, and create, change, purge and delete the queue
   backup           download a backup

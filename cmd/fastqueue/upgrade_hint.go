@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -29,8 +28,9 @@ func withUpgradeHint(c *cobra.Command, err error) error {
 	if exitCode(err) == exitPartly {
 		code = exitPartly
 	}
-	return exitError{fmt.Errorf("the cluster needs an upgrade, because its nodes do not know results, waiting and sets. "+
-		"Install this version on all nodes; \"fastqueue cluster status\" shows their versions. The response was: %w", err), code}
+	const advice = `the cluster needs an upgrade, because its nodes do not know results, waiting and sets. Install this version on all nodes; ` +
+		`"fastqueue cluster status" shows their versions`
+	return exitError{explainedError{err, strings.Replace(err.Error(), failed.Error(), advice, 1)}, code}
 }
 
 func isTooOld(c *cobra.Command, e *client.Error) bool {
