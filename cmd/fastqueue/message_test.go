@@ -233,7 +233,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{"schedule update nightly", "nothing to change"},
 		{"schedule nightly", "not a command"},
 		{"peek jobs 1 --state dead", "--state has no effect with IDs"},
-		{"peek jobs --state visible", "ready, delayed, leased, dead or any"},
+		{"peek jobs --state visible", "ready, delayed, leased, dead, any, done, cancelled, expired or finished"},
 		{"peek jobs --error=", "--error: the value is empty"},
 		{"peek jobs --max 0", "--max 0"},
 		{"peek jobs --min-attempts -1", "--min-attempts -1"},
