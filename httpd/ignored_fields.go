@@ -35,7 +35,8 @@ func (r *request) decode(into any) error {
 	t := structAt(reflect.TypeOf(into), "")
 	names := namesIn(r.body, t)
 	if unknown := names.unknown(); len(unknown) > 0 {
-		r.ignored, r.warning = asciiList(slices.Concat(r.tooNew, unknown)), names.warning(fieldNames(t))
+		all := slices.Concat(r.tooNew, unknown)
+		r.ignored, r.warning = asciiList(all[:min(len(all), maxIgnoredFields)]), names.warning(fieldNames(t))
 	}
 	return decodeError(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
 }
@@ -45,7 +46,7 @@ func (r *request) decode(into any) error {
 func ignoring(h handler, fields ...string) handler {
 	return func(s *Server, ctx context.Context, r *request) (any, error) {
 		value, err := h(s, ctx, r)
-		if e, ok := errors.AsType[*fsm.Error](err); !ok || e.Code != fsm.CodeUpgradeUnfinished || e.Unknown {
+		if !s.mayBeTooNew(err) {
 			return value, err
 		}
 		var members map[string]jsontext.Value
@@ -54,16 +55,26 @@ func ignoring(h handler, fields ...string) handler {
 		}
 		for _, name := range slices.Sorted(maps.Keys(members)) {
 			if slices.ContainsFunc(fields, func(f string) bool { return folded(f) == folded(name) }) {
-				r.tooNew = append(r.tooNew, name)
+				r.tooNew = appendName(r.tooNew, clip(name))
 				delete(members, name)
 			}
 		}
 		if r.tooNew == nil {
 			return value, err
 		}
-		r.body, r.ignored = encoded(members), asciiList(r.tooNew)
+		r.body, r.ignored, r.warning = encoded(members), asciiList(r.tooNew), ""
 		return h(s, ctx, r)
 	}
+}
+
+// mayBeTooNew reports whether a request had no effect, and older nodes might have accepted it. They also ignore a new field with an invalid
+// value. A node that is catching up does not know the level.
+func (s *Server) mayBeTooNew(err error) bool {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok || e.Unknown {
+		return false
+	}
+	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.node.Level() < fsm.ResultsLevel && len(s.node.Ready()) == 0
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

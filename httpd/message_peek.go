@@ -111,7 +111,7 @@ type peekedMessage struct {
 	Until      *timestamp `json:"Until,omitempty"`
 	Worker     string     `json:"Worker,omitempty"`
 	Renewed    *timestamp `json:"Renewed,omitempty"`
-	Sent       timestamp  `json:"Sent"`
+	Sent       *timestamp `json:"Sent,omitempty"` // nil: it has died, and its content has left the dead-letter queue
 	Attempts   uint32     `json:"Attempts"`
 	Priority   int32      `json:"Priority"`
 	Group      string     `json:"MessageGroupId,omitempty"`
@@ -217,7 +217,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 		ID: fsm.MessageID(m.GetNumber()), Body: content.GetBody(), Attributes: content.GetAttributes(),
 		State: stateName(m.GetState()), Since: timestampOf(m.GetSinceMs()), Until: timestampOrNull(m.GetUntilMs()),
 		Worker: m.GetWorker(), Renewed: timestampOrNull(m.GetRenewedMs()),
-		Sent: timestampOf(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
+		Sent: timestampOrNull(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
 		Priority: m.GetMessage().GetPriority(), Group: m.GetMessage().GetGroup(), Key: m.GetMessage().GetKey(), Failures: failures, Source: m.GetSource(),
 		Keep: m.GetKeepS(), Set: m.GetMessage().GetSet(), Progress: m.GetProgress(), Received: timestampOrNull(m.GetReceivedMs()),
 		Finished: finished, Result: m.GetResult(), Queue: m.GetQueue(),
@@ -231,11 +231,13 @@ func peekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Message: m.GetMessage(), Source: m.GetSource()})
 		if m.GetKeepS() > 0 || m.GetProgress() != "" || m.GetMessage().GetSet() != "" {
 			text += escapedBytes(m.GetProgress()) + escapedBytes(m.GetResult()) + escapedBytes(m.GetWorker()) + 2*keepOverhead + maxResultBytes
+			memory += int64(len(m.GetResult()))
 		}
 		for _, f := range m.GetFailures() {
 			text += escapedBytes(f.GetWorker()) + escapedBytes(f.GetError()) + maxResultBytes
 		}
 	}
-	contents, memory := jsonSize(received, nil)
-	return text + contents, text + memory
+	text += text / 4 // for the encoder, as in jsonSize
+	contents, forContents := jsonSize(received, nil)
+	return text + contents, text + memory + forContents
 }
