@@ -83,6 +83,7 @@ func (h *hostileAPI) renew(t *testing.T) {
 	h.must("POST", "/v1/queues", `{"name":"q","max_length":20,"visibility_timeout":1}`)
 	h.must("POST", "/v1/queue/q", testSend)
 	h.must("POST", "/v1/auth/api-keys", `{"name":"k"}`)
+	h.must("POST", "/v1/sets", `{"name":"q","queue":"q","message":{"MessageBody":"x"}}`)
 }
 
 // allowance is how much memory a request may allocate in addition to its own size.
@@ -194,6 +195,12 @@ func hostileBodies() []string {
 		`{"username":"admin","old_password":"","new_password":"\u0000\u0000\u0000\u0000\u0000\u0000\u0000\u0000"}`,
 		`{"refresh_token":"..\n"}`, `{"refresh_token":"eyJhbGciOiJub25lIn0.e30."}`,
 		`{"name":"k","expires_in_days":4294967297}`, `{"name":"\u2028"}`, `{"can":["admin\u0000"]}`, `{"can":["look *"]}`, `{"name":"n1/../n2"}`,
+		`{"Action":"SendMessage","MessageBody":"x","KeepSeconds":4294967297,"Set":"q"}`, `{"Action":"SendMessage","MessageBody":"x","KeepSeconds":1,"Set":"q"}`,
+		`{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageBody":"x","Set":"q\"}"},{"Id":"2","MessageBody":"x","Set":null}]}`,
+		`{"Action":"DeleteMessage","ReceiptHandle":"x","Result":"\ud800"}`, `{"Action":"DeleteMessageBatch","Entries":[{"Id":"1","MessageId":"1","Result":"\u0000"}]}`,
+		`{"Action":"ChangeMessageVisibility","ReceiptHandle":"x","VisibilityTimeout":1,"Progress":"\u001b[2J"}`,
+		`{"Action":"PeekMessage","MessageDeduplicationId":"k","WaitFor":"key","WaitTimeSeconds":1e1}`, `{"Action":"PeekMessage","Filter":{"State":"finished","Set":"\u0000"}}`,
+		`{"name":"s","queue":"q","message":{"MessageBody":"x","KeepSeconds":1,"MessageAttributes":{"fastqueue.set":""}}}`, `{"keep_finished":1,"max_finished":0}`,
 	}
 	return bodies
 }
@@ -235,6 +242,7 @@ func FuzzTarget(f *testing.F) {
 		"/v1/queues?consistency=stale&consistency=", "/v1/queues?;", "/v1/queues?prefix=%00", "/v1/queues?prefix=..", "/v1/queues?tag=%ff", "/v1/queues?tag===", "/v1/queues?details=true&tag=a%3Db&prefix=q",
 		"/v1/queues/q/groups?after=%0a&limit=1", "/v1/queues/%2e/groups", "/v1/queues?a=%zz", "/v1/queues/q?consistency=linearizable", "/v1/queues/%71",
 		"/v1/auth/api-keys?username=%00&limit=1000", "/v1/auth/api-keys/18446744073709551616", "/v1/auth/api-keys/-1", "/v1/auth/users?limit=1", "/v1/auth/users/a%0ab",
+		"/v1/sets?limit=1&after=%ff", "/v1/sets/q?wait=256", "/v1/sets/q?wait=1&consistency=stale", "/v1/sets/q?cancel=true", "/v1/sets/%22/seal", "/v1/sets/q/seal",
 		"/v1/cluster/members/%2e%2e", "/v1/cluster/join-tokens/%0d%0aX:1", "/v1/cluster", "/metrics?queue=*", "/metrics?queue=[", "/metrics?queue=" + strings.Repeat("*", 200) + "b",
 		"/metrics?queue=a&queue=%ff", "//v1//queues", "/v1/../v1/queues", "/V1/QUEUES", "/v1/queues/", "http://other/v1/queues", "*", "/livez?x=1", "/openapi.json", "/docs", "/readyz",
 	} {

@@ -24,7 +24,8 @@ info:
     Every response has the header `X-Request-Id`. It identifies the request in the logs of the nodes.
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
-    separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt` and `sqs` must match exactly.
+    separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
+    `Result` and `sqs` must match exactly.
     Every path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
@@ -39,6 +40,8 @@ tags:
     description: Watch and control requests that return or delete many messages.
   - name: Schedules
     description: Send messages at planned times.
+  - name: Sets
+    description: Count jobs, and send a message when all of them have ended.
   - name: Cluster
     description: Show and manage the nodes of the cluster.
   - name: Node
@@ -544,12 +547,15 @@ paths:
                 deduplication_window: 300
                 deduplicate_content: false
                 deduplicate_per_group: false
+                keep_finished: 0
+                max_finished: 1000000
                 tags: {team: payments}
                 sqs_attributes: {}
                 ready: 1
                 leased: 1
                 delayed: 1
                 dead: 0
+                finished: 0
                 oldest_message_age: 7
                 created: '2026-11-22T22:10:17Z'
                 modified: '2026-11-22T22:10:17Z'
@@ -599,7 +605,7 @@ paths:
       operationId: purgeQueue
       tags: [Queues]
       summary: Delete all messages of a queue
-      description: Deletes the messages in all states. The queue keeps its settings.
+      description: Deletes the messages in all states, and the finished jobs. The queue keeps its settings.
       parameters:
         - $ref: '#/components/parameters/QueueName'
       responses:
@@ -1000,6 +1006,155 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/sets:
+    post:
+      operationId: createSet
+      tags: [Sets]
+      summary: Create a set
+      description: |
+        A set counts the jobs that are sent with its name in `Set`. When it is sealed and no member is open, it sends its
+        `message` to its `queue` exactly once. The right `send` on that queue allows all requests for the set. A set expires
+        if it gets neither a member nor its seal for a day.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewSet'}
+            example: {name: import-17, queue: imports.finish, message: {MessageBody: '17'}}
+      responses:
+        '201':
+          description: The new set.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Set'}
+              example: &set
+                name: import-17
+                queue: imports.finish
+                status: sealed
+                sealed: true
+                total: 500
+                open: 88
+                done: 409
+                dead: 2
+                cancelled: 1
+                expired: 0
+                has_message: true
+                created: '2026-11-22T22:10:17Z'
+                created_by: ada
+                ended: null
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `set_exists`: There is already a set with this name. It may have ended.
+            - `limit_reached`: The cluster has 100,000 sets that have not ended.
+            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+    get:
+      operationId: listSets
+      tags: [Sets]
+      summary: List sets
+      description: Sets stay for 7 days after their end, unless new ones need their place.
+      parameters:
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        '200':
+          description: The sets to whose queues you may send, sorted by name.
+          headers: {Link: {$ref: '#/components/headers/Link'}}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Sets'}
+              example: {sets: [*set]}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/sets/{name}:
+    parameters:
+      - $ref: '#/components/parameters/SetName'
+    get:
+      operationId: getSet
+      tags: [Sets]
+      summary: Show a set, or wait for its end
+      parameters:
+        - $ref: '#/components/parameters/Consistency'
+        - name: wait
+          in: query
+          description: Seconds to wait until the set has ended or expired. Not with `consistency=stale`.
+          schema: {type: integer, minimum: 0, maximum: 20, default: 0}
+      responses:
+        '200':
+          description: The set. After a wait, `ended` is `null` if the time was too short.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Set'}
+              example: *set
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/SetNotFound'}
+        '409':
+          description: |
+            - `limit_reached`: The cluster has 100,000 waits for jobs and sets.
+            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteSet
+      tags: [Sets]
+      summary: Delete a set
+      description: The set then never sends its message. Its members still run, unless you cancel them.
+      parameters:
+        - name: cancel
+          in: query
+          description: With `true`, a task in each queue cancels the open members. You need the right `manage` on these queues.
+          schema: {type: string, enum: ['true', 'false'], default: 'false'}
+      responses:
+        '200':
+          description: The set as it was.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Set'}
+              example: *set
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/SetNotFound'}
+        '409':
+          description: |
+            - `task_running`: A queue with open members has a task that has not ended. The set stays.
+            - `limit_reached`: The cluster has too many tasks that have not ended. The set stays.
+            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/sets/{name}/seal:
+    parameters:
+      - $ref: '#/components/parameters/SetName'
+    post:
+      operationId: sealSet
+      tags: [Sets]
+      summary: Seal a set
+      description: From now on, only follow-up jobs of its members can join the set. A second seal changes nothing.
+      responses:
+        '200':
+          description: The set. It has ended if no member was open.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Set'}
+              example: *set
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/SetNotFound'}
+        '409':
+          description: |
+            - `set_expired`: The set got neither a member nor its seal for a day.
+            - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/queue/{name}:
     post:
       operationId: act
@@ -1017,7 +1172,8 @@ paths:
         - `ReturnMessage` returns a received message whose work is not done. With an `Error`, the attempt counts as
           failed: the message is delayed, or *dead* after `max_attempts`.
         - `ChangeMessageVisibility` extends the lease of a message.
-        - `PeekMessage` shows messages without receiving them, also those that are leased, delayed or dead.
+        - `PeekMessage` shows messages without receiving them, also those that are leased, delayed, dead or finished. It can
+          wait for the end of a job.
         - `SendMessageBatch`, `DeleteMessageBatch`, `ReturnMessageBatch` and `ChangeMessageVisibilityBatch` do the same
           for up to 1,000 messages.
 
@@ -1118,12 +1274,15 @@ paths:
                   Filter: {State: dead, Error: smtp_timeout}
       # The schema of the response to each action, and the error codes that not every action has.
       x-actions:
-        SendMessage: {response: SentMessage, codes: [disk_low, idempotency_key_reused, message_too_long, queue_full]}
+        SendMessage:
+          response: SentMessage
+          codes: [disk_low, idempotency_key_reused, message_too_long, queue_full, set_expired, set_not_found, set_sealed]
         ReceiveMessage: {response: ReceivedMessages, codes: [limit_reached]}
         DeleteMessage:
           response: DeletedMessage
           codes:
-            [idempotency_key_reused, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded, task_running]
+            [idempotency_key_reused, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded, set_sealed,
+             task_running]
         ChangeMessageVisibility: {response: Confirmation, codes: [message_not_found, message_not_leased, receipt_superseded]}
         SendMessageBatch: {response: BatchResult, codes: [disk_low, idempotency_key_reused, message_too_long]}
         DeleteMessageBatch: {response: BatchResult, codes: []}
@@ -1132,7 +1291,7 @@ paths:
           response: ReturnedMessage
           codes: [busy, key_taken, limit_reached, message_not_found, queue_full, receipt_superseded, task_running]
         ReturnMessageBatch: {response: BatchResult, codes: []}
-        PeekMessage: {response: PeekedMessages, codes: [message_not_found]}
+        PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
       responses:
         '200':
           description: The action is done. A batch can succeed in part, so check its `Failed` entries.
@@ -1201,7 +1360,7 @@ paths:
               example: {TaskId: '41'}
         '400':
           description: |
-            - `invalid`: A field is missing or has an invalid value. `detail` names the field.
+            - `invalid`: A field is missing or has an invalid value, and `detail` names it. Or the job to wait for is not kept.
             - `invalid_json`: The body is not a valid JSON object.
             - `message_too_long`: The messages of the request have more than 1 MiB.
             - `body_unreadable`: The connection broke before the body was complete.
@@ -1214,6 +1373,7 @@ paths:
             - `message_not_found`: The message is deleted, or it belongs to another queue.
             - `receipt_superseded`: Another consumer has received the message, it was returned by its ID, or it is in the
               dead-letter queue. Only the newest receipt handle is valid.
+            - `set_not_found`: There is no set with the name in `Set`.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '409':
           description: |
@@ -1221,7 +1381,10 @@ paths:
             - `message_not_leased`: The message was returned or is dead. Receive the message again.
             - `key_taken`: Another message has taken the `MessageDeduplicationId` of the message to return. It stays as it is.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
-            - `limit_reached`: The cluster has 100,000 long polls, or 1,000 tasks that have not ended.
+            - `set_sealed`: The `Set` is sealed, so only follow-up jobs of its members can join it.
+            - `set_expired`: The `Set` got neither a member nor its seal for a day.
+            - `limit_reached`: The cluster has 100,000 long polls, 100,000 waits, or 1,000 tasks that have not ended.
+            - `upgrade_unfinished`: This feature starts one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '429':
           description: |
@@ -1620,6 +1783,13 @@ components:
       description: The name of the queue.
       schema: {type: string}
       example: jobs
+    SetName:
+      name: name
+      in: path
+      required: true
+      description: The name of the set.
+      schema: {type: string}
+      example: import-17
     Limit:
       name: limit
       in: query
@@ -1681,6 +1851,10 @@ components:
     ScheduleNotFound:
       description: |
         - `schedule_not_found`: There is no schedule with this name.
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+    SetNotFound:
+      description: |
+        - `set_not_found`: There is no set with this name.
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     TaskNotFound:
       description: |
@@ -1827,7 +2001,7 @@ components:
       description: |
         What a user or an API key can do. A pattern is the name of a queue, or the start of names followed by `*`.
         - `look PATTERN`: See the settings and numbers of queues.
-        - `send PATTERN`: Look, send messages, and cancel them by `MessageDeduplicationId`.
+        - `send PATTERN`: Look, send messages, cancel them by `MessageDeduplicationId`, read your own ones, and use sets.
         - `receive PATTERN`: Look, read messages, and receive and delete them.
         - `manage PATTERN`: All of the above. Create, change, purge and delete queues, and change any of their messages.
         - `backup`: Download a backup.
@@ -2032,6 +2206,8 @@ components:
         deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
         deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
         deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
+        keep_finished: {$ref: '#/components/schemas/KeepFinished'}
+        max_finished: {$ref: '#/components/schemas/MaxFinished'}
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         fifo:
@@ -2059,6 +2235,8 @@ components:
         deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
         deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
         deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
+        keep_finished: {$ref: '#/components/schemas/KeepFinished'}
+        max_finished: {$ref: '#/components/schemas/MaxFinished'}
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         remove_tags:
@@ -2156,6 +2334,17 @@ components:
       type: boolean
       description: |
         With `true`, each group has its own deduplication IDs. Only for FIFO queues. The default is `false`.
+    KeepFinished:
+      type: integer
+      minimum: 0
+      maximum: 2592000
+      description: |
+        Seconds for which a job without its own `KeepSeconds` stays when it is done, cancelled or expired. The default is 0.
+    MaxFinished:
+      type: integer
+      minimum: 1
+      maximum: 100000000
+      description: Above this number of finished jobs, the oldest ones are deleted. The default is 1,000,000.
     Tags:
       type: object
       maxProperties: 50
@@ -2250,8 +2439,8 @@ components:
       required:
         [name, message_count, max_length, visibility_timeout, max_attempts, retry_delay, max_retry_delay,
          dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased, max_leased_per_group,
-         max_per_second, fifo, deduplication_window, deduplicate_content, deduplicate_per_group, tags, sqs_attributes,
-         ready, leased, delayed, dead, oldest_message_age, created, modified]
+         max_per_second, fifo, deduplication_window, deduplicate_content, deduplicate_per_group, keep_finished,
+         max_finished, tags, sqs_attributes, ready, leased, delayed, dead, finished, oldest_message_age, created, modified]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -2273,12 +2462,15 @@ components:
         deduplication_window: {type: integer, description: Seconds for which a deduplication ID is taken. 0 means while the message exists.}
         deduplicate_content: {type: boolean, description: Whether a hash of the body is the ID of messages without one.}
         deduplicate_per_group: {type: boolean, description: Whether each group has its own deduplication IDs.}
+        keep_finished: {type: integer, description: Seconds for which finished jobs stay.}
+        max_finished: {type: integer, description: The maximum number of finished jobs.}
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
         delayed: {type: integer, description: Messages whose delay has not passed.}
         dead: {type: integer, description: Messages that have failed and get no more attempts.}
+        finished: {type: integer, description: 'Kept jobs that are done, cancelled or expired. They are not in `message_count`.'}
         oldest_message_age: {type: integer, description: 'The age in seconds of the oldest ready message, or 0 if there is none.'}
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
@@ -2296,6 +2488,8 @@ components:
         Priority: {$ref: '#/components/schemas/Priority'}
         MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
+        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+        Set: {$ref: '#/components/schemas/SetName'}
     MessageBody:
       type: string
       minLength: 1
@@ -2344,6 +2538,27 @@ components:
       description: |
         Names the job. While the name is taken, another send with the same name stores nothing and returns the first message.
         Up to 128 bytes of printable UTF-8.
+    KeepSeconds:
+      type: integer
+      minimum: 0
+      maximum: 2592000
+      description: |
+        Seconds for which the job stays with its result when it is finished, up to 30 days. You can wait only for a job that is
+        kept. The default is `keep_finished` of the queue.
+    SetName:
+      type: string
+      pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
+      description: The name of a set, with the same characters as that of a queue.
+    Result:
+      type: string
+      maxLength: 262144
+      description: |
+        What the job has returned, in up to 256 KiB of UTF-8. Only with `ReceiptHandle`. It is dropped if the job is not kept.
+        The results of a batch can have 1 MiB together.
+    Progress:
+      type: string
+      maxLength: 1024
+      description: A text of up to 1 KiB that `PeekMessage` shows during this attempt. Without it, the previous text stays.
     TypedAttribute:
       type: object
       additionalProperties: false
@@ -2386,12 +2601,12 @@ components:
         Worker: {type: string, maxLength: 128, description: 'The name of the worker, which failures show.'}
         SystemAttributeNames:
           type: array
-          maxItems: 10
+          maxItems: 12
           description: The system attributes to return with each message.
           items:
             type: string
             enum: [All, ApproximateReceiveCount, ApproximateFirstReceiveTimestamp, SentTimestamp, DeadLetterQueueSource,
-              MessageGroupId, MessageDeduplicationId, Priority, SequenceNumber, SenderId]
+              MessageGroupId, MessageDeduplicationId, Priority, SequenceNumber, SenderId, KeepSeconds, Set]
         DeleteReceiptHandles:
           type: array
           maxItems: 1000
@@ -2420,7 +2635,7 @@ components:
         ReceiptHandle: {type: string, description: Use it to delete the message or to extend its lease.}
         SystemAttributes:
           type: object
-          description: The requested system attributes. Times are in milliseconds since 1970.
+          description: The requested system attributes. Times are in milliseconds since 1970. Only kept jobs have `KeepSeconds`.
           additionalProperties: {type: string}
     DeleteResult:
       type: object
@@ -2445,6 +2660,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Result: {$ref: '#/components/schemas/Result'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -2466,6 +2682,8 @@ components:
         Priority: {$ref: '#/components/schemas/Priority'}
         MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
+        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+        Set: {$ref: '#/components/schemas/SetName'}
     DeletedMessage:
       type: object
       required: [message]
@@ -2515,6 +2733,7 @@ components:
         Action: {type: string, enum: [ChangeMessageVisibility]}
         ReceiptHandle: {$ref: '#/components/schemas/ReceiptHandle'}
         VisibilityTimeout: {$ref: '#/components/schemas/VisibilityTimeout'}
+        Progress: {$ref: '#/components/schemas/Progress'}
     VisibilityTimeout:
       type: integer
       minimum: 0
@@ -2600,6 +2819,8 @@ components:
         Priority: {$ref: '#/components/schemas/Priority'}
         MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
+        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+        Set: {$ref: '#/components/schemas/SetName'}
     EntryID:
       type: string
       minLength: 1
@@ -2624,6 +2845,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Result: {$ref: '#/components/schemas/Result'}
     ChangeMessageVisibilityBatch:
       type: object
       additionalProperties: false
@@ -2639,6 +2861,7 @@ components:
         Id: {$ref: '#/components/schemas/EntryID'}
         ReceiptHandle: {$ref: '#/components/schemas/ReceiptHandle'}
         VisibilityTimeout: {$ref: '#/components/schemas/VisibilityTimeout'}
+        Progress: {$ref: '#/components/schemas/Progress'}
     ReturnMessageBatch:
       type: object
       additionalProperties: false
@@ -2677,15 +2900,27 @@ components:
         MessageId: {type: string, description: The ID of the only message to return.}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        WaitTimeSeconds:
+          type: integer
+          description: |
+            For one message, from 0 to 20: how long to wait until the job is finished or dead. The response then has the job in
+            its current state. The job must be kept.
+        WaitFor:
+          type: string
+          description: |
+            For one message: `end`, which is the default, or `key` to wait until a message has the `MessageDeduplicationId`.
         MaxNumberOfMessages: {type: integer, minimum: 1, maximum: 1000, default: 100}
         After: {type: string, description: The `Next` of the previous response.}
     MessageFilter:
       type: object
       additionalProperties: false
       minProperties: 1
-      description: 'Conditions that a message must meet. `{"State": "any"}` selects all messages.'
+      description: 'Conditions that a message must meet. `{"State": "any"}` selects all messages that are not finished.'
       properties:
-        State: {type: string, enum: [ready, delayed, leased, dead, any]}
+        State:
+          type: string
+          enum: [ready, delayed, leased, dead, done, cancelled, expired, finished, any]
+          description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and cannot be returned.'
         MessageGroupId: {type: string, minLength: 1, description: The group of the message.}
         Worker: {type: string, minLength: 1, description: The worker that received the message last.}
         Error: {type: string, minLength: 1, description: The beginning of the newest error.}
@@ -2693,6 +2928,7 @@ components:
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647}
         SentBefore: {type: string, format: date-time}
+        Set: {type: string, minLength: 1, description: The set that the job has joined.}
     StartedTask:
       type: object
       required: [TaskId]
@@ -2761,7 +2997,7 @@ components:
           type: array
           description: |
             At most 1 MiB of messages. Dead messages come first, from newest to oldest. Then come leased and delayed ones
-            by the end of the lease or delay, and ready ones in the order of delivery.
+            by the end of the lease or delay, and ready ones in the order of delivery. Finished jobs come from newest to oldest.
           items: {$ref: '#/components/schemas/PeekedMessage'}
         Next:
           type: string
@@ -2770,17 +3006,22 @@ components:
             `Messages` can be empty.
     PeekedMessage:
       type: object
-      required: [MessageId, Body, Attributes, State, Since, Sent, Attempts, Priority, Failures]
+      required: [MessageId, Body, Attributes, State, Since, Attempts, Priority, Failures]
       properties:
         MessageId: {type: string}
         Body: {type: string}
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
-        State: {type: string, enum: [ready, delayed, leased, dead]}
+        State: {type: string, enum: [ready, delayed, leased, dead, done, cancelled, expired]}
         Since: {type: string, format: date-time, description: When the message entered its state.}
-        Until: {type: string, format: date-time, description: 'When the lease or the delay expires.'}
-        Worker: {type: string, description: 'The worker that holds the lease, if it has given its name.'}
+        Until: {type: string, format: date-time, description: 'When the lease or the delay expires, or a finished job is deleted.'}
+        Worker: {type: string, description: 'The worker that holds the lease or has finished the job, if it has given its name.'}
         Renewed: {type: string, format: date-time, description: 'When the lease was last extended.'}
-        Sent: {type: string, format: date-time}
+        Sent:
+          type: string
+          format: date-time
+          description: |
+            It is missing only if a kept job has died and is no longer in the dead-letter queue that `Queue` names. `Body` and
+            `Attributes` are then empty.
         Attempts: {type: integer, description: 'Without those that were returned without an error.'}
         Priority: {type: integer, description: 'From -9 to 9. Higher ones come first.'}
         MessageGroupId: {type: string, description: 'The group of the message, if it has one.'}
@@ -2790,6 +3031,13 @@ components:
           description: The last 10 failed attempts, from oldest to newest.
           items: {$ref: '#/components/schemas/Failure'}
         DeadLetterQueueSource: {type: string, description: 'The queue in which the message died, if it has moved here.'}
+        KeepSeconds: {type: integer, description: 'How long the job stays when it is finished, if it is kept.'}
+        Set: {type: string, description: 'The set that the job has joined, if any.'}
+        Progress: {type: string, description: What the worker of a leased job has reported last.}
+        Received: {type: string, format: date-time, description: The start of the last attempt of a finished job.}
+        Finished: {type: string, format: date-time, description: 'When the job was done, cancelled or expired.'}
+        Result: {type: string, description: 'What the worker has stored with a job that is done, if anything.'}
+        Queue: {type: string, description: 'The queue to which a kept job has moved, if any.'}
     Failure:
       type: object
       required: [Received, Failed, Until, Worker, Error]
@@ -2987,6 +3235,7 @@ components:
         Priority: {$ref: '#/components/schemas/Priority'}
         MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
+        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
     Schedules:
       type: object
       required: [schedules]
@@ -3010,3 +3259,44 @@ components:
           description: Only if the last message was skipped. It is the ID of the message that had its `MessageDeduplicationId`.
         created: {type: string, format: date-time}
         created_by: {type: string, description: The user or API key that created the schedule.}
+
+    NewSet:
+      type: object
+      additionalProperties: false
+      required: [name, queue]
+      description: |
+        Without a `message`, the set only counts. The message has no `MessageDeduplicationId` and up to 9 attributes. It gets
+        the attribute `fastqueue.set`, a JSON object with `name`, `total`, `done`, `dead`, `cancelled` and `expired`.
+      properties:
+        name: {$ref: '#/components/schemas/SetName'}
+        queue: {$ref: '#/components/schemas/QueueName'}
+        message: {$ref: '#/components/schemas/ScheduledMessage'}
+    Sets:
+      type: object
+      required: [sets]
+      properties:
+        sets: {type: array, items: {$ref: '#/components/schemas/Set'}}
+    Set:
+      type: object
+      required: [name, queue, status, sealed, total, open, done, dead, cancelled, expired, has_message, created, created_by, ended]
+      properties:
+        name: {type: string}
+        queue: {type: string, description: The queue that gets the message of the set.}
+        status:
+          type: string
+          enum: [open, sealed, ended, expired]
+          description: A set has `ended` when it has sent its message. One that has `expired` was never sealed, and sends nothing.
+        sealed: {type: boolean}
+        total: {type: integer, format: int64, description: All members. It is the sum of the next five numbers.}
+        open: {type: integer, format: int64, description: 'Members that are delayed, ready or leased.'}
+        done: {type: integer, format: int64, description: Members that their workers have deleted.}
+        dead: {type: integer, format: int64, description: Members that have died.}
+        cancelled: {type: integer, format: int64, description: 'Members that were deleted by ID, key or task, or with their queue or its purge.'}
+        expired: {type: integer, format: int64, description: Members that the `retention` of their queue has deleted.}
+        has_message: {type: boolean, description: Whether the set sends a message at its end.}
+        message_id: {type: string, description: The ID of the message that the set has sent.}
+        error: {type: string, description: 'Why the set cannot send its message, for example because the queue is full. It tries again.'}
+        created: {type: string, format: date-time}
+        created_by: {type: string, description: The user or API key that created the set.}
+        ended: {type: string, format: date-time, nullable: true, description: 'When the set ended or expired, or `null`.'}
+        tasks: {type: array, items: {type: string}, description: 'After a delete with `cancel`: the IDs of the tasks.'}

@@ -20,7 +20,7 @@ var requestTypes = map[string]any{
 	"ChangeMessageVisibilityBatch": visibilityBatch{}, "VisibilityEntry": visibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
 	"TaskChange": taskChange{}, "PeekMessage": peekRequest{}, "MessageFilter": messageFilter{},
 	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": messageFields{}, "FollowUp": followUp{},
-	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": returnBatch{}, "ReturnEntry": returnEntry{},
+	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": returnBatch{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
@@ -32,7 +32,7 @@ var responseTypes = map[string]any{
 	"BatchFailure": batchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
-	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{},
+	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},

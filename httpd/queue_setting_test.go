@@ -13,10 +13,12 @@ import (
 func TestSettingsAreStored(t *testing.T) {
 	const first = `"max_attempts":3,"retry_delay":4,"max_retry_delay":5,"dead_letter_queue":"d","delay":6,"retention":60,"wait_time":7,` +
 		`"max_message_bytes":1024,"paused":true,"max_leased":8,"max_leased_per_group":9,"max_per_second":10,"fifo":true,` +
-		`"deduplication_window":11,"deduplicate_content":true,"deduplicate_per_group":true,"tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
+		`"deduplication_window":11,"deduplicate_content":true,"deduplicate_per_group":true,"keep_finished":12,"max_finished":13,` +
+		`"tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
 	const changed = `"max_attempts":0,"retry_delay":0,"max_retry_delay":0,"dead_letter_queue":"","delay":0,"retention":0,"wait_time":0,` +
 		`"max_message_bytes":1048576,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,"fifo":true,` +
-		`"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"tags":{"b":"2","c":"3"},"sqs_attributes":{}`
+		`"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,` +
+		`"tags":{"b":"2","c":"3"},"sqs_attributes":{}`
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q",`+first+`}`)
 	if r := a.must("GET", "/v1/queues/q", ""); !strings.Contains(r.body, first) {

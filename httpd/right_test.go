@@ -78,11 +78,19 @@ var permissions = []permission{
 	{"DELETE /v1/schedules/:name", "manage q", "", canceled},
 	{"POST /v1/schedules/:name/run", "manage q", "", hidden},
 
+	{"POST /v1/sets", "send q", `{"name":"new","queue":"q"}`, created},
+	{"GET /v1/sets", "send q", "", known},
+	{"GET /v1/sets/:name", "send q", "", allowed},
+	{"DELETE /v1/sets/:name", "send q", "", allowed},
+	{"POST /v1/sets/:name/seal", "send q", "", allowed},
+
 	{"SendMessage", "send q", `"MessageBody":"a"`, allowed},
+	{"SendMessage", "send q", `"MessageBody":"a","KeepSeconds":60,"Set":"q"`, allowed},
 	{"SendMessageBatch", "send q", `"Entries":[{"Id":"a","MessageBody":"a"}]`, allowed},
 	{"ReceiveMessage", "receive q", `"MaxNumberOfMessages":1`, allowed},
 	{"ReceiveMessage", "receive q", `"DeleteReceiptHandles":["{handle}"]`, allowed},
 	{"DeleteMessage", "receive q", message, allowed},
+	{"DeleteMessage", "receive q", message + `,"Result":"a"`, allowed},
 	{"DeleteMessage", "manage q", `"MessageId":"{id}"`, allowed},
 	{"DeleteMessage", "send q", `"MessageDeduplicationId":"k"`, allowed},
 	{"DeleteMessage", "manage p", `"Filter":{"State":"any"}`, accepted},
@@ -96,6 +104,7 @@ var permissions = []permission{
 	{"ReturnMessageBatch", "receive q", `"Entries":[{"Id":"a",` + message + `}]`, allowed},
 	{"PeekMessage", "receive q", `"MessageId":"{id}"`, allowed},
 	{"PeekMessage", "receive q", `"MessageDeduplicationId":"k"`, allowed},
+	{"PeekMessage", "receive q", `"Filter":{"State":"finished"}`, allowed},
 
 	{"GET /v1/stream", "", "", statuses{401, 401, 401, 401, 426, 426, 426}}, // each operation checks its right
 	{"GET /v1/history", "", "", known},
@@ -174,8 +183,8 @@ const bobsPassword = "correct horse"
 // bobsHash is created only once, because that takes long.
 var bobsHash = sync.OnceValues(func() (string, error) { return auth.NewHasher().Hash(context.Background(), netip.Addr{}, bobsPassword) })
 
-// newPermissionAPI returns a closed node with the user bob (ID 2), an API key (3), the queues q (4) and p (5), a task (6)
-// and a schedule (q) of q, a join token and a received message with the deduplication key k in q.
+// newPermissionAPI returns a closed node with the user bob (ID 2), an API key (3), the queues q (4) and p (5), a task (6),
+// a schedule (q) and a set (q) of q, a join token and a received message with the deduplication key k in q.
 func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
 	t.Helper()
 	a := newStateAPI(t)
@@ -196,6 +205,7 @@ func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
 		t.Fatalf("the task has the ID %s", task)
 	}
 	a.must("POST", "/v1/schedules", `{"name":"q","cron":"0 0 * * *","queue":"q","message":{"MessageBody":"a"}}`)
+	a.must("POST", "/v1/sets", `{"name":"q","queue":"q"}`)
 	id := a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"a","MessageDeduplicationId":"k"}`).text("MessageId")
 	received := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
 	family := a.propose(&fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: &fsmpb.Principal{User: 2, Version: 1}}}}).GetFamily()

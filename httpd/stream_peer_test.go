@@ -29,6 +29,7 @@ type peerResult struct {
 	Number    int
 	MessageID string `json:"MessageId"`
 	Lost      []int
+	Messages  []any
 	Error     struct {
 		Status                int
 		Code, Outcome, Detail string
@@ -36,8 +37,9 @@ type peerResult struct {
 }
 
 type peerJob struct {
-	ReceiptHandle  string
-	Confirm, Alone bool
+	ReceiptHandle    string
+	Confirm, Alone   bool
+	SystemAttributes map[string]string
 }
 
 // dial opens a stream as the admin.

@@ -28,11 +28,7 @@ const (
 
 // TestStream talks to a real node through raw WebSockets. Each subtest has its own server and queue.
 func TestStream(t *testing.T) {
-	node, token := startRealNode(t), ""
-	for _, test := range []struct {
-		name string
-		run  func(*rig)
-	}{
+	runOnRealNode(t, []rigTest{
 		{"frames of the document", (*rig).documentedFrames}, // first, because it shows the ID of the first message
 		{"handshakes", (*rig).handshakes},
 		{"HTTPS", (*rig).https},
@@ -65,7 +61,17 @@ func TestStream(t *testing.T) {
 		{"close", (*rig).closeWithOpenWrites},
 		{"close without patience", (*rig).closeWithoutPatience},
 		{"panic", (*rig).panics},
-	} {
+	})
+}
+
+type rigTest struct {
+	name string
+	run  func(*rig)
+}
+
+func runOnRealNode(t *testing.T, tests []rigTest) {
+	node, token := startRealNode(t), ""
+	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			r := &rig{api: &api{t: t, token: token, undocumented: true}, t: t, node: &hinderedNode{Node: node}}
 			r.serve(Config{})
