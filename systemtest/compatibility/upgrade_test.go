@@ -28,7 +28,7 @@ func TestSystemRollingUpgrade(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
 			o := load.Everything()
-			o.Scenarios = 0 // they use features that the release lacks
+			o.Scenarios, o.Streams, o.Subscribers = 0, false, 0 // they use features that the release lacks
 			// raft-wal serves compacted entries until their whole segment is deleted.
 			u := startUpgrade(t, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
 			u.run(u.sendSnapshot)
