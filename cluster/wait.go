@@ -14,6 +14,8 @@ import (
 
 // wait is Read for a query with a wait time. It continues with the next leader, and ends early if this node is stopping.
 func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	ctx, end := context.WithCancel(ctx) // a separate context identifies this wait on the leader
+	defer end()
 	until := time.Now().Add(time.Duration(q.WaitMs) * time.Millisecond)
 	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey {
 		var err error

@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// Free bytes of testDisks, whose reserve is 5 GiB. tight is below half of it.
+const (
+	justLow = 4 << 30
+	veryLow = 3 << 30
+)
+
+// finishJobs cancels jobs in the queue "q", and returns them from oldest to newest.
+func (c *virtualCluster) finishJobs(count int) (jobs []*fsmpb.Receipt) {
+	c.t.Helper()
+	c.createKeepingQueue()
+	send := sendCommand("q", "job")
+	for range count - 1 {
+		send.GetSendMessage().Messages = append(send.GetSendMessage().Messages, send.GetSendMessage().Messages[0])
+	}
+	first := c.propose(0, send).GetSend().First
+	for i := range uint64(count) {
+		jobs = append(jobs, &fsmpb.Receipt{Number: first + i})
+	}
+	cancel := finishCommand(nil)
+	cancel.GetDeleteMessage().Receipts = jobs
+	c.propose(0, cancel)
+	return jobs
+}
+
+func (d *testDisks) setAll(free uint64) {
+	for i := range d.free {
+		d.free[i].Store(free)
+	}
+}
+
+func (c *virtualCluster) finishedJobs() uint64 { return c.nodes[c.leader()].FSM().FinishedJobs() }
+
+// sendUntil sends messages through all nodes until a condition holds. None may be rejected.
+func (c *virtualCluster) sendUntil(what string, condition func() bool) {
+	c.t.Helper()
+	for i, began := 0, time.Now(); !condition(); i++ {
+		if time.Since(began) > time.Minute {
+			c.t.Fatalf("waited a minute for %s", what)
+		}
+		c.send(i%len(c.nodes), "q", "job")
+		time.Sleep(diskInterval)
+	}
+}
+
+func after(d time.Duration) func() bool {
+	began := time.Now()
+	return func() bool { return time.Since(began) >= d }
+}
+
+func (c *virtualCluster) wantSendsRejected() {
+	c.t.Helper()
+	for i := range c.nodes {
+		if err := trySend(c.testCluster, i); !fsm.HasCode(err, CodeDiskLow) {
+			c.t.Errorf("a send through %s: %v, want %s", name(i), err, CodeDiskLow)
+		}
+	}
+}
+
+func TestFinishedJobsAreTrimmedWhileMostDisksAreLow(t *testing.T) {
+	t.Parallel()
+	disks := newTestDisks()
+	virtual(t, "bolt", 3, disks.use, func(c *virtualCluster) {
+		jobs := c.finishJobs(100)
+		disks.free[2].Store(tight)
+		c.sendUntil("time to pass", after(2*trimPause))
+		if left := c.finishedJobs(); left != 100 {
+			c.t.Fatalf("%d of 100 jobs are left while one of three disks is low", left)
+		}
+
+		disks.free[1].Store(justLow)
+		c.sendUntil("a trim", func() bool { return c.finishedJobs() < 100 })
+		c.sendUntil("time to pass", after(trimPause/3))
+		disks.free[1].Store(roomy)
+		c.sendUntil("time to pass", after(2*trimPause))
+		for i, n := range c.nodes {
+			if left := n.FSM().FinishedJobs(); left != 75 {
+				c.t.Errorf("%s has %d of 100 jobs after one trim", name(i), left)
+			}
+		}
+		c.wantResponse(fsm.CodeMessageNotFound, atOnce, c.startWait(c.t.Context(), 1, waitForJob(jobs[24])))
+		c.wantResponse("CANCELLED", atOnce, c.startWait(c.t.Context(), 1, waitForJob(jobs[25])))
+	})
+}
+
+func TestSendsFailBelowHalfOfTheReserve(t *testing.T) {
+	t.Parallel()
+	disks := newTestDisks()
+	virtual(t, "bolt", 3, disks.use, func(c *virtualCluster) {
+		c.finishJobs(100)
+		disks.setAll(tight)
+		time.Sleep(3 * diskInterval)
+		c.wantSendsRejected()
+		if c.finishedJobs() == 0 {
+			c.t.Error("no finished job is left, which is another reason to reject sends")
+		}
+	})
+}
+
+func TestSendsFailIfTrimmingFreesNothing(t *testing.T) {
+	t.Parallel()
+	disks := newTestDisks()
+	virtual(t, "bolt", 3, disks.use, func(c *virtualCluster) {
+		c.finishJobs(10)
+		began := time.Now()
+		disks.setAll(veryLow)
+		c.sendUntil("all jobs to go", func() bool { return c.finishedJobs() == 0 })
+		between(c.t, "the last job goes", time.Since(began), 0, 2*trimPause)
+		c.sendUntil("time to pass", after(trimGrace-4*diskInterval))
+		time.Sleep(6 * diskInterval)
+		c.wantSendsRejected()
+	})
+}
