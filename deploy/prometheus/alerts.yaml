@@ -259,6 +259,15 @@ groups:
           description: The queue is full or was deleted. The next planned time is another attempt.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueschedulefailed
 
+      - alert: FastQueueSetFailed
+        expr: max by (job) (fastqueue_sets_failing) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} sets cannot send their message"
+          description: All their members have ended, but the queue for the message is full or was deleted. The sets keep trying.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuesetfailed
+
   - name: fastqueue-http
     rules:
       - alert: FastQueueOverloaded

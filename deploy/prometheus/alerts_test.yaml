@@ -323,6 +323,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="FastQueueScheduleFailed",queue="deleted",severity="warning"}', value: 1}
 
+  - name: a set that cannot send its message for a moment, and then one that stays so
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_sets_failing{job="fastqueue",instance="n1"}', values: '1x3 0x6 1x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3m, exp_samples: []}
+      - expr: sum by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="FastQueueSetFailed",severity="warning"}', value: 1}
+
   - name: failing workers, rejected requests, wrong passwords
     interval: 1m
     input_series:
