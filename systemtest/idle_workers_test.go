@@ -15,7 +15,6 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
@@ -74,21 +73,9 @@ func BenchmarkIdleWorkers(b *testing.B) {
 
 // startIdleNode returns a node with the queue "jobs", and an API key for its workers.
 func startIdleNode(b *testing.B) (*nodes.Node, string) {
-	check := func(err error) {
-		b.Helper()
-		if err != nil {
-			b.Fatal(err)
-		}
-	}
-	binary, err := program()
-	check(err)
-	c, err := nodes.New(binary, b.TempDir(), 1)
-	check(err)
-	b.Cleanup(func() { check(c.Close()) })
-	check(c.Open(b.Context()))
-	check(c.CreateQueue(b.Context(), "jobs", client.QueueSettings{}))
+	c := startBenchCluster(b, 1)
 	key, err := c.Nodes[0].API().CreateAPIKey(b.Context(), "workers", []string{"receive jobs"}, 0)
-	check(err)
+	must(b, err)
 	return c.Nodes[0], key.Key
 }
 

@@ -67,7 +67,7 @@ func (p *process) says(text string) {
 	must(p.t, p.WaitOutput(p.t.Context(), text))
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
