@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"strings"
 
 	"pgregory.net/rapid"
@@ -126,7 +127,8 @@ func (c *comparison) finishJobs(t *rapid.T) {
 		if i == seal {
 			say(&fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "s1"}}})
 		}
-		queue := one(t, "queue", []string{"a", "a", "a", "b", "c"})
+		queues := slices.DeleteFunc([]string{"b", "a", "a", "c"}, func(name string) bool { return name != "a" && len(c.model.queues[name].all()) == 0 })
+		queue := one(t, "queue", queues)
 		if all := c.model.queues[queue].all(); len(all) > 0 && draw(t, "sends", 0, 7) < 7 {
 			say(s.jobCommand(t, queue, one(t, "job", all)))
 		} else {
@@ -135,13 +137,14 @@ func (c *comparison) finishJobs(t *rapid.T) {
 	}
 	r := c.any(t) // later commands may delete the results and the message of the set
 	c.hand(t, r, int(r.Applied()), len(c.logs))
+	c.model.wantState(t, r.FSM)
 	c.model.wantJobs(t, r.FSM)
 	c.model.wantSets(t, r.FSM)
 }
 
 // jobCommand takes a job one step further. It uses the receipt if there is a valid one.
 func (s *speaker) jobCommand(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command {
-	r, n := &fsmpb.Receipt{Number: x.number}, draw(t, "step", 0, 11)
+	r, step := &fsmpb.Receipt{Number: x.number}, one(t, "step", []string{"return", "delete", "return", "follow", "return", "delete", "return", "purge"})
 	if x.place == "ready" && draw(t, "receive", 0, 2) < 2 {
 		receive := &fsmpb.ReceiveMessage{Queue: queue, Max: 3, VisibilityTimeoutS: new(one(t, "visibility", []uint32{30, 1, 0}))}
 		return &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: receive}}
@@ -150,18 +153,18 @@ func (s *speaker) jobCommand(t *rapid.T, queue string, x *modelMessage) *fsmpb.C
 		r.Queue, r.Delivery = s.model.queues[queue].id, x.deliveries
 	}
 	switch {
-	case n < 5:
+	case x.place == "leased" && x.output == "" && rapid.Bool().Draw(t, "reports"):
+		change := &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: 2, Progress: new("1/2")}
+		return &fsmpb.Command{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: queue, Changes: []*fsmpb.VisibilityChange{change}}}}
+	case step == "delete" || step == "follow":
 		c := s.withResults(t, &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{r}})
-		if n%3 == 1 {
+		if step == "follow" {
 			c.Send = []*fsmpb.QueuedMessage{{Queue: one(t, "to", []string{"a", "b"}), Message: &fsmpb.NewMessage{Content: []byte("follows"), Set: "s1"}}}
 		}
 		return &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}}
-	case n < 6:
-		change := &fsmpb.VisibilityChange{Receipt: r, VisibilityTimeoutS: 2, Progress: s.progress(t)}
-		return &fsmpb.Command{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: queue, Changes: []*fsmpb.VisibilityChange{change}}}}
-	case n < 7:
+	case step == "purge":
 		return &fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}}
 	}
-	back := &fsmpb.MessageReturn{Receipt: r, Error: one(t, "error", []string{"crash", ""}), Queue: one(t, "to", []string{"", "", "a", "b", "c"})}
+	back := &fsmpb.MessageReturn{Receipt: r, Error: one(t, "error", []string{"crash", ""}), Queue: one(t, "to", []string{"", "a", "b", "", "c"})}
 	return &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{back}}}}
 }
