@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -15,14 +16,24 @@ import (
 
 func TestWaits(t *testing.T) {
 	runOnRealNode(t, []rigTest{
-		{"requests for jobs", (*rig).waitsForJobs},
-		{"requests that cannot wait", (*rig).rejectedWaits},
-		{"requests for sets", (*rig).waitsForSets},
-		{"results on a stream", (*rig).resultsOnAStream},
-		{"end of a stream", (*rig).peeksOfAStreamThatEnds},
-		{"number of waits", (*rig).numberOfWaits},
-		{"drain", (*rig).waitsOfADrainingNode}, // last, because it cannot be undone
+		{"requests for jobs", endingEarly((*rig).waitsForJobs)},
+		{"requests that cannot wait", endingEarly((*rig).rejectedWaits)},
+		{"requests for sets", endingEarly((*rig).waitsForSets)},
+		{"results on a stream", endingEarly((*rig).resultsOnAStream)},
+		{"end of a stream", endingEarly((*rig).peeksOfAStreamThatEnds)},
+		{"number of waits", endingEarly((*rig).numberOfWaits)},
+		{"drain", endingEarly((*rig).waitsOfADrainingNode)}, // last, because it cannot be undone
 	})
+}
+
+// endingEarly fails a test in which a wait has used all its time. The response would be the same as after a wake-up.
+func endingEarly(test func(*rig)) func(*rig) {
+	return func(r *rig) {
+		began := time.Now()
+		if test(r); time.Since(began) >= fsm.MaxWait {
+			r.t.Error("a wait was not ended by its event")
+		}
+	}
 }
 
 // begin starts a request, and returns when the server has asked the node. response waits for its end.
@@ -191,9 +202,13 @@ func (r *rig) peeksOfAStreamThatEnds() {
 
 func (r *rig) numberOfWaits() {
 	id, h := r.startJob(r.queue, kept)
+	r.serve(Config{Limits: Limits{Connections: 8_000}})
 	p := r.dial()
 	for i := range 5 { // more than a stream can have open operations
 		p.wait(1+i*maxFrameOperations, maxFrameOperations, id)
+	}
+	if len(p.results) > 0 {
+		r.t.Errorf("%d waits have ended", len(p.results))
 	}
 	noError(r.t, p.ws.CloseNow())
 
