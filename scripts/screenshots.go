@@ -39,6 +39,9 @@ func main() {
 func run() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
+	ctx, kill := chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.WSURLReadTimeout(time.Minute), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-gpu", true))...)
+	defer kill()
 	ctx, closeBrowser := chromedp.NewContext(ctx)
 	defer closeBrowser()
 	if err := chromedp.Do(ctx, chromedp.EmulateViewport(*width, 900), chromedp.Navigate(*address+"/console"), chromedp.SendKeys("#username", "admin"),

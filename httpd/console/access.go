@@ -23,7 +23,7 @@ var auditWords = map[string]string{
 	"create_queue": "created the queue", "update_queue": "changed the queue", "delete_queue": "deleted the queue", "purge": "purged the queue",
 	"delete_messages": "deleted messages", "return_messages": "returned messages",
 	"delete_by_filter": "deleted messages by a filter", "return_by_filter": "returned messages by a filter",
-	"update_task": "changed a task", "cancel_task": "cancelled a task",
+	"update_task": "changed a task", "cancel_task": "cancelled a task", "cancel_set": "deleted a set and cancelled its jobs",
 	"create_schedule": "created a schedule", "update_schedule": "changed a schedule", "delete_schedule": "deleted a schedule", "run_schedule": "ran a schedule",
 	"create_user": "created a user", "delete_user": "deleted a user", "set_rights": "changed rights", "reset_password": "reset a password",
 	"create_api_key": "created a key", "update_api_key": "changed a key", "delete_api_key": "revoked a key",

@@ -15,11 +15,21 @@ import (
 // A filter is a list of conditions in the parameter q. For messages, a condition is NAME:VALUE, a state, ATTRIBUTE=VALUE or a part
 // of the body. For other lists, it is a part of a row.
 
-var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "queue"}
+var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "queue", "set"}
+
+// stateOf reads a state that a filter can name.
+func stateOf(text string) (state fsmpb.MessageState, ok bool) {
+	n, ok := fsmpb.MessageState_value[strings.ToUpper(text)]
+	state = fsmpb.MessageState(n)
+	return state, ok && state != fsmpb.MessageState_MOVED
+}
+
+// isFinished reports whether a state of a message or of a filter means finished jobs.
+func isFinished(state fsmpb.MessageState) bool { return state > fsmpb.MessageState_DEAD }
 
 func parseCondition(text string) (name, value string) {
 	name, value, _ = strings.Cut(text, ":")
-	_, isState := fsmpb.MessageState_value[strings.ToUpper(text)]
+	_, isState := stateOf(text)
 	switch {
 	case slices.Contains(conditionNames, name) && strings.TrimSpace(value) != "":
 		return name, value
@@ -34,6 +44,12 @@ func parseCondition(text string) (name, value string) {
 // Conditions returns the conditions of the page's filter.
 func (p *page) Conditions() []string {
 	return slices.DeleteFunc(slices.Clone(p.Query["q"]), func(text string) bool { return text == "" })
+}
+
+// ShowsFinished reports whether the page lists the finished jobs of a queue. A list never has both them and other messages.
+func (p *page) ShowsFinished() bool {
+	f, err := filterOf(p.Conditions(), p.Now)
+	return p.Route == "/queue" && err == nil && isFinished(f.query.GetState())
 }
 
 // matches reports whether the words of a row contain all conditions.
@@ -90,13 +106,15 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 			continue
 		case "state":
 			value = strings.ToLower(strings.TrimSpace(value))
-			state, ok := fsmpb.MessageState_value[strings.ToUpper(value)]
+			state, ok := stateOf(value)
 			if !ok {
-				return nil, invalid("A state is delayed, ready, leased or dead. Press Enter after each condition.")
+				return nil, invalid("A state is delayed, ready, leased, dead, done, cancelled, expired or finished. Press Enter after each condition.")
 			}
-			f.query.State, f.json["State"] = fsmpb.MessageState(state).Enum(), value
+			f.query.State, f.json["State"] = state.Enum(), value
 		case "group":
 			f.query.Group, f.json["MessageGroupId"] = value, value
+		case "set":
+			f.query.Set, f.json["Set"] = value, value
 		case "worker":
 			f.query.Worker, f.json["Worker"] = value, value
 		case "error":
@@ -135,7 +153,9 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 // matching counts the messages that a filter selects. If it has to read more than limit, the number is only a lower bound.
 func (q *queue) matching(f *filter, limit int) (n uint64, exact bool, err error) {
 	switch {
-	case len(f.json) > 1:
+	case len(f.json) == 1 && f.query.GetState() == fsmpb.MessageState_FINISHED:
+		return q.Finished, true, nil
+	case len(f.json) > 1, isFinished(f.query.GetState()):
 		found, next, err := q.peek(f.query, nil, limit)
 		return uint64(len(found)), next == nil, err
 	case f.query.State == nil:

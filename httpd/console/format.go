@@ -105,7 +105,7 @@ func (p *page) Since(ms int64) time.Duration { return p.Now.Sub(time.UnixMilli(m
 // Until returns how far away a time is.
 func (p *page) Until(ms int64) time.Duration { return -p.Since(ms) }
 
-// When shows the time of day for today, and otherwise also the date.
+// When shows the time of day for today, and otherwise also the date. A time of day comes with its zone.
 func (p *page) When(ms int64) string {
 	switch t := p.Time(ms); {
 	case ms == 0:
@@ -113,8 +113,8 @@ func (p *page) When(ms int64) string {
 	case t.Year() != p.Now.Year():
 		return t.Format("2 Jan 2006")
 	case t.YearDay() != p.Now.YearDay():
-		return t.Format("2 Jan 15:04")
+		return t.Format("2 Jan 15:04 MST")
 	default:
-		return t.Format(time.TimeOnly)
+		return t.Format("15:04:05 MST")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -52,6 +53,18 @@ func plainRequests(b *browser) {
 	}
 }
 
+// hostileJobs adds a set with a finished and a running job to another queue. It returns the parameters of their pages.
+func (b *browser) hostileJobs(name, evil string) (finished, running string) {
+	queue := "x" + name[1:]
+	b.queue(queue, 0)
+	b.set(name, queue)
+	b.send(queue, 2, client.Message{Body: evil, Set: name, Keep: time.Hour})
+	jobs := b.lease(queue, 2, evil)
+	b.must(b.api.DeleteWithResult(b.Context(), queue, jobs[0].ReceiptHandle, evil))
+	b.progress(queue, jobs[1], evil)
+	return "name=" + queue + "&id=" + jobs[0].MessageID, "name=" + queue + "&id=" + jobs[1].MessageID
+}
+
 // hostilePages fills every page with markup and long names. No page may run the markup, violate a rule of axe, or be wider than
 // the window.
 func hostilePages(b *browser) {
@@ -61,6 +74,7 @@ func hostilePages(b *browser) {
 	b.send(queue, 1, client.Message{Body: evil, Group: evil, Key: evil})
 	id := b.kill(queue, 2, evil+": "+evil)
 	b.lease(queue, 1, evil)
+	finished, running := b.hostileJobs(queue, evil)
 	b.subscribe(0, queue, "\u202e\n"+evil, 1)
 	_, err := b.api.UpdateQueue(b.Context(), queue, client.QueueUpdate{Tags: map[string]string{"team": evil}})
 	b.must(err)
@@ -87,7 +101,8 @@ func hostilePages(b *browser) {
 	}
 	for _, page := range []string{
 		"/login", "", "/queues", "/queue" + of, "/queue/metrics" + of, "/queue/groups" + of, "/queue/workers" + of, "/queue/settings" + of,
-		"/queue/message" + of, "/send" + of, "/schedules", "/cluster", "/access", "/missing", "/search?q=" + url.QueryEscape(evil), "/dead-letters?q=queue:" + queue,
+		"/queue/message" + of, "/send" + of, "/schedules", "/cluster", "/access", "/missing", "/search?q=" + url.QueryEscape(evil),
+		"/sets", "/set?name=" + queue, "/queue?q=finished&" + finished, "/queue/message?" + finished, "/queue?" + running, "/dead-letters?q=queue:" + queue,
 	} {
 		b.open(page)
 		examine(page)

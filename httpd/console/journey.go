@@ -68,7 +68,7 @@ type step struct {
 func (m *message) steps(sender string) []step {
 	steps := []step{{Ms: m.Message.SentMs, Class: "sent", Icon: "sent", Title: "Sent", Text: "by", Who: sender, state: "ready"}}
 	known := len(m.Failures)
-	if m.State == fsmpb.MessageState_LEASED {
+	if m.State == fsmpb.MessageState_LEASED || m.ReceivedMs != 0 {
 		known++
 	}
 	attempt := max(0, int(m.Attempts)-known)
@@ -99,6 +99,9 @@ func (m *message) steps(sender string) []step {
 			steps = append(steps, step{Ms: f.UntilMs, state: "ready"})
 		}
 	}
+	if m.ReceivedMs != 0 { // the attempt during which the job was finished
+		received(m.ReceivedMs, m.Worker)
+	}
 	switch last, state := steps[len(steps)-1], m.StateName(); {
 	case m.State == fsmpb.MessageState_LEASED:
 		received(m.SinceMs, m.Worker)
@@ -116,12 +119,15 @@ func journey(p *page) (any, error) {
 	if m == nil {
 		return nil, err
 	}
+	if m.MovedTo() != "" { // the content may be gone
+		return map[string]any{"Moved": m}, nil
+	}
 	sender, err := p.senderOf(m.Message.Sender)
 	steps, end := m.steps(sender), p.Now.UnixMilli()
-	if m.State == fsmpb.MessageState_DEAD { // the time since then would squeeze the attempts
-		end = m.SinceMs + max(1, (m.SinceMs-m.Message.SentMs)/18)
-	}
 	states := []string{"delayed", "ready", "leased", "dead"}
+	if m.State == fsmpb.MessageState_DEAD || m.IsFinished() { // the time since then would squeeze the attempts
+		end, states[3] = m.SinceMs+max(1, (m.SinceMs-m.Message.SentMs)/18), m.StateName()
+	}
 	l := newLanes(p.Time(m.Message.SentMs), p.Time(end), states...)
 	for i, s := range steps {
 		lane, class, until := slices.Index(states, s.state), "", end

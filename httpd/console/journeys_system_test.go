@@ -365,6 +365,12 @@ var journeys = []struct {
 		b.click("Cluster", "Add a node", "Create a join token")
 		b.sees("FASTQUEUE_JOIN_TOKEN=", b.cluster.Nodes[1].Peer)
 	}},
+	{"keep a job, and see its progress and result", keptJob},
+	{"list finished jobs", finishedJobs},
+	{"a job moves to its dead-letter queue", movedJob},
+	{"follow and seal a set", sealedSet},
+	{"a set cannot send its message", stuckSet},
+	{"only a manager cancels the jobs of a set", cancelledSet},
 	{"cookies and forms without the script", plainRequests},
 	{"hostile texts on accessible pages", hostilePages},
 	{"a node dies", func(b *browser) {

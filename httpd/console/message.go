@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	maxShownBytes  = 64 << 10 // of a body
+	maxShownBytes  = 64 << 10 // of a body or a result
 	maxExportBytes = 16 << 20
 	maxIndented    = 500 // objects and arrays in a body. Indenting deeper ones would take much memory
 )
@@ -45,6 +45,11 @@ func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *f
 
 // peek returns up to limit messages. It gives up after a few queries, and next then says where to continue.
 func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit int) (all []*message, next *fsmpb.PeekPosition, err error) {
+	if f.GetSet() != "" || isFinished(f.GetState()) {
+		if err := q.page.needResults(); err != nil {
+			return nil, nil, err
+		}
+	}
 	next = after
 	for range 1 + limit/queryItems {
 		var some []*message
@@ -77,8 +82,14 @@ func (m *message) ID() string { return strconv.FormatUint(m.Number, 16) }
 // Link returns the address of the message's journey.
 func (m *message) Link() string { return m.Queue.Link("/message", "id", m.ID()) }
 
-// StateName returns delayed, ready, leased or dead.
+// StateName returns delayed, ready, leased, dead, done, cancelled or expired.
 func (m *message) StateName() string { return strings.ToLower(m.State.String()) }
+
+// IsFinished reports whether the job is done, cancelled or expired. Nobody can return or delete it.
+func (m *message) IsFinished() bool { return isFinished(m.State) }
+
+// MovedTo returns the queue in which a kept job is now. It is empty if the job is still in its Queue.
+func (m *message) MovedTo() string { return m.PeekedMessage.Queue }
 
 // reason is the error of a failed attempt.
 type reason struct {
@@ -148,12 +159,15 @@ var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|[-\w.+]+`)
 // IsJSON reports whether the body is valid JSON.
 func (m *message) IsJSON() bool { return jsontext.Value(m.Content.Body).IsValid() }
 
-// IsLong reports whether Pretty shows only the start of the body.
+// IsLong reports whether pages show only the start of the body.
 func (m *message) IsLong() bool { return len(m.Content.Body) > maxShownBytes }
 
-// Pretty returns the body as escaped text, with colours if it is JSON.
-func (m *message) Pretty() template.HTML {
-	text, isJSON := indented(clip(maxShownBytes, m.Content.Body))
+// HasLongResult is IsLong for the result.
+func (m *message) HasLongResult() bool { return len(m.Result) > maxShownBytes }
+
+// pretty returns the start of a user's text, escaped, and with colours if it is JSON.
+func pretty(text string) template.HTML {
+	text, isJSON := indented(clip(maxShownBytes, text))
 	if !isJSON {
 		return markup("%s", text)
 	}
@@ -222,6 +236,10 @@ func (d *messagesPage) read(p *page) error {
 	if d.Selected, err = p.Queue.message(p.Query.Get("id")); err != nil {
 		return err
 	}
+	if d.Previous == "" && d.Next == "" { // the queue's number of finished jobs also counts those that have moved
+		d.Matching, d.Exact = uint64(len(d.Rows)), true
+		return nil
+	}
 	d.Matching, d.Exact, err = p.Queue.matching(f, queryItems)
 	return err
 }
@@ -236,7 +254,11 @@ func downloadBody(p *page) (any, error) {
 	} else if m == nil {
 		return nil, &fsm.Error{Code: fsm.CodeMessageNotFound}
 	}
-	p.download(m.ID()+".txt", []byte(m.Content.Body))
+	if p.Query.Get("part") == "result" {
+		p.download(m.ID()+"-result.txt", []byte(m.Result))
+	} else {
+		p.download(m.ID()+".txt", []byte(m.Content.Body))
+	}
 	return nil, nil
 }
 

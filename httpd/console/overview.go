@@ -133,6 +133,7 @@ var mainPages = []result{
 	{"queues", "Queues", "", "g q", link("/queues")},
 	{"dead-letters", "Dead letters", "", "g d", link("/dead-letters")},
 	{"schedule", "Schedules", "", "g t", link("/schedules")},
+	{"sets", "Sets", "", "g e", link("/sets")},
 	{"send", "Send a message", "", "g s", link("/send")},
 	{"cluster", "Cluster", "", "g c", link("/cluster")},
 	{"access", "Access", "", "g a", link("/access")},
@@ -150,11 +151,14 @@ func search(p *page) (any, error) {
 		}
 	}
 	id, isID := fsm.ParseMessageID(p.Query.Get("q"))
-	for _, q := range p.queuesWith(func(q *queue) bool { return isID && q.Length() > 0 && p.Lacks("receive", q.Name) == "" }) {
-		_, err := p.Caller.ReadStale(p.ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: q.Name, Number: id}}})
+	for _, q := range p.queuesWith(func(q *queue) bool { return isID && q.Length()+q.Finished > 0 && p.Lacks("receive", q.Name) == "" }) {
+		found, err := p.Caller.ReadStale(p.ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: q.Name, Number: id}}})
+		if err == nil && found.GetPeek().GetMessages()[0].Queue != "" {
+			continue // it has moved
+		}
 		if text := strconv.FormatUint(id, 16); err == nil {
 			return append(results, result{Icon: "link", Text: text, Kind: "message in " + q.Name, Link: q.Link("/message", "id", text)}), nil
-		} else if !fsm.HasCode(err, fsm.CodeMessageNotFound, fsm.CodeQueueNotFound) {
+		} else if !fsm.HasCode(err, fsm.CodeMessageNotFound, fsm.CodeQueueNotFound, fsm.CodeForbidden) {
 			return nil, err
 		}
 	}

@@ -51,7 +51,7 @@ func (a *action) destroys() (queue, messages string, err error) {
 	if n >= confirmFrom {
 		a.Confirm = fmt.Sprint(n)
 	}
-	a.Text, a.Danger = "This deletes the messages in all states, and those that arrive until you confirm. Nobody can bring them back.", true
+	a.Text, a.Danger = "This deletes the messages in all states, also finished jobs, and those that arrive until you confirm. Nobody can bring them back.", true
 	return a.in.Get("queue"), count(n, "message"), nil
 }
 

@@ -75,6 +75,9 @@ func formOf(queue string, m *message) url.Values {
 		form.Set("body", m.Content.Body)
 		form.Set("group", m.Message.Group)
 		form.Set("priority", fmt.Sprint(m.Message.Priority))
+		if m.KeepS != m.Queue.Settings.GetKeepFinishedS() {
+			form.Set("keep", fmt.Sprint(m.KeepS))
+		}
 		for _, a := range m.Attributes() {
 			form.Add("attribute", a.Name)
 			form.Add("value", a.Value)
@@ -94,6 +97,7 @@ func sendMessages(a *action) error {
 	a.Button = "Send"
 	times := whole(cmp.Or(a.in.Get("times"), "1"))
 	when, err := parseDelivery(a.in.Get("delay"), a.page.Now)
+	_, keepErr := a.keep()
 	size := len(a.text("body"))
 	for _, name := range []string{"attribute", "value", "group", "key", "priority", "queue"} {
 		size += len(strings.Join(a.in[name], ""))
@@ -103,11 +107,26 @@ func sendMessages(a *action) error {
 		return invalid("Enter the name of a queue.")
 	case err != nil:
 		return err
+	case keepErr != nil:
+		return keepErr
 	case times < 1 || times > fsm.MaxBatchEntries || int(times)*size > fsm.MaxMessageBytes:
 		return invalid("You can send 1 to 1,000 messages at once, with up to 1 MiB together.")
 	}
 	a.describeSend(when, int(times))
 	return nil
+}
+
+// keep returns for how many seconds the job stays after its end. Nil means as the queue says, and 0 not at all.
+func (a *action) keep() (*int64, error) {
+	text := strings.TrimSpace(a.in.Get("keep"))
+	if text == "" {
+		return nil, nil
+	}
+	seconds, err := input.Seconds(text)
+	if err != nil || seconds < 0 || seconds > int64(fsm.MaxKeep.Seconds()) {
+		return nil, invalid("Write how long the job is kept like this: 90s, 15m or 7d. The limit is " + span(fsm.MaxKeep) + ".")
+	}
+	return &seconds, nil
 }
 
 // delivery says when a message is ready. The zero value means as the queue says.
@@ -155,6 +174,9 @@ func (a *action) describeSend(when delivery, times int) {
 	option("Priority", "--priority", integer(a.in.Get("priority")))
 	option("MessageGroupId", "--group", a.in.Get("group"))
 	option("MessageDeduplicationId", "--key", a.in.Get("key"))
+	if keep, _ := a.keep(); keep != nil {
+		m["KeepSeconds"], command = *keep, append(command, "--keep", fmt.Sprint(*keep))
+	}
 	attributes := object{}
 	for _, one := range attributesOf(a.in) {
 		if one != (pair{}) {

@@ -26,6 +26,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; style-s
 type Node interface {
 	Cluster() cluster.View
 	History() *history.History
+	Level() uint32
 	Now() time.Time
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
 }
@@ -74,6 +75,8 @@ var routes = map[string]route{
 	"/queue/message":  {"Message", "journey", journey},
 	"/dead-letters":   {"Dead letters", "dead_letters", deadLetters},
 	"/schedules":      {"Schedules", "schedules", schedules},
+	"/sets":           {"Sets", "sets", setList},
+	"/set":            {"Set", "set", oneSet},
 	"/send":           {"Send", "send", sendForm},
 	"/cluster":        {"Cluster", "cluster", members},
 	"/access":         {"Access", "access", access},
