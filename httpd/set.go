@@ -153,10 +153,6 @@ func (s *Server) getSet(ctx context.Context, r *request) (any, error) {
 		if most := uint64(fsm.MaxWait.Seconds()); err != nil || seconds > most || p.Get("consistency") == stale {
 			return nil, invalid("wait", "be a whole number of seconds from 0 to %d, and not be given with consistency=stale", most)
 		}
-		if err := s.beginPoll(r); err != nil {
-			return nil, err
-		}
-		defer s.polls.release(r.caller.ID, 1)
 		ctx, query.WaitMs = r.ctx, int64(seconds)*1000
 		read = func(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 			return readWaiting(ctx, &r.caller, q)
