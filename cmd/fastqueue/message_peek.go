@@ -179,7 +179,9 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	if m.DeadLetterQueueSource != "" {
 		fmt.Fprintf(&b, "died in queue %s\n", m.DeadLetterQueueSource)
 	}
-	fmt.Fprintf(&b, "%s  sent\n", shownTime(&m.Sent))
+	if !m.Sent.IsZero() { // a dead job loses the time when it leaves its dead-letter queue
+		fmt.Fprintf(&b, "%s  sent\n", shownTime(&m.Sent))
+	}
 	for _, f := range m.Failures {
 		fmt.Fprintf(&b, "%s  failed after %s%s: %s\n", shownTime(&f.Failed), f.Failed.Sub(f.Received), by(f.Worker), f.Error)
 	}
