@@ -164,22 +164,34 @@ func (o *runOptions) round(ctx context.Context, out io.Writer, seed uint64, stor
 	if err != nil {
 		return false, err
 	}
-	if err := appendRecord(o.record, r); err != nil {
-		return false, err
-	}
-	if r.Err() != nil {
+	return r.Err() == nil, o.conclude(out, r, dir)
+}
+
+// conclude prints and records the verdict of a round, and removes the data of one that has passed. A failed cleanup is only a warning.
+func (o *runOptions) conclude(out io.Writer, r *trial.Result, dir string) error {
+	switch {
+	case r.Err() != nil:
 		o.printFailure(out, r, dir)
-		return false, nil
-	}
-	if !o.quiet {
+	case !o.quiet:
 		fmt.Fprintln(out, summary(r))
 	}
-	return true, os.RemoveAll(dir)
+	if r.Err() == nil && r.Cleanup == "" {
+		if err := os.RemoveAll(dir); err != nil {
+			r.Cleanup = err.Error()
+		}
+	}
+	if r.Cleanup != "" {
+		fmt.Fprintf(out, "warning: cannot clean up %s: %s\n", dir, r.Cleanup)
+	}
+	return appendRecord(o.record, r)
 }
 
 func (o *runOptions) nodeFlags(seed uint64) []string {
 	if !o.smallLogs {
 		return o.flags
+	}
+	if flags := trial.SlowLoadLogs(o.faults); flags != nil && o.interval > 0 {
+		return append(flags, o.flags...)
 	}
 	return append(trial.SmallLogs(seed), o.flags...)
 }

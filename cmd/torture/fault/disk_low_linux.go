@@ -62,10 +62,10 @@ func (f diskLow) Prepare(ctx context.Context, s *Scene) (release func() error, e
 	return release, nil
 }
 
-// unmountKeepingFiles leaves the files in dir, for a round that has failed.
+// unmountKeepingFiles leaves the files in dir, for a round that has failed. The unmount is lazy, because a file can still be open.
 func unmountKeepingFiles(dir string) error {
 	kept := dir + "-kept"
-	if err := errors.Join(os.CopyFS(kept, os.DirFS(dir)), syscall.Unmount(dir, 0)); err != nil {
+	if err := errors.Join(os.CopyFS(kept, os.DirFS(dir)), syscall.Unmount(dir, syscall.MNT_DETACH)); err != nil {
 		return fmt.Errorf("unmount %s: %w", dir, err)
 	}
 	return errors.Join(os.RemoveAll(dir), os.Rename(kept, dir))

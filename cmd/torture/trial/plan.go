@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,7 +65,8 @@ type Result struct {
 	StoredResults int          `json:"stored_results"` // retries that returned the result of an earlier attempt
 	Streams       load.Traffic `json:"streams"`
 	Violations    []string     `json:"violations,omitempty"`
-	Inconclusive  []string     `json:"inconclusive,omitempty"` // why the round proves nothing
+	Inconclusive  []string     `json:"inconclusive,omitempty"`  // why the round proves nothing
+	Cleanup       string       `json:"cleanup_error,omitempty"` // from stopping the nodes and removing disks and networks; no part of the verdict
 }
 
 // Injection is one injected fault.
@@ -140,6 +142,15 @@ func SmallLogs(seed uint64) []string {
 	random := rand.New(rand.NewPCG(seed, 1<<62))
 	choose := func(of ...int) int { return of[random.IntN(len(of))] }
 	return compactionFlags(choose(100, 500, 2_000), choose(50, 500, 5_000))
+}
+
+// SlowLoadLogs returns the flags for a slow load, which replace SmallLogs. Without them, faults that wait for a snapshot have no effect.
+// It returns nil if there is no such fault.
+func SlowLoadLogs(faults []string) []string {
+	if slices.Contains(faults, "lag-leads") || slices.Contains(faults, "wipe-leads") || slices.Contains(faults, "forgotten-responses") {
+		return compactionFlags(50, 20)
+	}
+	return nil
 }
 
 // compactionFlags compacts the log after some entries and keeps the newest of them.

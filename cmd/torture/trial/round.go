@@ -48,7 +48,12 @@ func (r *round) run(ctx context.Context) (err error) {
 	r.scene = &fault.Scene{Cluster: r.cluster, Random: rand.New(rand.NewPCG(r.Seed, 1<<63)), Short: r.Short, NextBinary: r.Next, Logf: r.logf}
 	order := r.schedule(r.scene.Random)
 	release, err := r.prepare(ctx, order)
-	defer func() { err = errors.Join(err, r.cluster.Close(), release()) }()
+	defer func() {
+		if err := errors.Join(r.cluster.Close(), release()); err != nil {
+			r.result.Cleanup = err.Error()
+			r.logf("cleanup failed: %v", err)
+		}
+	}()
 	if err != nil {
 		return err
 	}
