@@ -39,6 +39,13 @@ const (
 	Planned         Kind = "I19 schedule"
 	FollowUp        Kind = "I20 follow-up jobs without the delete"
 	NeverBegan      Kind = "I21 dead without having begun"
+	ResultLost      Kind = "I22 result lost"
+	WrongResult     Kind = "I22 wrong result"
+	WrongProgress   Kind = "I22 wrong progress"
+	SetSilent       Kind = "I23 set without its message"
+	SetTwice        Kind = "I23 set with two messages"
+	SetEarly        Kind = "I23 set ended early"
+	SetCounts       Kind = "I23 wrong counts of a set"
 )
 
 // Finding is one violation of a guarantee.
@@ -82,6 +89,8 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkKeyWindows()
 	c.checkUniqueJobs()
 	c.checkSchedules()
+	c.checkResults()
+	c.checkSets()
 	c.checkOperations()
 	return append(c.findings, h.seen...), c.undecided
 }

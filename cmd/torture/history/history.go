@@ -26,12 +26,21 @@ type History struct {
 	limits      []*Limits
 	schedules   []*Schedule
 
+	finishes   []*Finish
+	looks      []*Look
+	trims      []Span
+	sets       map[string]*Set      // by name
+	memberEnds map[string]time.Time // by body: the start of the first attempt that may have ended the member
+	setEnds    []*SetEnd
+
 	sendsOK, deletesOK int
 }
 
 // New returns an empty history.
 func New() *History {
-	return &History{sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}}
+	return &History{
+		sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}, sets: map[string]*Set{}, memberEnds: map[string]time.Time{},
+	}
 }
 
 // Outcome is what a client knows about the effect of a request.

@@ -6,7 +6,7 @@ import "fmt"
 func (h *History) Summary() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var restarts, tasks, duplicates, cancels, followUps, scheduled int
+	var restarts, tasks, duplicates, cancels, followUps, scheduled, results, waits int
 	for _, r := range h.restarts {
 		if r.Outcome == OK {
 			restarts++
@@ -35,6 +35,15 @@ func (h *History) Summary() string {
 	for _, s := range h.schedules {
 		scheduled += len(s.Sent)
 	}
-	return fmt.Sprintf("%d returned dead messages, %d tasks, %d duplicates, %d canceled keys, %d limits, %d follow-up jobs, %d scheduled messages",
-		restarts, tasks, duplicates, cancels, len(h.limits), followUps, scheduled)
+	for _, l := range h.looks {
+		if l.Result != "" {
+			results++
+		}
+		if l.Waited {
+			waits++
+		}
+	}
+	return fmt.Sprintf("%d returned dead messages, %d tasks, %d duplicates, %d canceled keys, %d limits, %d follow-up jobs, %d scheduled messages, "+
+		"%d results read, %d waits for jobs, %d sets",
+		restarts, tasks, duplicates, cancels, len(h.limits), followUps, scheduled, results, waits, len(h.sets))
 }

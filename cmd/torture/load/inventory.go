@@ -12,7 +12,7 @@ import (
 // TakeInventory records all messages of the shared queues, and returns their number. api uses a
 // cluster without other clients: the cluster of the load after the workers have stopped, or one that
 // was restored from a backup. at is the time of that state. TakeInventory waits until all leases and
-// delays have expired, because messages that change their state can be missing in a list.
+// delays have expired, because messages that change their state can be missing in a list. It also reads results.
 func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history.Span) (messages int, err error) {
 	if err := nodes.Until(ctx, nodes.Timeout, "all tasks have ended", func() error { return l.endTasks(ctx, api) }); err != nil {
 		return 0, err
@@ -29,7 +29,7 @@ func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history
 		messages += len(inventory.Messages[queue])
 	}
 	l.history.AddInventory(inventory)
-	return messages, nil
+	return messages, l.readResults(ctx, api, at)
 }
 
 func (l *Load) list(ctx context.Context, api *client.Client, queue string) (messages []history.Listed, err error) {

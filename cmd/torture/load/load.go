@@ -88,6 +88,9 @@ func Start(ctx context.Context, c *nodes.Cluster, o Options) (*Load, error) {
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}
+	if !o.Streams {
+		o.Results, o.Sets = 0, 0
+	}
 	h := history.New()
 	random := rand.New(rand.NewPCG(o.Seed, 0))
 	l := &Load{
@@ -125,6 +128,11 @@ func (l *Load) prepare(ctx context.Context) error {
 	}
 	for _, name := range queues {
 		if err := l.createQueue(ctx, name); err != nil {
+			return err
+		}
+	}
+	if l.o.Results+l.o.Sets > 0 {
+		if err := l.createResultQueues(ctx); err != nil {
 			return err
 		}
 	}
@@ -169,6 +177,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.finishSlowJob }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.returnUniqueJob }},
 		{l.o.Subscribers, func(w *worker) func(context.Context) { return newSubscriber(w).step }},
+		{l.o.Results, func(w *worker) func(context.Context) { return w.keepJob }},
+		{l.o.Sets, func(w *worker) func(context.Context) { return w.runSet }},
 	}
 	for _, r := range roles {
 		for range r.n {
@@ -269,6 +279,11 @@ func (l *Load) Finish(ctx context.Context) error {
 	}
 	if err := l.liftLimits(ctx); err != nil {
 		return err
+	}
+	if l.o.Sets > 0 {
+		if err := l.finishSets(ctx); err != nil {
+			return err
+		}
 	}
 	draining, stop := context.WithCancel(ctx)
 	defer l.running.Wait()

@@ -21,6 +21,9 @@ type Options struct {
 	Streams bool
 	// Subscribers is the number of workers that get pushed jobs. They need Streams and Mixed workers.
 	Subscribers int
+	// Results is the number of workers with kept jobs, and Sets that of workers with sets. Without Streams, there are none, because the
+	// cluster may have an older level.
+	Results, Sets int
 	// Scenarios is the number of workers for each fixed sequence of requests.
 	Scenarios int
 	// Schedules is the number of schedules, which send a message each minute.
@@ -39,7 +42,10 @@ type Options struct {
 
 // Everything returns the default load, which uses the cluster in all ways.
 func Everything() Options {
-	return Options{Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4, Streams: true, Subscribers: 7}
+	return Options{
+		Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4, Streams: true, Subscribers: 7,
+		Results: 5, Sets: 5, // one for each value of protocolOf
+	}
 }
 
 // OnlyHandoffs returns a load without expiring leases and delays, so the leader can respond to

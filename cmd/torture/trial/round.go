@@ -27,6 +27,8 @@ type round struct {
 	lastUsage  map[*nodes.Process]usage // latest metrics of each process
 	quietSince time.Time                // end of the last fault
 	term       float64                  // Raft term at that time
+	trimmed    float64                  // finished jobs that the cluster has trimmed
+	trimmedAt  time.Time                // when all nodes had last been asked for that number
 }
 
 func (r *round) run(ctx context.Context) (err error) {

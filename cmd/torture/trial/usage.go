@@ -25,6 +25,7 @@ type usage struct {
 	goroutines, files, memory float64 // files excludes those of the log and the state, memory is in bytes
 	retries, storedResults    float64
 	term                      float64
+	trimmed                   float64 // finished jobs, in all queues
 }
 
 // measure reads the metrics of all nodes.
@@ -52,6 +53,13 @@ func measureNode(n *nodes.Node) (u usage, err error) {
 	found := 0
 	for line := range strings.Lines(page) {
 		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if strings.HasPrefix(name, "fastqueue_queue_trimmed_jobs_total{") {
+			jobs, err := strconv.ParseFloat(text, 64)
+			if err != nil {
+				return u, fmt.Errorf("read metrics of %s: %w", n.Name, err)
+			}
+			u.trimmed += jobs
+		}
 		if value := wanted[name]; value != nil {
 			if *value, err = strconv.ParseFloat(text, 64); err != nil {
 				return u, fmt.Errorf("read metrics of %s: %w", n.Name, err)
@@ -107,16 +115,25 @@ func (r *round) checkLeaks(ctx context.Context) {
 // readMetrics stores the latest metrics of each process and returns the highest Raft term. It runs
 // before and after each fault, because a fault can reset the counters.
 func (r *round) readMetrics() (term float64) {
+	began, trimmed, responses := time.Now(), 0.0, 0
 	for _, n := range r.cluster.Nodes {
 		if !n.Running() {
 			continue
 		}
 		if u, err := measureNode(n); err == nil {
 			r.lastUsage[n.Process()] = u
-			term = max(term, u.term)
+			term, trimmed, responses = max(term, u.term), max(trimmed, u.trimmed), responses+1
 		} else {
 			r.logf("%v", err)
 		}
+	}
+	if trimmed > r.trimmed {
+		r.load.History().AddTrim(history.Span{Start: r.trimmedAt, End: time.Now()})
+		r.logf("%.0f finished jobs were trimmed", trimmed-r.trimmed)
+		r.trimmed = trimmed
+	}
+	if responses == len(r.cluster.Nodes) { // otherwise the missing node may have trimmed more
+		r.trimmedAt = began
 	}
 	return term
 }
