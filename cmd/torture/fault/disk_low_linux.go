@@ -21,6 +21,10 @@ const (
 	lowDiskSize    = 8 << 30 // between two injections. Only the files take memory
 	lowDiskReserve = 256 << 20
 	lowDiskRoom    = 128 << 20 // above the reserve, for the messages of the fault
+	// After fillTime, the disks shrink to lowDiskRest of free space, because a busy machine sends too slowly. While there are finished
+	// jobs, the cluster rejects sends only below half of the reserve.
+	fillTime    = 45 * time.Second
+	lowDiskRest = lowDiskReserve * 3 / 8
 	// spaceReturn is the time limit for sends to work again after the deletion.
 	spaceReturn = time.Minute
 
@@ -83,14 +87,22 @@ func (f diskLow) Inject(ctx context.Context, s *Scene) (e Evidence, err error) {
 	if err := s.Cluster.CreateQueue(ctx, fillerQueue, client.QueueSettings{VisibilityTimeout: 60}); err != nil {
 		return e, err
 	}
-	defer func() { err = errors.Join(err, f.resize(low, func(uint64) uint64 { return lowDiskSize })) }()
+	grow := func() error { return f.resize(low, func(uint64) uint64 { return lowDiskSize }) }
+	defer func() { err = errors.Join(err, grow()) }()
 	e, err = s.inject(ctx, func() error {
 		return f.resize(low, func(used uint64) uint64 { return used + lowDiskReserve + lowDiskRoom })
 	})
 	if err != nil {
 		return e, err
 	}
-	sent, err := sendUntilRejected(ctx, api)
+	shrunk := false
+	sent, err := sendUntilRejected(ctx, api, func() error {
+		if shrunk || time.Since(e.At) < fillTime {
+			return nil
+		}
+		shrunk = true
+		return f.resize(low, func(used uint64) uint64 { return used + lowDiskRest })
+	})
 	if err != nil {
 		return e, err
 	}
@@ -101,6 +113,12 @@ func (f diskLow) Inject(ctx context.Context, s *Scene) (e Evidence, err error) {
 	}
 	if err := api.DeleteQueue(ctx, fillerQueue); err != nil {
 		return e, fmt.Errorf("delete the queue: %w", err)
+	}
+	if shrunk { // the deletion cannot return that space
+		e.Details += ", after the disks had shrunk"
+		if err := grow(); err != nil {
+			return e, err
+		}
 	}
 	return e, s.outageFrom(ctx, &e, spaceReturn, rejected, time.Now())
 }
@@ -121,10 +139,13 @@ func (f diskLow) resize(low []*nodes.Node, size func(used uint64) uint64) error 
 	return nil
 }
 
-// sendUntilRejected sends messages that cannot be compressed, until the disks are low.
-func sendUntilRejected(ctx context.Context, api *client.Client) (sent int, err error) {
+// sendUntilRejected sends messages that cannot be compressed, until the disks are low. It calls before ahead of each one.
+func sendUntilRejected(ctx context.Context, api *client.Client, before func() error) (sent int, err error) {
 	random := make([]byte, fillerBytes)
 	err = nodes.Until(ctx, nodes.CatchUpTimeout, "sends are rejected", func() error {
+		if err := before(); err != nil {
+			return nodes.Permanent(err)
+		}
 		rand.Read(random)
 		_, err := api.Send(ctx, fillerQueue, client.Message{Body: base64.StdEncoding.EncodeToString(random)})
 		if err == nil {
