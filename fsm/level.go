@@ -113,7 +113,13 @@ func (f *fields) level(b []byte) uint32 {
 // adds a command to the log, because an unknown or damaged command stops every replica. Only the leader itself raises the level.
 func Known(command []byte, level uint32) bool {
 	c := &fsmpb.Command{}
-	return commandFields.level(command) <= level && proto.Unmarshal(command, c) == nil && c.Op != nil && c.GetRaiseLevel() == nil
+	if commandFields.level(command) > level || proto.Unmarshal(command, c) != nil {
+		return false
+	}
+	if level < ResultsLevel && c.GetCreateTask().GetFilter().GetState() > dead { // values of enums have no levels
+		return false
+	}
+	return c.Op != nil && c.GetRaiseLevel() == nil
 }
 
 // Level returns the level of the cluster.

@@ -56,12 +56,22 @@ func TestSystemQuickProtobufLevels(t *testing.T) {
 	}
 	for name, e := range today.enums {
 		for value := range each(e.Values()) {
-			if old := released.enums[name]; old != nil && inStateMachine(e) && old.Values().ByNumber(value.Number()) == nil {
+			if old := released.enums[name]; old != nil && inStateMachine(e) && old.Values().ByNumber(value.Number()) == nil && !leaderKnowsLevel(t, value, level+1) {
 				t.Errorf("%s is a new value of %s, and the leader knows only the levels of fields: add a field with the option level = %d instead",
 					value.Name(), name, level+1)
 			}
 		}
 	}
+}
+
+// leaderKnowsLevel reports whether the leader accepts a value of an enum only from a level on. It can do that for the states of messages,
+// which enter the log in the filter of a task.
+func leaderKnowsLevel(t *testing.T, value protoreflect.EnumValueDescriptor, level uint32) bool {
+	t.Helper()
+	state := fsmpb.MessageState(value.Number())
+	command, err := proto.Marshal(&fsmpb.Command{Op: &fsmpb.Command_CreateTask{CreateTask: &fsmpb.CreateTask{Filter: &fsmpb.MessageFilter{State: &state}}}})
+	must(t, err)
+	return value.Parent().FullName() == state.Descriptor().FullName() && !fsm.Known(command, level-1) && fsm.Known(command, level)
 }
 
 // releasedLevel returns the level of the clusters of the latest release.
