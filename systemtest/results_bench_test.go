@@ -186,9 +186,19 @@ func measureWaits(b *testing.B, protocol client.Protocol) {
 			key = created.Key
 		}
 		callers[i] = benchClient(b, c, client.Config{URLs: c.URLs(0), APIKey: key, Protocol: protocol})
-		_, err := callers[i].Wait(b.Context(), "jobs", finished, client.WaitOptions{})
-		must(b, err)
 	}
+	var connecting sync.WaitGroup
+	for some := range slices.Chunk(callers, b.N/50+1) { // side by side, because clients close connections that stay idle
+		connecting.Go(func() {
+			for _, caller := range some {
+				if _, err := caller.Wait(b.Context(), "jobs", finished, client.WaitOptions{}); err != nil {
+					b.Error(err)
+					return
+				}
+			}
+		})
+	}
+	connecting.Wait()
 	// Many callers need time to renew their waits twice. The testing package first tries a single one.
 	period := min(45*time.Second, time.Duration(b.N)*25*time.Millisecond)
 	idle := peakMemory(b, node, period/9)
