@@ -197,7 +197,8 @@ func (n *Node) request(ctx context.Context, req *clusterpb.Request) (*clusterpb.
 func (n *Node) local(ctx context.Context, enough <-chan struct{}, req *clusterpb.Request) (*clusterpb.Response, *fsm.Error) {
 	answered := make(chan *clusterpb.Response, 1)
 	respond := func(resp *clusterpb.Response) { answered <- resp }
-	if req.GetReceive().GetWaitMs() > fsm.MaxWait.Milliseconds() { // an idle worker must not wait with the large stack that Handle needs
+	// Idle workers and waiting callers must not keep the large stack that Handle needs.
+	if req.GetReceive().GetWaitMs() > fsm.MaxWait.Milliseconds() || req.GetWait() != nil {
 		var handled sync.WaitGroup
 		handled.Go(func() { n.Handle(ctx, n.directory.ID, req, respond) })
 		handled.Wait()
