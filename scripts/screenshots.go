@@ -1,6 +1,6 @@
 //go:build ignore
 
-// Screenshots takes the pictures of the console for the README. It needs Chromium. Let the demo run for 15 minutes first, so that
+// Screenshots takes the pictures of the console for the documents. It needs Chromium. Let the demo run for 15 minutes first, so that
 // the charts have data:
 //
 //	export FASTQUEUE_ADMIN_PASSWORD=screenshots
@@ -26,7 +26,7 @@ var (
 	dir     = flag.String("dir", "docs/images", "directory for the pictures")
 	width   = flag.Int64("width", 1440, "width of the window")
 	theme   = flag.String("theme", "light", "light or dark")
-	pages   = flag.String("pages", "overview= dead-letters=/dead-letters", "list of NAME=PATH")
+	pages   = flag.String("pages", "overview= dead-letters=/dead-letters sets=/sets", "list of NAME=PATH")
 )
 
 func main() {
