@@ -11,18 +11,27 @@
 // It is one process. SIGTERM and SIGINT stop it gracefully, with exit code 0. If the worker ends with an error, the program prints
 // it and exits with another code.
 //
-// The first line of a body is "NAME ACTION [ARGUMENT]". A job prints "begin NAME PID", where PID is the process that runs it. Each
-// line goes to standard output at once, in one write. Then it does what the action says:
+// The first line of a body is "NAME ACTION [ARGUMENT]", and the argument can contain spaces. A job prints "begin NAME PID", where PID
+// is the process that runs it. Each line goes to the program's standard output at once, in one write. Then the job does what the action says:
 //
-//	ok         succeed
-//	fail TEXT  fail with this reason
-//	panic      make an error that no code of the job handles
-//	crash      kill the worker with SIGKILL
-//	sleep N    succeed after N seconds
-//	wait FILE  succeed when the file exists
-//	block N    succeed after N seconds, without yielding the thread or event loop, and whatever the worker says
+//	ok           succeed without a result
+//	fail TEXT    fail with this reason
+//	panic        make an error that no code of the job handles
+//	crash        kill the worker with SIGKILL
+//	sleep N      succeed after N seconds
+//	wait FILE    succeed when the file exists
+//	block N      succeed after N seconds, without yielding the thread or event loop, and whatever the worker says
+//	result TEXT  succeed with exactly this result, which is not encoded as JSON
+//	large N      succeed with a result of N times "x"
+//	binary       succeed with a result that is not UTF-8: the byte 0xff, or a lone surrogate if strings cannot have it
+//	follow TEXT  like result, and send the follow-up job "NAME-next ok" to QUEUE; only for a kind with hasFollowUps
+//	report FILE  report the progress "1", "2" and so on, about 1,000 times a second, until the file exists. Then report "last",
+//	             print "reported NAME", and run until the worker ends the job
 //
-// If the worker tells a job to end during sleep or wait, the job prints "told NAME" and fails.
+// If the worker tells a job to end during sleep, wait or report, the job prints "told NAME" and fails.
+//
+// Jobs do not check their results, and give one whether they are kept or not. The library makes a kept job dead if its result cannot be
+// stored. The reason contains "result too large" or "UTF-8". That of a job which has reached its time limit contains "time limit".
 //
 // If each job has processes of its own, block has a grandchild and prints its ID after PID. Such a worker also has the action
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.

@@ -18,6 +18,7 @@ func TestSystemQuickWorkerContract(t *testing.T) {
 		check{name: "a panic fails one attempt", run: panicFailsOneAttempt},
 		check{name: "a slow job holds up no other slot", run: slowJobHoldsUpNoSlot},
 		check{name: "a stop is graceful", run: stopIsGraceful},
+		check{name: "a result is stored", run: resultIsStored},
 		check{name: "no process outlives SIGKILL", run: nothingOutlivesSIGKILL, applies: withProcesses},
 	)
 }

@@ -28,12 +28,13 @@ type kind struct {
 	command      func() []string
 	panicked     string // part of the reason after the action panic, which says where it happened
 	hasProcesses bool   // each job has its own
+	hasFollowUps bool   // a job can send others with its delete
 }
 
 var kinds = []kind{
-	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:"},
+	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", hasFollowUps: true},
 	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func() []string {
-		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue"))}
+		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue")), fmt.Sprint(execHasResults())}
 	}},
 }
 
@@ -41,6 +42,11 @@ var (
 	execProgram = flag.String("exec-program", "", "program that runs --exec (default: that of the working tree)")
 	programs    = flag.String("programs", "", "directory that keeps the built programs for the next run (default: a temporary one)")
 )
+
+// execHasResults lets an older program run the other cases.
+var execHasResults = sync.OnceValue(func() bool {
+	return *execProgram == "" || exec.Command(*execProgram, "receive", "--result", "--help").Run() == nil
+})
 
 func built(name string) string { return filepath.Join(*programs, name) }
 
@@ -109,6 +115,7 @@ type check struct {
 
 func onStream(v variant) bool      { return !v.overHTTP }
 func withProcesses(v variant) bool { return v.hasProcesses }
+func withFollowUps(v variant) bool { return v.hasFollowUps }
 
 // runChecks runs cases on one node. The variants of a case run together, because they mostly wait.
 func runChecks(t *testing.T, checks ...check) {

@@ -55,12 +55,46 @@ func job(ctx context.Context, d client.Delivery) error {
 		end := time.Now().Add(seconds(argument))
 		return until(ctx, name, func() bool { return time.Now().After(end) })
 	case "wait":
-		return until(ctx, name, func() bool { _, err := os.Stat(argument); return err == nil })
+		return until(ctx, name, func() bool { return exists(argument) })
 	case "block":
 		time.Sleep(seconds(argument))
 		return nil
+	case "result":
+		d.SetResult(argument)
+		return nil
+	case "large":
+		d.SetResult(strings.Repeat("x", number(argument)))
+		return nil
+	case "binary":
+		d.SetResult("\xff")
+		return nil
+	case "follow":
+		d.Send(os.Args[1], client.Message{Body: name + "-next ok"})
+		d.SetResult(argument)
+		return nil
+	case "report":
+		return report(ctx, &d, name, argument)
 	}
 	return fmt.Errorf("unknown action %q", action)
+}
+
+func report(ctx context.Context, d *client.Delivery, name, file string) error {
+	for i := 1; !exists(file) && ctx.Err() == nil; i++ {
+		if err := d.SetProgress(strconv.Itoa(i)); err != nil {
+			return err
+		}
+		time.Sleep(time.Millisecond)
+	}
+	if err := d.SetProgress("last"); err != nil {
+		return err
+	}
+	fmt.Println("reported", name)
+	return until(ctx, name, func() bool { return false })
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
 }
 
 func until(ctx context.Context, name string, isDone func() bool) error {

@@ -1,6 +1,7 @@
 #!/bin/sh
 # One job of exec_worker.sh.
 read -r name action argument
+exec 8>&1 >&9 # 8 takes the result
 trap 'echo "told $name"; trap - TERM; kill -s TERM $$' TERM
 case $action in
   block)
@@ -23,5 +24,19 @@ case $action in
   crash) kill -s KILL "$PPID"; sleep 60 ;;
   sleep) sleep "$argument" & wait ;;
   wait) until [ -e "$argument" ]; do sleep 0.2; done ;;
+  result) printf %s "$argument" >&8 ;;
+  large) head -c "$argument" /dev/zero | tr '\0' x >&8; echo ;; # the output of a job that is not kept must end its line
+  binary) printf '\377' >&8; echo ;;
+  report)
+    n=0
+    until [ -e "$argument" ]; do
+      n=$((n + 1))
+      echo $n >&"$FASTQUEUE_PROGRESS_FD"
+      [ $((n % 50)) != 0 ] || sleep 0.05
+    done
+    echo last >&"$FASTQUEUE_PROGRESS_FD"
+    echo "reported $name"
+    sleep 600 & wait
+    ;;
   *) echo "unknown action $action" >&2; exit 1 ;;
 esac
