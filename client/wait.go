@@ -86,7 +86,10 @@ func await[T any](ctx context.Context, onProgress func(T), look func(wait int64)
 		if !known || !isUnavailable(e) || !responded || time.Since(failing) > waitOutage {
 			return last, err
 		}
-		pauseAfter(ctx, err, pause)
+		if !pauseAfter(ctx, err, pause) {
+			<-ctx.Done() // its deadline is too close for another look
+			return last, ctx.Err()
+		}
 		pause = min(2*pause, longestPause)
 	}
 }

@@ -215,6 +215,18 @@ func TestWaitEndsAfterALongOutage(t *testing.T) {
 	})
 }
 
+// A wait that retried without a pause would stop the virtual time.
+func TestWaitEndsWithItsContextDuringAnOutage(t *testing.T) {
+	testWaits(t, Config{}, func(t *testing.T, n *waitNode, c *Client) {
+		time.AfterFunc(5*time.Second, func() { n.down.Store(true); n.cut() })
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		if _, err := c.Wait(ctx, "q", ByID("7"), WaitOptions{}); err != context.DeadlineExceeded {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 func TestWaitWithoutAnyNodeFailsLikeOtherCalls(t *testing.T) {
 	const retryTimeout = 5 * time.Second
 	testWaits(t, Config{RetryTimeout: retryTimeout}, func(t *testing.T, n *waitNode, c *Client) {
