@@ -76,7 +76,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 	case *clusterpb.Request_Receive:
 		n.handleReceive(ctx, sender, l, req, respond)
 	case *clusterpb.Request_Wait:
-		n.handleWait(ctx, l, req, respond)
+		n.handleWait(ctx, sender, l, req, respond)
 	case *clusterpb.Request_Read:
 		l.Read(op.Read, func(result *fsmpb.QueryResult, err *fsm.Error) {
 			n.logRequest("read", sender, req, err)
@@ -123,7 +123,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	}
 	release := func() {}
 	if wait > 0 {
-		release = n.hold(heldKey{stream, req.Id}, func() { l.Cancel(x) })
+		release = n.hold(sender, heldKey{stream, req.Id}, func() { l.Cancel(x) })
 	}
 	x.Respond = func(result *fsmpb.Result, err *fsm.Error) {
 		release()

@@ -36,6 +36,7 @@ type Node struct {
 	drain       context.CancelFunc
 	drainedTerm atomic.Uint64 // last term with a leadership transfer by Drain
 	held        sync.Map      // heldKey -> *func(): cancels a long poll or a wait on this leader
+	lastWait    atomic.Uint64 // numbers the waits of this node, which can share a context
 
 	disk          atomic.Pointer[diskSpace] // last sample
 	diskFails     atomic.Bool               // the last sample failed

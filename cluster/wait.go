@@ -14,8 +14,6 @@ import (
 
 // wait is Read for a query with a wait time. It continues with the next leader, and ends early if this node is stopping.
 func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-	ctx, end := context.WithCancel(ctx) // a separate context identifies this wait on the leader
-	defer end()
 	until := time.Now().Add(time.Duration(q.WaitMs) * time.Millisecond)
 	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey {
 		var err error
@@ -27,7 +25,7 @@ func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, er
 	for {
 		began := time.Now()
 		attempt := &fsmpb.Query{Principal: q.Principal, Op: q.Op, WaitMs: max(1, time.Until(until).Milliseconds())}
-		resp, err := n.request(ctx, &clusterpb.Request{Op: &clusterpb.Request_Wait{Wait: attempt}})
+		resp, err := n.request(ctx, &clusterpb.Request{Id: n.lastWait.Add(1), Op: &clusterpb.Request_Wait{Wait: attempt}})
 		if err == nil {
 			return resp.GetRead(), fsm.ErrorOf(resp.GetRead().GetError())
 		}
@@ -56,9 +54,9 @@ func (n *Node) byNumber(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, erro
 }
 
 // handleWait holds a query on the leader. Its caller can cancel it like a long poll.
-func (n *Node) handleWait(stream context.Context, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
+func (n *Node) handleWait(stream context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	w := &replica.Wait{Query: req.GetWait()}
-	release := n.hold(heldKey{stream, req.Id}, func() { l.EndWait(w) })
+	release := n.hold(sender, heldKey{stream, req.Id}, func() { l.EndWait(w) })
 	w.Respond = func(result *fsmpb.QueryResult, err *fsm.Error) {
 		release()
 		if err != nil {
@@ -77,8 +75,11 @@ type heldKey struct {
 }
 
 // hold records how to end a request early. Call release before the response. Retries use another stream, so the request ends with its own.
-func (n *Node) hold(key heldKey, cancel func()) (release func()) {
+func (n *Node) hold(sender string, key heldKey, cancel func()) (release func()) {
 	n.held.Store(key, &cancel)
+	if sender == n.directory.ID { // local watches the context itself
+		return func() { n.held.CompareAndDelete(key, &cancel) }
+	}
 	forget := context.AfterFunc(key.stream, func() { n.cancelHeld(key) })
 	return func() {
 		forget()
