@@ -94,7 +94,11 @@ const (
 )
 
 func (m *message) encode() []byte {
-	b, hasExtras := make([]byte, 1, 40+len(m.worker)+len(m.output)), m.extras != extras{} || m.state > dead
+	size, hasExtras := 24+len(m.worker), m.extras != extras{} || m.state > dead
+	if hasExtras {
+		size += 16 + len(m.output)
+	}
+	b := make([]byte, 1, size)
 	if b[0] = byte(m.state); hasExtras {
 		b[0] = stateBits
 	}
