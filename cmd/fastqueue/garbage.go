@@ -12,7 +12,7 @@ import (
 // which make little garbage, so it collects earlier.
 const (
 	usualGarbageBytes  = 64 << 20
-	leastGarbageShare  = 40 // percent of the live memory
+	leastGarbageShare  = 30 // percent of the live memory
 	garbageCheckPeriod = time.Second
 )
 
