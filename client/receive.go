@@ -53,7 +53,7 @@ func (d *Delivery) Priority() int {
 	return n
 }
 
-// Set returns the set of which the message is a member, or an empty text. It needs ReceiveOptions.SystemAttributes.
+// Set returns the name of the message's set, or an empty string. It needs ReceiveOptions.SystemAttributes.
 func (d *Delivery) Set() string { return d.SystemAttributes["Set"] }
 
 // IsKept reports whether the job stays with its result after its end. It needs ReceiveOptions.SystemAttributes.

@@ -54,7 +54,7 @@ type message struct {
 
 // extras are the parts of a message that only results, progress and sets use. They exist from level 2.
 type extras struct {
-	set    uint64 // Set.id of the set of which it is a member; 0: none
+	set    uint64 // Set.id of the message's set; 0: none
 	sender uint64 // of a note, which has no content
 	output string // progress of a leased message, small result of a finished job, or the queue that a note names
 	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says

@@ -34,7 +34,7 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}}}
 }
 
-// follow finds a job by the notes that it has left. A job that has died on its way is dead, whatever its dead-letter queue does with it.
+// follow finds a job that may have moved to other queues. It reports a job that has moved to a dead-letter queue as dead.
 func (v *View) follow(by *caller, first *fsmpb.Queue, number uint64) (*fsmpb.PeekedMessage, *fsmpb.Error) {
 	for q, notes := first, 0; q != nil && notes <= maxDeadLetterChain; notes++ {
 		m, found := v.readWhole(q, number)

@@ -36,7 +36,7 @@ func newLevel1API(t *testing.T) *api {
 	return a
 }
 
-// Nodes of 2e21edc ignore these fields, whatever their values are.
+// Nodes of 2e21edc ignore these fields, also if their values are invalid.
 func TestNewFieldsAreIgnoredDuringAnUpgrade(t *testing.T) {
 	a := newLevel1API(t)
 	a.undocumented = true // some values are invalid

@@ -20,7 +20,7 @@
 //	crash        kill the worker with SIGKILL
 //	sleep N      succeed after N seconds
 //	wait FILE    succeed when the file exists
-//	block N      succeed after N seconds, without yielding the thread or event loop, and whatever the worker says
+//	block N      succeed after N seconds, without yielding the thread or event loop, even if told to end
 //	result TEXT  succeed with exactly this result, which is not encoded as JSON
 //	large N      succeed with a result of N times "x"
 //	binary       succeed with a result that is not UTF-8: the byte 0xff, or a lone surrogate if strings cannot have it
