@@ -3,6 +3,7 @@
 package contract
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -29,6 +30,7 @@ type scene struct {
 	proxy   *proxy
 	dir     string
 	workers []*nodes.Process
+	output  *os.File          // standard output of all workers. Their errors go elsewhere, because a shell writes one line in several pieces
 	ids     map[string]string // of the messages, by the names of their jobs
 }
 
@@ -40,7 +42,14 @@ func newScene(t *testing.T, c *cluster, v variant) *scene {
 	var err error
 	s.key, err = s.admin.CreateAPIKey(t.Context(), s.queue, []string{"receive " + s.queue}, 0)
 	must(t, err)
+	s.output, err = os.OpenFile(filepath.Join(s.dir, "output"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	must(t, err)
 	t.Cleanup(func() {
+		defer s.output.Close()
+		if t.Failed() {
+			printed := s.printed()
+			t.Logf("%s, jobs:\n%s", v, printed[max(0, len(printed)-2<<10):])
+		}
 		for _, w := range s.workers {
 			must(t, w.Kill())
 			if t.Failed() {
@@ -106,7 +115,10 @@ func (s *scene) start(o options) *nodes.Process {
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "FASTQUEUE_") })
 	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_URL=http://"+s.proxy.address, "FASTQUEUE_API_KEY="+s.key.Key)
 	name := fmt.Sprint("worker-", len(s.workers)+1)
-	w, err := nodes.StartProcess(name, cmd, filepath.Join(s.dir, name), nil)
+	w, err := nodes.StartProcess(name, cmd, filepath.Join(s.dir, name), func(cmd *exec.Cmd) error {
+		cmd.Stdout = s.output
+		return cmd.Start()
+	})
 	must(s.T, err)
 	s.workers = append(s.workers, w)
 	return w
@@ -127,14 +139,19 @@ func (s *scene) supervise(o options) {
 
 // events returns the other words of the lines of all workers that begin with these words.
 func (s *scene) events(start string) (events [][]string) {
-	for _, w := range s.workers {
-		for line := range strings.Lines(w.Output()) {
-			if words := strings.Fields(line); strings.HasPrefix(strings.Join(words, " ")+" ", start+" ") {
-				events = append(events, words[len(strings.Fields(start)):])
-			}
+	for line := range strings.Lines(s.printed()) {
+		if words := strings.Fields(line); strings.HasPrefix(strings.Join(words, " ")+" ", start+" ") {
+			events = append(events, words[len(strings.Fields(start)):])
 		}
 	}
 	return events
+}
+
+// printed returns the complete lines of the standard output of all workers.
+func (s *scene) printed() string {
+	text, err := os.ReadFile(s.output.Name())
+	must(s.T, err)
+	return string(text[:bytes.LastIndexByte(text, '\n')+1])
 }
 
 // prints waits for a line that begins with these words, and returns the others.
