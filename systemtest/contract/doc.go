@@ -12,7 +12,8 @@
 // it and exits with another code.
 //
 // The first line of a body is "NAME ACTION [ARGUMENT]", and the argument can contain spaces. A job prints "begin NAME PID", where PID
-// is the process that runs it. Each line goes to the program's standard output at once, in one write. Then the job does what the action says:
+// is the process that runs it. Each line goes to the program's standard output at once, in one write, and logs go to standard error.
+// Then the job does what the action says:
 //
 //	ok           succeed without a result
 //	fail TEXT    fail with this reason
@@ -36,5 +37,6 @@
 // If each job has processes of its own, block has a grandchild and prints its ID after PID. Such a worker also has the action
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.
 //
-// To see which cases another program "fastqueue" fails with --exec, run the tests with -args -exec-program PATH.
+// The libraries must be installed first, with "sdk/python/check.sh install" and "sdk/typescript/check.sh install". To test only some kinds, add
+// -args -kinds python,asyncio. To see which cases another program "fastqueue" fails with --exec, add -exec-program PATH.
 package contract

@@ -116,6 +116,7 @@ func TestSystemFreeSlotsGetWork(t *testing.T) {
 	runChecks(t,
 		check{name: "FIFO groups run side by side", run: groupsRunSideBySide},
 		check{name: "a new worker gets what another has fetched", run: newWorkerGetsJobs},
+		check{name: "a blocked event loop leaves the jobs to others", run: blockedLoopTakesNoJobs, applies: withOneLoop},
 	)
 }
 
@@ -159,6 +160,20 @@ func newWorkerGetsJobs(s *scene) {
 	s.start(options{visibility: 120})
 	s.prints(time.Second+margin, "begin after0")
 	s.leaves(1)
+}
+
+// The first worker has free slots, but cannot begin a job. Each job has one attempt, which a wrong start would use.
+func blockedLoopTakesNoJobs(s *scene) {
+	s.create(client.QueueSettings{MaxAttempts: 1})
+	s.send("long block 100")
+	s.start(options{slots: 4, visibility: 120})
+	s.begins("long")
+	s.send(short("after", 10)...)
+	s.start(options{visibility: 120})
+	s.leaves(1)
+	if dead := s.dead(); len(dead) > 0 {
+		s.Errorf("the jobs %v are dead", dead)
+	}
 }
 
 // Rule 5.
@@ -206,6 +221,9 @@ func reachTimeLimit(s *scene, action string) {
 	}
 	if f := s.message("long").Failures[0]; f.Failed.Sub(f.Received) < 2*time.Second {
 		s.Errorf("the job has failed after %s", f.Failed.Sub(f.Received))
+	}
+	if s.sharesLoop && action == "block" {
+		s.start(options{})
 	}
 	s.leaves(1)
 }

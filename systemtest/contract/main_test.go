@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,6 +31,8 @@ type kind struct {
 	panicked     string // part of the reason after the action panic, which says where it happened
 	hasProcesses bool   // each job has its own
 	hasFollowUps bool   // a job can send others with its delete
+	needsStream  bool   // it does not fall back to HTTP
+	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
 }
 
 var kinds = []kind{
@@ -36,10 +40,22 @@ var kinds = []kind{
 	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func() []string {
 		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue")), fmt.Sprint(execHasResults())}
 	}},
+	{name: "python", command: python("thread"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true},
+	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true, sharesLoop: true},
+	{name: "typescript", panicked: "contract-worker.mjs", hasFollowUps: true, needsStream: true, sharesLoop: true, command: func() []string {
+		return []string{"node", "../../sdk/typescript/test/contract-worker.mjs"}
+	}},
+}
+
+func python(style string) func() []string {
+	return func() []string {
+		return []string{"../../sdk/python/.venv/bin/python", "../../sdk/python/tests/contract_worker.py", style}
+	}
 }
 
 var (
 	execProgram = flag.String("exec-program", "", "program that runs --exec (default: that of the working tree)")
+	onlyKinds   = flag.String("kinds", "", "names of the kinds of workers to test, with commas (default: all)")
 	programs    = flag.String("programs", "", "directory that keeps the built programs for the next run (default: a temporary one)")
 )
 
@@ -99,9 +115,12 @@ func (v variant) String() string {
 	return v.name + "-stream"
 }
 
+// variants returns each kind with each protocol. Over HTTP, a kind that needs the stream can only say so.
 func variants() (all []variant) {
 	for _, k := range kinds {
-		all = append(all, variant{k, false}, variant{k, true})
+		if *onlyKinds == "" || slices.Contains(strings.Split(*onlyKinds, ","), k.name) {
+			all = append(all, variant{k, false}, variant{k, true})
+		}
 	}
 	return all
 }
@@ -110,11 +129,15 @@ func variants() (all []variant) {
 type check struct {
 	name    string
 	run     func(*scene)
-	applies func(variant) bool // nil: to all
+	applies func(variant) bool // nil: to all that work
+	refused bool               // it is for the variants that do not work instead
 }
+
+func (v variant) works() bool { return !v.overHTTP || !v.needsStream }
 
 func onStream(v variant) bool      { return !v.overHTTP }
 func withProcesses(v variant) bool { return v.hasProcesses }
+func withOneLoop(v variant) bool   { return v.sharesLoop }
 func withFollowUps(v variant) bool { return v.hasFollowUps }
 
 // runChecks runs cases on one node. The variants of a case run together, because they mostly wait.
@@ -124,7 +147,7 @@ func runChecks(t *testing.T, checks ...check) {
 		t.Run(check.name, func(t *testing.T) {
 			var running sync.WaitGroup
 			for _, v := range variants() {
-				if check.applies == nil || check.applies(v) {
+				if v.works() != check.refused && (check.applies == nil || check.applies(v)) {
 					running.Go(func() { t.Run(v.String(), func(t *testing.T) { check.run(newScene(t, c, v)) }) })
 				}
 			}

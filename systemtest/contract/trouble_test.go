@@ -4,6 +4,7 @@ package contract
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ func TestSystemWorkerOutlivesTroubles(t *testing.T) {
 	const drainTime = time.Second
 	c := startCluster(t, 3, "--drain-time="+drainTime.String())
 	var all []*scene
-	for _, v := range variants() {
+	for _, v := range slices.DeleteFunc(variants(), func(v variant) bool { return !v.works() }) {
 		s := newScene(t, c, v)
 		s.create(client.QueueSettings{MaxAttempts: 1})
 		s.send(s.waiting("long"))
@@ -110,6 +111,12 @@ func TestSystemWorkerSaysWhyItEnds(t *testing.T) {
 		check{name: "deleted queue", run: func(s *scene) {
 			endsAfter(s, "queue_not_found", func() { must(s.T, s.admin.DeleteQueue(s.Context(), s.queue)) })
 		}},
+		check{name: "no stream", refused: true, run: func(s *scene) {
+			s.create(client.QueueSettings{})
+			s.send("first ok")
+			s.endsWith(s.start(options{}), "WebSocket")
+			s.isUnused("first")
+		}},
 	)
 }
 
@@ -120,6 +127,11 @@ func endsAfter(s *scene, text string, change func()) {
 	w := s.start(options{})
 	s.leaves(0)
 	change()
+	s.endsWith(w, text)
+}
+
+func (s *scene) endsWith(w *nodes.Process, text string) {
+	s.Helper()
 	within(s.T, nodes.Timeout, "the worker ends", w.Exited)
 	if code, _ := w.ExitCode(); code <= 0 || !strings.Contains(w.Output(), text) {
 		s.Errorf("the worker has ended with %s, want an error with %q", w.Result(), text)
