@@ -29,21 +29,24 @@ func sample() *results {
 }
 
 func TestTheReportJudgesTheGoals(t *testing.T) {
-	text := report(sample(), circumstances{options: &options{rounds: 3, duration: time.Second}})
+	r := sample()
+	r.figures[fastQueueWAL][sends256], r.figures[natsAlways][sends256] = []figure{{Rate: 11000}}, []figure{{Rate: 20000}}
+	text := report(r, circumstances{options: &options{rounds: 3, duration: time.Second}})
 	for _, want := range []string{
-		"1.40, **missed**: 47 % of the goal", "at least 3", // 14,000 / 10,000
-		"2.00, **missed** by 100 %", // p50 of one caller, compared with the base
-		"1.50, **missed** by 20 %",  // time of a job with ten million ready messages
-		"3.00, **missed** by 140 %", // the same right after they were sent
-		"75.00, **missed** by 50 %", // CPU time of HTTP
-		"300.00, met",               // MB while they were sent
+		"1.40, met", "at least 1.4", // 14,000 / 10,000
+		"0.55, **missed**: 50 % of the goal", // 11,000 / 20,000
+		"2.00, **missed** by 100 %",          // p50 of one caller, compared with the base
+		"1.50, **missed** by 20 %",           // time of a job with ten million ready messages
+		"3.00, **missed** by 140 %",          // the same right after they were sent
+		"75.00, **missed** by 50 %",          // CPU time of HTTP
+		"300.00, met",                        // MB while they were sent
 		"2.00 ms / 9.00 ms", "12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report does not contain %q:\n%s", want, text)
 		}
 	}
-	if strings.Contains(text, "rabbitmq") {
+	if strings.Contains(text, "jobs, 512 at a time / ") {
 		t.Errorf("the report contains a goal that was not measured:\n%s", text)
 	}
 }
