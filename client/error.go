@@ -29,6 +29,8 @@ type Error struct {
 	Err        error         // the network error if there was no response
 	Asked      int           // number of nodes that could not process the request; 0 if one of them has rejected it
 	Unreached  int           // number of nodes without a response
+
+	applied bool // the request has had an effect, but not the whole one
 }
 
 // Error returns the explanation with the status and code. It adds the request ID if the logs of the
@@ -54,7 +56,7 @@ func (e *Error) oneError() string {
 	case e.Status >= http.StatusInternalServerError:
 		return fmt.Sprintf("%d %s: %s (request %s)", e.Status, e.Code, e.Detail, e.RequestID)
 	}
-	if e.Outcome == Unknown {
+	if e.Outcome == Unknown && !e.applied {
 		return fmt.Sprintf("%d %s: %s (outcome unknown: an earlier attempt may have had an effect; request %s)", e.Status, e.Code, e.Detail, e.RequestID)
 	}
 	return fmt.Sprintf("%d %s: %s", e.Status, e.Code, e.Detail)

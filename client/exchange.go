@@ -255,7 +255,7 @@ func (c *Client) reportIgnored(response *http.Response) error {
 		c.onIgnoredFields(fields)
 	}
 	if i := slices.IndexFunc(fields, func(f string) bool { return slices.Contains(neededFields, f) }); i >= 0 && response.StatusCode < 300 {
-		return &Error{Status: http.StatusConflict, Code: CodeUpgradeUnfinished, Outcome: Unknown, RequestID: response.Header.Get("X-Request-Id"),
+		return &Error{Status: http.StatusConflict, Code: CodeUpgradeUnfinished, Outcome: Unknown, applied: true, RequestID: response.Header.Get("X-Request-Id"),
 			Detail: fmt.Sprintf("the cluster has applied the request without %s, which it does not know yet. Upgrade all nodes", fields[i])}
 	}
 	return nil

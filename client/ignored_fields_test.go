@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -36,6 +37,8 @@ func TestIgnoredFieldsOfResultsAndSetsAreErrors(t *testing.T) {
 		err := call(newTestClient(t, node.URL, node.URL))
 		if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeUpgradeUnfinished || e.Outcome != Unknown || node.requests.Load() != 1 {
 			t.Errorf("%s: got %v after %d requests", field, err, node.requests.Load())
+		} else if text := err.Error(); !strings.Contains(text, "has applied the request without "+field) || strings.Contains(text, "outcome unknown") {
+			t.Errorf("%s: the text is %q", field, text)
 		}
 	}
 	if err := send(Message{Body: "x", Priority: 1})(newTestClient(t, newFakeNode(t, ignores("Priority", sentAnswer)).URL)); err != nil {
