@@ -175,8 +175,16 @@ func (c *Client) SendBatch(ctx context.Context, queue string, messages []Message
 	if err != nil {
 		return nil, err
 	}
+	if c.tracer != nil {
+		return c.sendBatchTraced(ctx, o, key, messages)
+	}
+	return c.sendBatch(ctx, o, key, messages)
+}
+
+func (c *Client) sendBatch(ctx context.Context, o operation, key string, messages []Message) ([]EntryResult, error) {
 	entries := make([]entry, len(messages))
 	for i, m := range messages {
+		var err error
 		if entries[i], err = newSendEntry(m); err != nil {
 			return nil, err
 		}

@@ -56,6 +56,9 @@ type Config struct {
 	// Protocol chooses between the stream and HTTP requests. The zero value is Automatic.
 	Protocol Protocol
 
+	// Tracer records sends and jobs as spans. nil means no tracing.
+	Tracer Tracer
+
 	// Patience is used if RetryTimeout is 0.
 	//
 	// Deprecated: Use RetryTimeout.
@@ -72,6 +75,7 @@ type Client struct {
 	sessions *session
 	calls    coalescer
 	streams  *streams // nil: only HTTP
+	tracer   Tracer   // nil: none
 
 	onIgnoredFields func([]string)
 }
@@ -103,6 +107,7 @@ func New(c Config) (*Client, error) {
 		retryFor: c.retryTimeout(),
 		http:     &http.Client{Transport: transport, CheckRedirect: doNotFollow},
 		sessions: newSession(&c),
+		tracer:   c.Tracer,
 
 		onIgnoredFields: c.OnIgnoredFields,
 	}

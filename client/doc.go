@@ -36,6 +36,10 @@
 // Unknown. It is safe to delete a message again, and CodeMessageNotFound then means that it has left
 // the queue. To send a message again, use an IdempotencyKey of your own.
 //
+// # Traces and tests
+//
+// Config.Tracer records sends and jobs as spans. Package clienttest starts a real node for a test.
+//
 // # HTTPS
 //
 // Nodes on other machines have https URLs. If their certificates come from a private authority, put it

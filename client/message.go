@@ -52,6 +52,13 @@ func (c *Client) Send(ctx context.Context, queue string, m Message, options ...S
 	if err != nil {
 		return Sent{}, err
 	}
+	if c.tracer != nil {
+		return c.sendTraced(ctx, o, key, m)
+	}
+	return c.send(ctx, o, key, m)
+}
+
+func (c *Client) send(ctx context.Context, o operation, key string, m Message) (Sent, error) {
 	e, err := newSendEntry(m)
 	if err != nil {
 		return Sent{}, err

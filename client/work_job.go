@@ -11,7 +11,9 @@ import (
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
 type job struct {
 	pushedJob
-	made jobOutput
+	trace    map[string]string // from the Tracer, for follow-up messages
+	endTrace func(error)       // nil: the job has no span
+	made     jobOutput
 
 	arrived  time.Time
 	leased   time.Time // when the latest lease began, at the latest
@@ -120,7 +122,11 @@ func (w *worker) run(j *job) {
 			w.startNext()
 		}
 	}()
-	if err = w.job(j.ctx, j.Delivery); err != nil {
+	ctx := j.ctx
+	if w.c.tracer != nil {
+		ctx, j.trace, j.endTrace = w.c.tracer.StartJob(ctx, w.queue, j.Delivery)
+	}
+	if err = w.job(ctx, j.Delivery); err != nil {
 		_ = err.Error() // that of a nil pointer panics, and here this fails only the job
 	}
 	returned = true
@@ -179,6 +185,7 @@ func (w *worker) ended(j *job, err error) {
 	if err == nil {
 		err = unfit
 	}
+	j.endSpan(err)
 	keepsSlot := j.Confirm || len(followUps) > 0 // a crash must not make a finished job dead
 	w.mu.Lock()
 	isOurs := j.slot >= 0 && !j.over

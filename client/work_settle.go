@@ -30,7 +30,7 @@ func (w *worker) deleteSoon(j *job, result string) {
 // been applied.
 func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
 	err := w.retry("delete message "+j.MessageID+", which may be received again", doubt, func() error {
-		return w.c.DeleteWithResult(w.requests, w.queue, j.ReceiptHandle, result, followUps...)
+		return w.deleteTraced(j, result, followUps)
 	})
 	if len(followUps) > 0 && isRejected(err) {
 		w.returnMessage(j, ReturnOptions{Error: reason(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))})

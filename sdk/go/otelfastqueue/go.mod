@@ -1,0 +1,26 @@
+// Tracing has its own module, so that FastQueue and its client do not depend on OpenTelemetry.
+module github.com/fastqueue/fastqueue/sdk/go/otelfastqueue
+
+go 1.26.0
+
+replace github.com/fastqueue/fastqueue => ../../..
+
+require (
+	github.com/fastqueue/fastqueue v0.0.0-00010101000000-000000000000
+	go.opentelemetry.io/otel v1.48.0
+	go.opentelemetry.io/otel/sdk v1.48.0
+	go.opentelemetry.io/otel/trace v1.48.0
+)
+
+require (
+	github.com/cespare/xxhash/v2 v2.3.0 // indirect
+	github.com/coder/websocket v1.8.15 // indirect
+	github.com/go-json-experiment/json v1.27.2 // indirect
+	github.com/go-logr/logr v1.4.4 // indirect
+	github.com/go-logr/stdr v1.2.2 // indirect
+	github.com/google/uuid v1.6.0 // indirect
+	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
+	go.opentelemetry.io/otel/log v1.48.0 // indirect
+	go.opentelemetry.io/otel/metric v1.48.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
+)
