@@ -266,11 +266,7 @@ func TestMetricsOfRejectedRequests(t *testing.T) {
 
 // A body that does not arrive in time is counted. A client that disconnects is not.
 func TestMetricsOfSlowClients(t *testing.T) {
-	a := newAPI(t)
-	a.server.addr, a.server.http.Read = "127.0.0.1:0", 50*time.Millisecond
-	if err := a.server.Open(); err != nil {
-		t.Fatal(err)
-	}
+	a := listening(t, Limits{Read: time.Second})
 	a.moved("http_rejected", map[string]float64{`http_rejected_total{reason="slow_client"}`: 1}, func() {
 		conn, err := net.Dial("tcp", a.server.Addr().String())
 		if err != nil {
