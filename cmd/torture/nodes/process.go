@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 )
@@ -143,10 +144,14 @@ const program = "github.com/fastqueue/fastqueue/cmd/fastqueue"
 
 // Build builds FastQueue with extra flags for go build. Call it inside the repository.
 func Build(ctx context.Context, path string, flags ...string) error {
-	args := append(append([]string{"build", "-o", path}, flags...), program)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	// Linking takes seconds, and only "go run" caches its result. With -exec, it copies the program instead of running it.
+	args := append(append([]string{"run", "-exec", "cp -f"}, flags...), program, path)
 	out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput()
 	if err != nil {
-		return fmt.Errorf("go build: %w\n%s", err, out)
+		return fmt.Errorf("build fastqueue: %w\n%s", err, out)
 	}
 	return nil
 }
