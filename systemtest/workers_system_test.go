@@ -15,20 +15,38 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-// TestSystemFirstWorkers runs the commands and programs of docs/workers.md. Each worker gets one
-// message that succeeds and one that fails until it is dead. Then it must stop.
+// codeIn returns the code blocks of a page that have this language.
+func codeIn(t *testing.T, page, language string) (blocks []string) {
+	t.Helper()
+	for _, b := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(fixture.RepositoryFile(t, page), -1) {
+		blocks = append(blocks, b[1])
+	}
+	return blocks
+}
+
+// TestSystemFirstWorkers runs the shell worker of docs/workers.md, and the programs and tests of docs/go.md. Each worker gets one
+// message that succeeds and one that fails until it is dead, and then a job of the producer. Then it must stop.
 func TestSystemFirstWorkers(t *testing.T) {
 	c := startCluster(t, 1)
-	blocks := map[string][]string{} // by language
-	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(fixture.RepositoryFile(t, "docs/workers.md"), -1) {
-		blocks[b[1]] = append(blocks[b[1]], strings.ReplaceAll(b[2], "http://127.0.0.1:9080", c.nodes[0].URL()))
+	commands := func(text string) string {
+		t.Helper()
+		for _, b := range codeIn(t, "docs/workers.md", "sh") {
+			if strings.Contains(b, text) {
+				return strings.ReplaceAll(b, "http://127.0.0.1:9080", c.nodes[0].URL())
+			}
+		}
+		t.Fatalf("docs/workers.md has no commands with %q", text)
+		return ""
 	}
-	if len(blocks["sh"]) != 4 || len(blocks["go"]) != 1 || len(blocks["python"]) != 1 || len(blocks["js"]) != 1 {
-		t.Fatalf("docs/workers.md has other examples: %q", blocks)
+	prepare, send, script, receive := commands("WORKER_KEY=$("), commands("send emails nobody"), commands("address=$(cat)"), commands("sh send-email.sh")
+	programs := codeIn(t, "docs/go.md", "go")
+	if len(programs) != 4 {
+		t.Fatalf("docs/go.md has other programs: %q", programs)
 	}
-	prepare, send, script, receive := blocks["sh"][0], blocks["sh"][1], blocks["sh"][2], blocks["sh"][3]
 	dir := t.TempDir()
-	for name, text := range map[string]string{"send-email.sh": script, "go.go": blocks["go"][0], "worker.py": blocks["python"][0], "worker.mjs": blocks["js"][0]} {
+	for name, text := range map[string]string{
+		"send-email.sh": script, "main.go": programs[0], "send.go": programs[1], "main_test.go": programs[2], "typed_test.go": programs[3],
+	} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 
@@ -48,17 +66,10 @@ func TestSystemFirstWorkers(t *testing.T) {
 	lines := strings.Fields(bash(prepare + "echo $WORKER_KEY"))
 	s.env = append(s.env, "WORKER_KEY="+lines[len(lines)-1])
 	const withKey = "FASTQUEUE_API_KEY=$WORKER_KEY "
-	for i, command := range []string{
-		receive,
-		"go build -o " + dir + "/worker " + dir + "/go.go; cd " + dir + "; " + withKey + "exec ./worker",
-		withKey + "exec python3 worker.py",
-		withKey + "exec node worker.mjs",
-	} {
+	bash("go build -o " + dir + "/worker " + dir + "/main.go")
+	for i, command := range []string{strings.Replace(receive, "fastqueue", "exec fastqueue", 1), withKey + "exec ./worker"} {
 		bash(send)
-		if !strings.HasPrefix(command, "go") {
-			command = "cd " + dir + "; " + strings.Replace(command, "fastqueue", "exec fastqueue", 1)
-		}
-		worker := startProcess(t, fmt.Sprintf("worker %d", i+1), "bash", s.env, []string{"-euc", command})
+		worker := startProcess(t, fmt.Sprintf("worker %d", i+1), "bash", s.env, []string{"-euc", "cd " + dir + "; " + command})
 		worker.says("email to ada@example.com")
 		eventually(t, "the other message is dead", func() error {
 			q, err := c.client(0).Queue(t.Context(), "emails")
@@ -67,9 +78,16 @@ func TestSystemFirstWorkers(t *testing.T) {
 			}
 			return err
 		})
+		if out := bash("FASTQUEUE_URL=" + c.nodes[0].URL() + " " + withKey + "go run " + dir + "/send.go"); !strings.Contains(out, "the job is done") {
+			t.Errorf("the producer prints %q", out)
+		}
+		worker.says("email to grace@example.com")
 		worker.signal(syscall.SIGTERM)
 		if code := worker.wait(); code != 0 {
 			t.Errorf("%s: exit code %d", command, code)
 		}
+	}
+	if out := bash("go test -v " + dir + "/main.go " + dir + "/*_test.go"); strings.Count(out, "--- PASS") != 2 {
+		t.Errorf("the tests print %q", out)
 	}
 }
