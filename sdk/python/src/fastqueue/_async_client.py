@@ -1,0 +1,129 @@
+"""The client for asyncio. Its classes have the methods of the blocking ones."""
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal, Self, Unpack, overload
+
+from ._calls import Api
+from ._message import Message, SendOptions
+from ._operations import In, JobCalls, Out, QueueCalls, SetCalls, Timeout
+from ._settings import ClientOptions, Settings
+from ._status import JobStatus, SetStatus
+from ._worker import Handler, Worker, WorkOptions
+
+
+class AsyncJobHandle(JobCalls[Out]):
+    """A job, as its producer sees it."""
+
+    async def status(self) -> JobStatus:
+        """Returns the state, the progress and the errors of the job. Raises NotFoundError if it has ended and is not kept."""
+        return await self._queue._api.run_async(self._status())
+
+    async def result(self, timeout: Timeout = None) -> Out:
+        """Waits for the end of a kept job, and returns its result. Raises JobFailedError or WaitTimeoutError."""
+        return await self._queue._api.run_async(self._result(timeout))
+
+    async def cancel(self) -> bool:
+        """Cancels the job, also if it is running. Returns False if it has already finished."""
+        return await self._queue._api.run_async(self._cancel())
+
+
+class AsyncJobSet(SetCalls):
+    """Counts the jobs that are sent with set=name, and sends its message when it is sealed and all have ended."""
+
+    async def seal(self) -> SetStatus:
+        """Says that all jobs are sent. From then on, only their follow-up jobs can join."""
+        return await self._api.run_async(self._seal())
+
+    async def status(self) -> SetStatus:
+        """Returns the counts so far."""
+        return await self._api.run_async(self._status())
+
+    async def wait(self, timeout: Timeout = None) -> SetStatus:
+        """Waits until the set has ended or expired. Raises WaitTimeoutError."""
+        return await self._api.run_async(self._wait(timeout))
+
+    async def delete(self, *, cancel: bool = False) -> bool:
+        """Deletes the set, and with cancel also its open jobs. Returns False if there was none."""
+        return await self._api.run_async(self._delete(cancel))
+
+
+class AsyncQueue(QueueCalls[In, Out]):
+    """A queue whose payloads have the type In, and whose results have the type Out."""
+
+    async def create(self, **settings: Any) -> Self:
+        """Creates the queue with the settings of the API, such as max_attempts=5. An existing queue stays as it is."""
+        await self._api.run_async(self._create(settings))
+        return self
+
+    async def details(self) -> dict[str, Any]:
+        """Returns the settings and the numbers of messages, with the names of the API."""
+        return await self._api.run_async(self._details())
+
+    async def delete(self) -> bool:
+        """Deletes the queue with all its jobs. Returns False if there was none."""
+        return await self._api.run_async(self._delete())
+
+    async def send(self, data: In, **options: Unpack[SendOptions]) -> AsyncJobHandle[Out]:
+        """Returns when a majority of the nodes has the job on disk. A retry at another node never stores it twice."""
+        return AsyncJobHandle(self, *await self._api.run_async(self._send(data, options)))
+
+    async def send_many(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[AsyncJobHandle[Out]]:
+        """Sends any number of jobs in their order, with few requests. Raises BatchError if only some are stored."""
+        return await self._api.run_async(self._send_many(items, options, lambda sent: AsyncJobHandle(self, *sent)))
+
+    def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None) -> AsyncJobHandle[Out]:
+        """Returns the handle of an earlier job. A key needs its group if the queue has deduplicate_per_group."""
+        return AsyncJobHandle(self, id, key=key, group=group)
+
+    async def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
+        """Creates or updates a schedule, which sends the job at the times of a cron expression."""
+        await self._api.run_async(self._schedule(name, cron, data, time_zone, options))
+
+    async def unschedule(self, name: str) -> bool:
+        """Deletes a schedule. Returns False if there was none."""
+        return await self._api.run_async(self._unschedule(name))
+
+    async def create_set(self, name: str, data: In | None = None, **options: Unpack[SendOptions]) -> AsyncJobSet:
+        """Creates a set that sends this job to the queue at its end. Without a payload, it only counts."""
+        await self._api.run_async(self._create_set(name, data, options))
+        return AsyncJobSet(self._api, name)
+
+    async def work(self, handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> None:
+        """Runs jobs until SIGTERM or Ctrl-C, or until its task is cancelled. Worker has the details."""
+        await Worker().add(self, handler, **options).run_async()
+
+
+class AsyncClient:
+    """The access to a cluster. Tasks and event loops can share it, and it need not be closed.
+
+    `url` is the address of a node or a load balancer, or several of them. Its default is FASTQUEUE_URL.
+    """
+
+    def __init__(self, url: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
+        self._api = Api(Settings(url, options))
+
+    @overload
+    def queue(self, name: str, *, text: Literal[True]) -> AsyncQueue[str, str]: ...
+    @overload
+    def queue(self, name: str, *, payload: type[In], result: type[Out]) -> AsyncQueue[In, Out]: ...
+    @overload
+    def queue(self, name: str, *, payload: type[In]) -> AsyncQueue[In, Any]: ...
+    @overload
+    def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> AsyncQueue[Any, Any]: ...
+    def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> AsyncQueue[Any, Any]:
+        """Names a queue, without a request. Payloads and results are JSON of the given types, or with text=True plain strings."""
+        return AsyncQueue(self._api, name, payload, result, text)
+
+    def set(self, name: str) -> AsyncJobSet:
+        """Names an existing set, without a request."""
+        return AsyncJobSet(self._api, name)
+
+    async def close(self) -> None:
+        """Closes the idle connections. The client stays usable."""
+        await self._api.close_async()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

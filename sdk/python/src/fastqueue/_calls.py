@@ -1,0 +1,139 @@
+"""Calls of the HTTP API, with their retries.
+
+A call is a generator without input or output of its own. It yields a request, or the seconds of a pause. So the blocking client
+and that for asyncio share all rules.
+"""
+
+import asyncio
+import json
+import logging
+import math
+import os
+import random
+import time
+from collections.abc import Generator
+from typing import Any, TypeVar
+
+from ._errors import FastQueueError, from_response, invalid, is_temporary
+from ._http import AsyncConnections, Connections, Request, Response
+from ._settings import Settings
+
+T = TypeVar("T")
+Call = Generator[Request | float, Response | FastQueueError | None, T]
+
+log = logging.getLogger("fastqueue")
+
+_LONGEST_DOUBT = 90  # seconds; the cluster remembers an idempotency key for at least two minutes
+
+
+def pause_after(error: FastQueueError, failures: int) -> float:
+    """Returns the seconds until the next attempt. They vary, so that clients do not all return together."""
+    return (error.retry_after or min(0.05 * 2.0 ** min(failures, 10), 1)) * random.uniform(0.5, 1.5)
+
+
+class Api:
+    def __init__(self, settings: Settings) -> None:
+        self.settings = settings
+        self._node = 0  # the one that responded last
+        self._blocking = Connections(settings)
+        self._async = AsyncConnections(settings)
+
+    def request(
+        self,
+        method: str,
+        path: str,
+        fields: object = None,
+        *,
+        effect: str = "repeatable",
+        wait: float = 0,
+        deadline: float = math.inf,
+    ) -> Call[Any]:
+        """Makes a request at any node that can do it, and returns the JSON of the response.
+
+        The effect is "none", "repeatable", "once" (not repeated after an unknown outcome) or "keyed" (an idempotency key makes it safe).
+        """
+        settings = self.settings
+        try:
+            body = b"" if fields is None else json.dumps(fields, separators=(",", ":"), allow_nan=False).encode()
+        except (TypeError, ValueError) as cause:
+            raise invalid(f"An option has a value that is not valid: {cause}") from None
+        key = [("Idempotency-Key", os.urandom(16).hex())] if effect == "keyed" else []
+        give_up, doubt, rounds = math.inf, False, 0
+        while True:
+            errors = []
+            for _ in settings.addresses:
+                node, began = self._node, time.monotonic()
+                address = settings.addresses[node]
+                timeout = min(settings.timeout + wait, max(deadline - began, 0) + 1)
+                response = yield Request(address, method, path, [("Authorization", settings.authorization()), *key], body, timeout)
+                assert response is not None
+                if isinstance(response, FastQueueError):
+                    error = response
+                elif (decoded := _decode(response)) is not None:
+                    return decoded
+                else:
+                    error = from_response(address.url, response.status, response.body, response.retry_after)
+                if effect != "none" and error.outcome == "unknown" and not doubt:
+                    doubt, give_up = True, min(give_up, began + _LONGEST_DOUBT)
+                error.outcome = "unknown" if doubt else "not_applied"
+                is_of_address = error.code in ("bad_response", "certificate")
+                if not (is_temporary(error) or is_of_address) or (doubt and effect == "once"):
+                    raise error
+                errors.append(error)
+                self._node = (node + 1) % len(settings.addresses)
+                if error.retry_after and error.code != "no_leader":  # the other nodes would pass it to the same busy leader
+                    break
+                if time.monotonic() > deadline or (doubt and time.monotonic() > give_up):
+                    break
+            error = max(errors, key=lambda e: (is_temporary(e), e.status))
+            error.outcome = errors[-1].outcome
+            if rounds == 0:
+                give_up = min(give_up, deadline, time.monotonic() + settings.retry_timeout)
+            left = give_up - time.monotonic()
+            if not is_temporary(error) or left <= 0:
+                raise error
+            log.info("%s %s will be retried: %s", method, path, error)
+            yield min(pause_after(error, rounds), left)
+            rounds += 1
+
+    def run(self, call: Call[T]) -> T:
+        """Carries out a call, and blocks the thread meanwhile."""
+        try:
+            step = next(call)
+            while True:
+                if isinstance(step, Request):
+                    step = call.send(self._blocking.exchange(step))
+                else:
+                    time.sleep(step)
+                    step = call.send(None)
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        finally:
+            call.close()
+
+    async def run_async(self, call: Call[T]) -> T:
+        try:
+            step = next(call)
+            while True:
+                step = call.send(await (self._async.exchange(step) if isinstance(step, Request) else asyncio.sleep(step)))
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        finally:
+            call.close()
+
+    def close(self) -> None:
+        self._blocking.close()
+
+    async def close_async(self) -> None:
+        await self._async.close()
+
+
+def _decode(response: Response) -> dict[str, Any] | None:
+    """Returns None for a response that is no success."""
+    try:
+        fields = {} if response.status == 204 else json.loads(response.body)
+    except ValueError:
+        return None
+    return fields if 200 <= response.status < 300 and isinstance(fields, dict) else None

@@ -1,0 +1,129 @@
+"""The client for code that can block."""
+
+from collections.abc import Iterable, Sequence
+from typing import Any, Literal, Self, Unpack, overload
+
+from ._calls import Api
+from ._message import Message, SendOptions
+from ._operations import In, JobCalls, Out, QueueCalls, SetCalls, Timeout
+from ._settings import ClientOptions, Settings
+from ._status import JobStatus, SetStatus
+from ._worker import Handler, Worker, WorkOptions
+
+
+class JobHandle(JobCalls[Out]):
+    """A job, as its producer sees it."""
+
+    def status(self) -> JobStatus:
+        """Returns the state, the progress and the errors of the job. Raises NotFoundError if it has ended and is not kept."""
+        return self._queue._api.run(self._status())
+
+    def result(self, timeout: Timeout = None) -> Out:
+        """Waits for the end of a kept job, and returns its result. Raises JobFailedError or WaitTimeoutError."""
+        return self._queue._api.run(self._result(timeout))
+
+    def cancel(self) -> bool:
+        """Cancels the job, also if it is running. Returns False if it has already finished."""
+        return self._queue._api.run(self._cancel())
+
+
+class JobSet(SetCalls):
+    """Counts the jobs that are sent with set=name, and sends its message when it is sealed and all have ended."""
+
+    def seal(self) -> SetStatus:
+        """Says that all jobs are sent. From then on, only their follow-up jobs can join."""
+        return self._api.run(self._seal())
+
+    def status(self) -> SetStatus:
+        """Returns the counts so far."""
+        return self._api.run(self._status())
+
+    def wait(self, timeout: Timeout = None) -> SetStatus:
+        """Waits until the set has ended or expired. Raises WaitTimeoutError."""
+        return self._api.run(self._wait(timeout))
+
+    def delete(self, *, cancel: bool = False) -> bool:
+        """Deletes the set, and with cancel also its open jobs. Returns False if there was none."""
+        return self._api.run(self._delete(cancel))
+
+
+class Queue(QueueCalls[In, Out]):
+    """A queue whose payloads have the type In, and whose results have the type Out."""
+
+    def create(self, **settings: Any) -> Self:
+        """Creates the queue with the settings of the API, such as max_attempts=5. An existing queue stays as it is."""
+        self._api.run(self._create(settings))
+        return self
+
+    def details(self) -> dict[str, Any]:
+        """Returns the settings and the numbers of messages, with the names of the API."""
+        return self._api.run(self._details())
+
+    def delete(self) -> bool:
+        """Deletes the queue with all its jobs. Returns False if there was none."""
+        return self._api.run(self._delete())
+
+    def send(self, data: In, **options: Unpack[SendOptions]) -> JobHandle[Out]:
+        """Returns when a majority of the nodes has the job on disk. A retry at another node never stores it twice."""
+        return JobHandle(self, *self._api.run(self._send(data, options)))
+
+    def send_many(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[JobHandle[Out]]:
+        """Sends any number of jobs in their order, with few requests. Raises BatchError if only some are stored."""
+        return self._api.run(self._send_many(items, options, lambda sent: JobHandle(self, *sent)))
+
+    def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None) -> JobHandle[Out]:
+        """Returns the handle of an earlier job. A key needs its group if the queue has deduplicate_per_group."""
+        return JobHandle(self, id, key=key, group=group)
+
+    def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
+        """Creates or updates a schedule, which sends the job at the times of a cron expression."""
+        self._api.run(self._schedule(name, cron, data, time_zone, options))
+
+    def unschedule(self, name: str) -> bool:
+        """Deletes a schedule. Returns False if there was none."""
+        return self._api.run(self._unschedule(name))
+
+    def create_set(self, name: str, data: In | None = None, **options: Unpack[SendOptions]) -> JobSet:
+        """Creates a set that sends this job to the queue at its end. Without a payload, it only counts."""
+        self._api.run(self._create_set(name, data, options))
+        return JobSet(self._api, name)
+
+    def work(self, handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> None:
+        """Runs jobs until SIGTERM or Ctrl-C. Worker has the details, and takes several queues."""
+        Worker().add(self, handler, **options).run()
+
+
+class Client:
+    """The access to a cluster. Threads and forked processes can share it, and it need not be closed.
+
+    `url` is the address of a node or a load balancer, or several of them. Its default is FASTQUEUE_URL.
+    """
+
+    def __init__(self, url: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
+        self._api = Api(Settings(url, options))
+
+    @overload
+    def queue(self, name: str, *, text: Literal[True]) -> Queue[str, str]: ...
+    @overload
+    def queue(self, name: str, *, payload: type[In], result: type[Out]) -> Queue[In, Out]: ...
+    @overload
+    def queue(self, name: str, *, payload: type[In]) -> Queue[In, Any]: ...
+    @overload
+    def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]: ...
+    def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]:
+        """Names a queue, without a request. Payloads and results are JSON of the given types, or with text=True plain strings."""
+        return Queue(self._api, name, payload, result, text)
+
+    def set(self, name: str) -> JobSet:
+        """Names an existing set, without a request."""
+        return JobSet(self._api, name)
+
+    def close(self) -> None:
+        """Closes the idle connections. The client stays usable."""
+        self._api.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()

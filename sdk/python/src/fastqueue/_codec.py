@@ -1,0 +1,55 @@
+"""Turns payloads and results into text, and back."""
+
+import json
+from typing import Any
+
+from ._errors import invalid
+from ._schema import plain, reader_for
+
+_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=plain).encode
+
+
+def utf8_size(text: str, what: str) -> int:
+    if text.isascii():
+        return len(text)
+    try:
+        return len(text.encode())
+    except UnicodeEncodeError:
+        raise invalid(f"The {what} is not UTF-8, because it has a lone surrogate. Encode binary data in base64.") from None
+
+
+class Codec:
+    """The form of the payloads or of the results of a queue."""
+
+    def __init__(self, what: str, kind: object = None, *, is_text: bool = False) -> None:
+        if is_text and kind is not None:
+            raise invalid(f"A queue with text=True has no type for its {what}.")
+        self._what = what
+        self._is_text = is_text
+        self._read = None if kind is None else reader_for(kind, {})
+
+    def encode(self, value: object) -> str:
+        if self._is_text:
+            if not isinstance(value, str):
+                raise invalid(f"With text=True, the {self._what} must be a str, not {type(value).__name__}.", f"invalid_{self._what}")
+            return value
+        try:
+            text = _encode(value)
+        except (TypeError, ValueError, RecursionError) as error:
+            raise invalid(f"The {self._what} cannot be JSON: {error}", f"invalid_{self._what}") from None
+        if self._read:
+            self.decode(text)
+        return text
+
+    def decode(self, text: str) -> Any:
+        if self._is_text:
+            return text
+        try:
+            value = json.loads(text.removeprefix("\ufeff"))
+        except (ValueError, RecursionError) as error:
+            advice = "For plain text, use client.queue(name, text=True)."
+            raise invalid(f"The {self._what} is not JSON: {error}. {advice}", f"invalid_{self._what}") from None
+        try:
+            return self._read(value, self._what) if self._read else value
+        except (ValueError, RecursionError) as error:
+            raise invalid(str(error), f"invalid_{self._what}") from None

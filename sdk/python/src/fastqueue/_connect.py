@@ -1,0 +1,60 @@
+"""Opens the WebSocket of the stream, and explains why that fails."""
+
+import logging
+
+from websockets.asyncio.client import ClientConnection, connect
+from websockets.exceptions import ConnectionClosed, InvalidMessage, InvalidStatus, WebSocketException
+from websockets.typing import Subprotocol
+
+from ._errors import FastQueueError, InvalidError, UpgradeError, from_fields, from_response
+from ._settings import Address, Settings
+
+_quiet = logging.Logger("fastqueue.websockets", logging.WARNING)  # its debug log would show the API key
+
+
+class _Connect(connect):
+    def process_redirect(self, exc: Exception) -> Exception | str:
+        return exc  # the key must not go to another address
+
+
+async def open_stream(settings: Settings, address: Address, session: str, authorization: str) -> ClientConnection:
+    try:
+        return await _Connect(
+            f"ws{address.url.removeprefix('http')}/v1/stream?session={session}",
+            subprotocols=[Subprotocol("fastqueue.v1")],
+            additional_headers={"Authorization": authorization},
+            ssl=settings.tls if address.is_tls else None,
+            open_timeout=settings.timeout,
+            close_timeout=1,
+            ping_interval=None,
+            compression=None,
+            proxy=None,
+            max_size=64 << 20,
+            logger=_quiet,
+        )
+    except InvalidStatus as refusal:
+        response = refusal.response
+        error = from_response(
+            address.url, response.status_code, bytes(response.body), next(iter(response.headers.get_all("Retry-After")), None)
+        )
+        error.outcome = "not_applied"
+    except InvalidMessage as cause:
+        if isinstance(cause.__cause__, EOFError | OSError):
+            raise address.failure(cause.__cause__, was_sent=False) from None
+        raise InvalidError(f"{address.url} does not speak HTTP. Check the port in FASTQUEUE_URL.", code="bad_response") from None
+    except (OSError, WebSocketException) as cause:
+        raise address.failure(cause, was_sent=False) from None
+    if error.code in ("not_found", "upgrade_unfinished"):
+        advice = "Workers need a cluster of level 2, so finish the upgrade of the nodes (docs/upgrading.md), or check FASTQUEUE_URL."
+        raise UpgradeError(f"{error.detail} {advice}", code="upgrade_unfinished", status=error.status)
+    if error.status == 426:
+        raise InvalidError(f"Workers need WebSockets. Let the proxy at {address.url} pass the header Upgrade.", code=error.code, status=426)
+    raise error
+
+
+def end_of_stream(address: Address, closed: ConnectionClosed) -> FastQueueError:
+    """The outcome says what has become of the operations without a result."""
+    if closed.rcvd and closed.rcvd.code > 4000:
+        code, _, detail = closed.rcvd.reason.partition(": ")
+        return from_fields(closed.rcvd.code - 4000, {"code": code, "detail": detail})
+    return address.failure(ConnectionError("the stream has ended"), was_sent=True)

@@ -1,0 +1,136 @@
+"""The errors of calls, and how responses become errors."""
+
+import json
+from collections.abc import Mapping
+from typing import Any, Literal
+
+Outcome = Literal["not_applied", "unknown"]
+
+
+class FastQueueError(Exception):
+    """A call has failed.
+
+    `code` is one of docs/api.md, or one of this library. With the `outcome` "unknown", a write may have had its effect.
+    `status` is the HTTP status, or 0 without a response.
+    """
+
+    def __init__(
+        self,
+        detail: str,
+        *,
+        code: str = "",
+        status: int = 0,
+        outcome: Outcome = "not_applied",
+        request_id: str = "",
+        retry_after: float = 0,
+    ) -> None:
+        super().__init__(detail)
+        self.detail = detail
+        self.code = code
+        self.status = status
+        self.outcome = outcome
+        self.request_id = request_id
+        self.retry_after = retry_after
+
+    def __str__(self) -> str:
+        text = f"{self.status} {self.code}: {self.detail}" if self.status else self.detail
+        return f"{text} (The call may have had its effect.)" if self.outcome == "unknown" else text
+
+
+class InvalidError(FastQueueError, ValueError):
+    """An argument, a payload or a setting is not valid."""
+
+
+class AuthError(FastQueueError):
+    """The credential is rejected, or lacks a right."""
+
+
+class NotFoundError(FastQueueError):
+    """The queue, job, set or schedule does not exist."""
+
+
+class ConflictError(FastQueueError):
+    """The call does not fit the state of the cluster, such as a send to a sealed set."""
+
+
+class QueueFullError(FastQueueError):
+    """The queue has `max_length` messages."""
+
+
+class UnavailableError(FastQueueError):
+    """No node could do it within the retry timeout."""
+
+
+class UpgradeError(FastQueueError):
+    """The cluster is too old for this feature, or its upgrade is unfinished."""
+
+
+class BatchError(FastQueueError):
+    """Only some messages are stored. `jobs` has a handle or an error for each message, in their order."""
+
+    jobs: list[Any]
+
+
+class JobFailedError(FastQueueError):
+    """A job has ended without a result. `state` is "dead", "cancelled" or "expired", and `reason` is its last error."""
+
+    state: str
+    reason: str
+
+
+class WaitTimeoutError(FastQueueError, TimeoutError):
+    """The time of a wait is over. The job goes on."""
+
+
+def invalid(detail: str, code: str = "invalid") -> InvalidError:
+    return InvalidError(detail, code=code)
+
+
+_BY_STATUS = {400: InvalidError, 401: AuthError, 403: AuthError, 404: NotFoundError, 409: ConflictError, 413: InvalidError}
+_BY_CODE = {"queue_full": QueueFullError, "upgrade_unfinished": UpgradeError, "https_required": InvalidError}
+_STATUS_OF_ENTRY = {"queue_full": 429, "forbidden": 403, "set_not_found": 404, "set_sealed": 409, "set_expired": 409, "limit_reached": 409}
+_ADVICE = {
+    "unauthenticated": 'Set FASTQUEUE_API_KEY to a key from "fastqueue auth api-key create".',
+    "queue_not_found": 'Create it with queue.create() or "fastqueue queue create".',
+    "certificate_required": "Set FASTQUEUE_CERT_FILE.",
+}
+
+
+def from_fields(status: int, fields: Mapping[str, Any]) -> FastQueueError:
+    """Returns the error for the fields of an error response."""
+    code = fields["code"]
+    return (_BY_CODE.get(code) or _BY_STATUS.get(status, UnavailableError))(
+        f"{fields.get('detail', '')} {_ADVICE.get(code, '')}".strip(),
+        code=code,
+        status=status,
+        outcome="unknown" if fields.get("outcome") == "unknown" else "not_applied",
+        request_id=fields.get("request_id", ""),
+        retry_after=fields.get("retry_after", 0),
+    )
+
+
+def from_entry(failed: Mapping[str, str]) -> FastQueueError:
+    """Returns the error of an entry of a batch."""
+    return from_fields(_STATUS_OF_ENTRY.get(failed["Code"], 400), {"code": failed["Code"], "detail": failed["Message"]})
+
+
+def from_response(url: str, status: int, body: bytes, retry_after: str | None) -> FastQueueError:
+    """Returns the error for an unwanted response, which can also come from a proxy or another program."""
+    try:
+        fields = json.loads(body)
+    except ValueError:
+        fields = None
+    if isinstance(fields, dict) and isinstance(fields.get("code"), str) and "request_id" in fields:
+        error = from_fields(status, fields)
+    elif status >= 500 or status in (408, 429):
+        outcome: Outcome = "unknown" if status >= 500 else "not_applied"
+        error = UnavailableError(f"The proxy at {url} has no response from a node.", code="bad_gateway", status=status, outcome=outcome)
+    else:
+        error = InvalidError(f"{url} does not respond like FastQueue. Check FASTQUEUE_URL.", code="bad_response", status=status)
+    error.retry_after = int(retry_after) if retry_after and retry_after.isdecimal() else 0
+    return error
+
+
+def is_temporary(error: FastQueueError) -> bool:
+    """Reports whether the same call can succeed in a moment, or at another node."""
+    return isinstance(error, UnavailableError) and error.status != 507

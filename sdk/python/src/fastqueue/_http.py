@@ -1,0 +1,212 @@
+"""HTTP connections that need no thread, survive a fork, and need not be closed."""
+
+import asyncio
+import os
+import socket
+import time
+import weakref
+from collections import defaultdict, deque
+from collections.abc import AsyncGenerator
+from typing import NamedTuple
+
+import h11
+
+from ._errors import FastQueueError, invalid
+from ._settings import Address, Settings
+
+_MAX_IDLE = 64  # connections to one node
+_IDLE_SECONDS = 30  # a NAT forgets connections without a word, and so does a function that was frozen
+_READ_BYTES = 65536
+
+
+class Request(NamedTuple):
+    address: Address
+    method: str
+    path: str
+    headers: list[tuple[str, str]]
+    body: bytes
+    timeout: float
+
+
+class Response(NamedTuple):
+    status: int
+    retry_after: str | None
+    body: bytes
+
+
+class _Exchange:
+    """The bytes of one request and its response."""
+
+    def __init__(self, request: Request) -> None:
+        self._address = address = request.address
+        self._protocol = h11.Connection(h11.CLIENT)
+        self._head: h11.Response | None = None
+        self._body = bytearray()
+        headers = [("Host", address.authority), ("Content-Length", str(len(request.body))), *request.headers]
+        head = h11.Request(method=request.method, target=address.path + request.path, headers=headers)
+        self.bytes = b"".join(self._protocol.send(event) or b"" for event in (head, h11.Data(request.body), h11.EndOfMessage()))
+
+    def feed(self, data: bytes) -> Response | None:
+        """Returns the response when it is complete. No data means the end of the connection."""
+        if not data and self._head is None:
+            raise ConnectionError("the connection was closed")
+        self._protocol.receive_data(data)
+        try:
+            while (event := self._protocol.next_event()) is not h11.NEED_DATA:
+                if isinstance(event, h11.Response):
+                    self._head = event
+                elif isinstance(event, h11.Data):
+                    self._body += event.data
+                elif isinstance(event, h11.EndOfMessage) and self._head:
+                    retry_after = dict(self._head.headers).get(b"retry-after") if self._head.status_code >= 400 else None
+                    return Response(self._head.status_code, retry_after.decode("latin-1") if retry_after else None, bytes(self._body))
+        except h11.RemoteProtocolError as error:
+            if self._head is None:
+                raise invalid(f"{self._address.url} does not speak HTTP. Check the port in FASTQUEUE_URL.", "bad_response") from None
+            raise ConnectionError(str(error)) from None
+        return None
+
+    def keeps_connection(self) -> bool:
+        return self._protocol.their_state is h11.DONE
+
+
+def _close_all(idle: dict[Address, deque[tuple[socket.socket, float]]]) -> None:
+    for connections in list(idle.values()):
+        while connections:
+            connections.pop()[0].close()
+
+
+class Connections:
+    """Blocking connections. Threads share them without a lock, which a fork could leave locked."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._pid = os.getpid()
+        self._idle: dict[Address, deque[tuple[socket.socket, float]]] = {address: deque() for address in settings.addresses}
+        weakref.finalize(self, _close_all, self._idle)
+
+    def close(self) -> None:
+        _close_all(self._idle)
+
+    def exchange(self, request: Request) -> Response | FastQueueError:
+        exchange, connection, was_sent = _Exchange(request), self._reuse(request.address), False
+        deadline = time.monotonic() + request.timeout
+        try:
+            connection = connection or self._connect(request)
+            connection.settimeout(request.timeout)
+            was_sent = True
+            connection.sendall(exchange.bytes)
+            while not (response := exchange.feed(connection.recv(_READ_BYTES))):
+                connection.settimeout(max(deadline - time.monotonic(), 1e-6))
+            if exchange.keeps_connection() and len(idle := self._idle[request.address]) < _MAX_IDLE:
+                idle.append((connection, time.time()))
+                connection = None
+            return response
+        except OSError as error:
+            return request.address.failure(error, was_sent=was_sent)
+        except FastQueueError as error:
+            return error
+        finally:
+            if connection:
+                connection.close()
+
+    def _connect(self, request: Request) -> socket.socket:
+        address = request.address
+        tls = self._settings.tls if address.is_tls else None
+        connection = socket.create_connection((address.host, address.port), min(request.timeout, self._settings.timeout))
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return tls.wrap_socket(connection, server_hostname=address.host) if tls else connection
+
+    def _reuse(self, address: Address) -> socket.socket | None:
+        if self._pid != os.getpid():
+            self.close()  # only this process's copies
+            self._pid = os.getpid()
+        while True:
+            try:
+                connection, since = self._idle[address].pop()
+            except IndexError:
+                return None
+            try:
+                connection.settimeout(0)
+                socket.socket.recv(connection, 1, socket.MSG_PEEK)  # below TLS; anything to read means that the node has closed it
+            except BlockingIOError:
+                if time.time() - since < _IDLE_SECONDS:
+                    return connection
+            except OSError:
+                pass
+            connection.close()
+
+
+class _LoopConnections:
+    """The idle connections of one event loop."""
+
+    def __init__(self) -> None:
+        self.idle: dict[Address, list[tuple[asyncio.StreamReader, asyncio.StreamWriter, float]]] = defaultdict(list)
+        self.life = self._live()
+
+    async def _live(self) -> AsyncGenerator[None, None]:
+        """An event loop closes its generators before its end, and so these connections."""
+        try:
+            yield
+        finally:
+            self.close()
+
+    def close(self) -> None:
+        for connections in self.idle.values():
+            while connections:
+                connections.pop()[1].transport.abort()
+
+    def reuse(self, address: Address) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
+        while self.idle[address]:
+            reader, writer, since = self.idle[address].pop()
+            if not reader.at_eof() and not writer.is_closing() and time.time() - since < _IDLE_SECONDS:
+                return reader, writer
+            writer.transport.abort()
+        return None
+
+
+class AsyncConnections:
+    """Connections for any number of event loops, one after the other or in several threads."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._loops: dict[asyncio.AbstractEventLoop, _LoopConnections] = {}
+
+    async def close(self) -> None:
+        (await self._of_loop()).close()
+
+    async def exchange(self, request: Request) -> Response | FastQueueError:
+        own, address = await self._of_loop(), request.address
+        exchange, connection, was_sent = _Exchange(request), own.reuse(address), False
+        tls = self._settings.tls if address.is_tls else None
+        try:
+            async with asyncio.timeout(request.timeout):
+                if connection is None:
+                    async with asyncio.timeout(self._settings.timeout):
+                        connection = await asyncio.open_connection(address.host, address.port, ssl=tls)
+                reader, writer = connection
+                was_sent = True
+                writer.write(exchange.bytes)
+                while not (response := exchange.feed(await reader.read(_READ_BYTES))):
+                    pass
+            if exchange.keeps_connection() and len(own.idle[address]) < _MAX_IDLE:
+                own.idle[address].append((reader, writer, time.time()))
+                connection = None
+            return response
+        except OSError as error:
+            return address.failure(error, was_sent=was_sent)
+        except FastQueueError as error:
+            return error
+        finally:
+            if connection:
+                connection[1].transport.abort()
+
+    async def _of_loop(self) -> _LoopConnections:
+        loop = asyncio.get_running_loop()
+        if (own := self._loops.get(loop)) is None:
+            for other in list(self._loops):
+                if other.is_closed():
+                    self._loops.pop(other, None)
+            own = self._loops[loop] = _LoopConnections()
+            await anext(own.life)
+        return own

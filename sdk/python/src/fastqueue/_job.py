@@ -1,0 +1,150 @@
+"""A running job, as its handler sees it."""
+
+import json
+import threading
+from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
+from typing import Any, Generic, TypeVar, Unpack
+
+from . import _tracing
+from ._codec import Codec, utf8_size
+from ._errors import invalid
+from ._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size
+from ._operations import QueueCalls, checked_name
+from ._status import SetCounts
+
+In = TypeVar("In")
+Next = TypeVar("Next")
+
+_MAX_PROGRESS_BYTES = 1024
+_MAX_FOLLOW_UPS = 10
+_LONGEST_RETRY = 3650 * 86400
+
+LEASE_LOST = "the job was cancelled, or has lost its lease"
+TIME_LIMIT = "the job has reached its time limit"
+DRAINED = "the worker is stopping, and the job took too long"
+
+
+class RetryAfter(Exception):
+    """Raise it to run the job again after some seconds. Without a reason, the attempt does not count."""
+
+    def __init__(self, delay: float | timedelta, reason: str | BaseException | None = None) -> None:
+        super().__init__(delay, reason)
+        self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
+        self.reason = reason
+
+
+class GiveUp(Exception):
+    """Raise it to make the job dead at once, even if it has attempts left."""
+
+    def __init__(self, reason: str | BaseException) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+class JobCancelled(BaseException):
+    """Job.check and Job.sleep raise it when the job must end. Like asyncio.CancelledError, it passes "except Exception"."""
+
+
+class Job(Generic[In]):
+    """The argument of a handler. `data` is the payload."""
+
+    __slots__ = ("_cause", "_follow_ups", "_interrupt", "_message", "_progress", "_told", "data", "queue")
+
+    data: In
+
+    def __init__(self, queue: str, message: dict[str, Any]) -> None:
+        self.queue = queue
+        self._message = message
+        self._cause: str | None = None  # why the job must end
+        self._told: threading.Event | None = None
+        self._interrupt: Callable[[], object] | None = None
+        self._progress: str | None = None
+        self._follow_ups: list[dict[str, Any]] = []
+
+    def __repr__(self) -> str:
+        return f"<Job {self.id} in {self.queue}>"
+
+    @property
+    def id(self) -> str:
+        return str(self._message["MessageId"])
+
+    @property
+    def attributes(self) -> dict[str, str]:
+        """Attributes with a type, which other producers can send, appear as their text or base64."""
+        given = self._message.get("Attributes") or {}
+        return {name: v if isinstance(v, str) else v.get("StringValue") or v.get("BinaryValue", "") for name, v in given.items()}
+
+    @property
+    def attempt(self) -> int:
+        """The number of this attempt, from 1."""
+        return int(self._system("ApproximateReceiveCount") or 1)
+
+    @property
+    def group(self) -> str | None:
+        return self._system("MessageGroupId")
+
+    @property
+    def key(self) -> str | None:
+        return self._system("MessageDeduplicationId")
+
+    @property
+    def set(self) -> str | None:
+        return self._system("Set")
+
+    @property
+    def set_counts(self) -> SetCounts | None:
+        """How the jobs of a set have ended, if this is the message of that set."""
+        counts = self.attributes.get("fastqueue.set")
+        return SetCounts._of(json.loads(counts)) if counts else None
+
+    @property
+    def sent(self) -> datetime:
+        return datetime.fromtimestamp(int(self._system("SentTimestamp") or 0) / 1000, UTC)
+
+    @property
+    def cancelled(self) -> bool:
+        """True if the job must end: it was cancelled, or its lease, time limit or drain time is over."""
+        return self._cause is not None
+
+    def check(self) -> None:
+        """Raises JobCancelled if the job must end. Call it in long loops, because a handler that returns has succeeded."""
+        if self._cause is not None:
+            raise JobCancelled(self._cause)
+
+    def sleep(self, delay: float | timedelta) -> None:
+        """Like time.sleep, but raises JobCancelled as soon as the job must end."""
+        told = self._told = self._told or threading.Event()
+        self.check()
+        told.wait(seconds("delay", delay))
+        self.check()
+
+    def progress(self, text: str) -> None:
+        """Shows a text of up to 1 KiB in the status of the job. It does not block, so call it as often as you like."""
+        if not isinstance(text, str) or utf8_size(text, "progress") > _MAX_PROGRESS_BYTES:
+            raise invalid(f"Progress must be a str of at most {_MAX_PROGRESS_BYTES} bytes.")
+        self._progress = text
+
+    def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
+        """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns."""
+        if isinstance(queue, str):
+            fields = {"Queue": checked_name("queue", queue), **entry(Codec("payload").encode(data), options)}
+        else:
+            fields = {"Queue": queue.name, **queue._entry(data, options)}
+        _tracing.inject([fields])
+        if len(self._follow_ups) == _MAX_FOLLOW_UPS or sum(map(size, [fields, *self._follow_ups])) > MAX_MESSAGE_BYTES:
+            raise invalid(f"A job can have {_MAX_FOLLOW_UPS} follow-up jobs with 1 MiB together. Send more with queue.send_many.")
+        self._follow_ups.append(fields)
+
+    def _system(self, name: str) -> str | None:
+        value: str | None = self._message["SystemAttributes"].get(name)
+        return value
+
+    def _tell(self, cause: str) -> None:
+        """Tells the handler to end. The first cause counts."""
+        if self._cause is None:
+            self._cause = cause
+            if self._told:
+                self._told.set()
+            if self._interrupt:
+                self._interrupt()

@@ -1,0 +1,293 @@
+"""What a producer can do, as calls that both clients carry out."""
+
+import math
+import re
+import time
+from collections.abc import Callable, Iterable, Iterator
+from datetime import timedelta
+from typing import Any, Generic, NamedTuple, TypeVar
+
+from . import _tracing
+from ._calls import Api, Call
+from ._codec import Codec
+from ._errors import (
+    BatchError,
+    FastQueueError,
+    JobFailedError,
+    NotFoundError,
+    UpgradeError,
+    WaitTimeoutError,
+    from_entry,
+    invalid,
+    is_temporary,
+)
+from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
+from ._status import JobStatus, SetStatus
+
+In = TypeVar("In")
+Out = TypeVar("Out")
+Handle = TypeVar("Handle")
+Timeout = float | timedelta | None
+
+_MAX_BATCH = 1000
+_LONGEST_WAIT = 20  # seconds of one request
+_LONGEST_OUTAGE = 60  # seconds for which a wait goes on without a node, once one has responded
+
+
+def checked_name(kind: str, name: str) -> str:
+    if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_.-]{1,80}", name) or not name.strip("."):
+        raise invalid(f'The name of a {kind} has 1 to 80 letters, digits, "-", "_" and ".", but is {name!r}.')
+    return name
+
+
+class Sent(NamedTuple):
+    id: str
+    duplicate: bool
+
+
+class QueueCalls(Generic[In, Out]):
+    """The base of both kinds of queues."""
+
+    def __init__(self, api: Api, name: str, payload: object, result: object, text: bool) -> None:
+        self.name = checked_name("queue", name)
+        self._api = api
+        self._payloads = Codec("payload", payload, is_text=text)
+        self._results = Codec("result", result, is_text=text)
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name}>"
+
+    def _entry(self, data: In, options: SendOptions) -> dict[str, Any]:
+        return entry(self._payloads.encode(data), options)
+
+    def _create(self, settings: dict[str, Any]) -> Call[None]:
+        try:
+            yield from self._api.request("POST", "/v1/queues", {**settings, "name": self.name})
+        except FastQueueError as error:
+            if error.code != "queue_exists":
+                raise
+
+    def _details(self) -> Call[dict[str, Any]]:
+        return self._api.request("GET", f"/v1/queues/{self.name}", effect="none")
+
+    def _delete(self) -> Call[bool]:
+        return _delete(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
+
+    def _send(self, data: In, options: SendOptions) -> Call[Sent]:
+        entries = [self._entry(data, options)]
+        with _tracing.sending(self.name, entries, is_batch=False) as span:
+            (sent,) = yield from self._send_batch(entries)
+            if isinstance(sent, FastQueueError):
+                raise sent
+            if span:
+                span.set_attribute("messaging.message.id", sent.id)
+            return sent
+
+    def _send_many(self, items: Iterable[In | Message[In]], options: SendOptions, handle: Callable[[Sent], Handle]) -> Call[list[Handle]]:
+        if isinstance(items, str | bytes | dict):
+            raise invalid(f"send_many takes a list of payloads, not one {type(items).__name__}. Use send.")
+        entries = [self._entry(m.data, options | m.options) if isinstance(m, Message) else self._entry(m, options) for m in items]
+        results: list[Sent | FastQueueError] = []
+        with _tracing.sending(self.name, entries, is_batch=True):
+            for batch in _batches(entries):
+                try:
+                    latest = yield from self._send_batch(batch)
+                except FastQueueError as error:
+                    if not results and (len(batch) == len(entries) or error.outcome == "not_applied"):
+                        raise
+                    latest = [error] * len(batch)
+                results += latest
+                if failure := next((result for result in latest if isinstance(result, FastQueueError)), None):
+                    raise _batch_error(failure, [handle(r) if isinstance(r, Sent) else r for r in results], len(entries))
+        return [handle(result) for result in results if isinstance(result, Sent)]
+
+    def _send_batch(self, entries: list[dict[str, Any]]) -> Call[list[Sent | FastQueueError]]:
+        """Single messages are batches, too, because old nodes reject unknown fields only there."""
+        fields = {"Action": "SendMessageBatch", "Entries": [{"Id": str(i), **one} for i, one in enumerate(entries)]}
+        try:
+            response = yield from self._api.request("POST", f"/v1/queue/{self.name}", fields, effect="keyed")
+        except FastQueueError as error:
+            if error.code == "invalid" and re.search(r"(?i)unknown.*\b(KeepSeconds|Set|ReadyAt)\b", error.detail):
+                advice = "The nodes are too old for keep, set and at. Upgrade them (docs/upgrading.md)."
+                raise UpgradeError(advice, code="upgrade_unfinished", status=error.status, outcome=error.outcome) from None
+            raise
+        results: dict[str, Sent | FastQueueError] = {}
+        results.update((one["Id"], Sent(one["MessageId"], one.get("Duplicate", False))) for one in response.get("Successful", ()))
+        results.update((one["Id"], from_entry(one)) for one in response.get("Failed", ()))
+        if len(results) != len(entries):
+            raise invalid("The server does not respond like FastQueue. Check FASTQUEUE_URL.", "bad_response")
+        return [results[str(i)] for i in range(len(entries))]
+
+    def _schedule(self, name: str, cron: str, data: In, time_zone: str, options: SendOptions) -> Call[None]:
+        path = "/v1/schedules/" + checked_name("schedule", name)
+        fields = {"cron": cron, "time_zone": time_zone, "queue": self.name, "message": self._entry(data, options)}
+        try:
+            yield from self._api.request("POST", "/v1/schedules", {"name": name, **fields})
+            return
+        except FastQueueError as error:
+            if error.code != "schedule_exists":
+                raise
+        for attempts_left in reversed(range(10)):  # all processes of an application do this when they start
+            known = yield from self._api.request("GET", path, effect="none")
+            changes = {field: value for field, value in fields.items() if known[field] != value}
+            try:
+                if changes:
+                    yield from self._api.request("PATCH", path, changes)
+                return
+            except FastQueueError as error:
+                if error.code != "schedule_changed" or not attempts_left:
+                    raise
+
+    def _unschedule(self, name: str) -> Call[bool]:
+        return _delete(self._api.request("DELETE", "/v1/schedules/" + checked_name("schedule", name)), "schedule_not_found")
+
+    def _create_set(self, name: str, data: In | None, options: SendOptions) -> Call[None]:
+        fields: dict[str, Any] = {"name": checked_name("set", name), "queue": self.name}
+        if data is not None:
+            fields["message"] = self._entry(data, options)
+        elif options:
+            raise invalid("A set without a payload sends no message, so it takes no options.")
+        try:
+            yield from self._api.request("POST", "/v1/sets", fields)
+        except FastQueueError as error:
+            if error.code != "set_exists" or error.outcome != "unknown":
+                raise
+
+
+def _batches(entries: list[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:
+    start, total = 0, 0
+    for i, fields in enumerate(entries):
+        total += (one := size(fields))
+        if i > start and (i - start == _MAX_BATCH or total > MAX_MESSAGE_BYTES):
+            yield entries[start:i]
+            start, total = i, one
+    if entries:
+        yield entries[start:]
+
+
+def _batch_error(first: FastQueueError, jobs: list[Any], total: int) -> BatchError:
+    stored = sum(not isinstance(job, FastQueueError) for job in jobs)
+    detail = f"{stored} of {total} messages are stored. The first error: {first.detail}"
+    error = BatchError(detail, code=first.code, status=first.status, outcome=first.outcome, request_id=first.request_id)
+    error.jobs = jobs + [FastQueueError("Not sent, because an earlier message has failed.", code="not_sent")] * (total - len(jobs))
+    return error
+
+
+def _delete(call: Call[Any], missing: str) -> Call[bool]:
+    """Reports whether there was something to delete."""
+    try:
+        yield from call
+    except NotFoundError as error:
+        if error.code != missing:
+            raise
+        return error.outcome == "unknown"
+    return True
+
+
+def wait_for(look: Callable[[int, float], Call[Out | None]], timeout: Timeout, what: str) -> Call[Out]:
+    """Repeats look until it returns something. look gets the seconds for which the node may wait, and the deadline."""
+    deadline = math.inf if timeout is None else time.monotonic() + seconds("timeout", timeout)
+    responded = -math.inf
+    while True:
+        began = time.monotonic()
+        wait = int(min(max(deadline - began, 0), _LONGEST_WAIT if responded > -math.inf else 1))
+        try:
+            if (found := (yield from look(wait, deadline))) is not None:
+                return found
+            responded = time.monotonic()
+        except FastQueueError as error:
+            if not is_temporary(error) or time.monotonic() - responded > _LONGEST_OUTAGE:
+                raise
+        if time.monotonic() >= deadline:
+            raise WaitTimeoutError(f"{what} has not ended within the timeout. Check that a worker runs.", code="wait_timeout")
+        yield max(0.0, min(began + 0.05, deadline) - time.monotonic())
+
+
+class JobCalls(Generic[Out]):
+    """The base of both kinds of handles."""
+
+    def __init__(
+        self,
+        queue: QueueCalls[Any, Out],
+        id: str | None = None,
+        duplicate: bool = False,
+        *,
+        key: str | None = None,
+        group: str | None = None,
+    ) -> None:
+        if bool(id) == bool(key):
+            raise invalid("Name a job either by its ID or by its key.")
+        self.id = id or ""
+        """The ID of the message. A handle for a key has it after the first status or result."""
+        self.duplicate = duplicate
+        """True if the send has stored nothing, because this job had its key."""
+        self._queue = queue
+        self._key = {"MessageDeduplicationId": key} | ({"MessageGroupId": group} if group else {})
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.id or self._key['MessageDeduplicationId']} in {self._queue.name}>"
+
+    def _request(self, action: str, effect: str, wait: int = 0, deadline: float = math.inf) -> Call[Any]:
+        fields: dict[str, Any] = {"Action": action, **({"MessageId": self.id} if self.id else self._key)}
+        if wait:
+            fields["WaitTimeSeconds"] = wait
+        return self._queue._api.request("POST", f"/v1/queue/{self._queue.name}", fields, effect=effect, wait=wait, deadline=deadline)
+
+    def _peek(self, wait: int = 0, deadline: float = math.inf) -> Call[dict[str, Any]]:
+        try:
+            peeked: dict[str, Any] = (yield from self._request("PeekMessage", "none", wait, deadline))["Messages"][0]
+        except FastQueueError as error:
+            if error.code == "message_not_found" or (error.code == "invalid" and "kept" in error.detail):
+                error.detail += " A job stays after its end only if it is sent with keep=SECONDS."
+            raise
+        self.id = peeked["MessageId"]  # the key can be free when the job has ended
+        return peeked
+
+    def _status(self) -> Call[JobStatus]:
+        return JobStatus._of((yield from self._peek()))
+
+    def _result(self, timeout: Timeout) -> Call[Out]:
+        def look(wait: int, deadline: float) -> Call[dict[str, Any] | None]:
+            peeked = yield from self._peek(wait, deadline)
+            return peeked if JobStatus._of(peeked).has_ended else None
+
+        peeked = yield from wait_for(look, timeout, f"Job {self.id or self._key['MessageDeduplicationId']}")
+        status = JobStatus._of(peeked)
+        if status.state != "done":
+            reason = status.errors[-1] if status.errors else ""
+            error = JobFailedError(
+                f"Job {self.id} is {status.state}" + (f": {reason}" if status.state == "dead" else "."), code="job_failed"
+            )
+            error.state, error.reason = status.state, reason
+            raise error
+        result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else None
+        return result  # type: ignore[no-any-return]
+
+    def _cancel(self) -> Call[bool]:
+        effect = "repeatable" if self.id else "once"  # a key can name a newer job by the next attempt
+        return _delete(self._request("DeleteMessage", effect), "message_not_found")
+
+
+class SetCalls:
+    """The base of both kinds of sets."""
+
+    def __init__(self, api: Api, name: str) -> None:
+        self.name = checked_name("set", name)
+        self._api = api
+        self._path = "/v1/sets/" + name
+
+    def _seal(self) -> Call[SetStatus]:
+        return SetStatus._of((yield from self._api.request("POST", self._path + "/seal")))
+
+    def _status(self) -> Call[SetStatus]:
+        return SetStatus._of((yield from self._api.request("GET", self._path, effect="none")))
+
+    def _wait(self, timeout: Timeout) -> Call[SetStatus]:
+        def look(wait: int, deadline: float) -> Call[SetStatus | None]:
+            shown = yield from self._api.request("GET", f"{self._path}?wait={wait}", effect="none", wait=wait, deadline=deadline)
+            return SetStatus._of(shown) if shown["ended"] else None
+
+        return wait_for(look, timeout, f"Set {self.name}")
+
+    def _delete(self, cancel: bool) -> Call[bool]:
+        return _delete(self._api.request("DELETE", self._path + ("?cancel=true" if cancel else "")), "set_not_found")

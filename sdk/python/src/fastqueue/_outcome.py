@@ -1,0 +1,81 @@
+"""What becomes of a message after its job."""
+
+import json
+import math
+import traceback
+from typing import Any, NamedTuple
+
+from ._calls import log
+from ._codec import Codec, utf8_size
+from ._errors import InvalidError
+from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, Job, RetryAfter
+
+_MAX_RESULT_BYTES = 256 << 10
+_MAX_REASON_BYTES = 4096
+
+
+class Outcome(NamedTuple):
+    """An operation of the stream, with the JSON of its fields after the receipt handle."""
+
+    action: str
+    fields: str = ""
+    has_follow_ups: bool = False
+
+
+DELETE = Outcome("DeleteMessage")
+UNUSED = Outcome("ReturnMessage")  # the attempt does not count
+
+
+def _json(fields: dict[str, Any]) -> str:
+    return "," + json.dumps(fields, separators=(",", ":"))[1:-1]
+
+
+def failure(reason: str, **fields: Any) -> Outcome:
+    shortened = reason.encode(errors="replace")[:_MAX_REASON_BYTES].decode(errors="ignore")
+    return Outcome("ReturnMessage", _json({"Error": shortened.strip() or "no reason", **fields}))
+
+
+def describe(error: str | BaseException) -> str:
+    """Returns the name and text of an error, by which the console sums up failures, and then the end of its traceback."""
+    if not isinstance(error, BaseException):
+        return str(error)
+    try:
+        text = str(error)
+    except Exception:
+        text = ""
+    head = f"{type(error).__name__}: {text}".removesuffix(": ").encode(errors="replace")[:1000]
+    trace = "".join(traceback.format_tb(error.__traceback__)).encode(errors="replace")
+    return (head + b"\n" + trace[len(head) + 1 - _MAX_REASON_BYTES :]).decode(errors="ignore")
+
+
+def after_return(job: Job[Any], value: object, results: Codec) -> Outcome:
+    """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
+    fields: dict[str, Any] = {"Send": job._follow_ups} if job._follow_ups else {}
+    if value is not None and job._system("KeepSeconds"):
+        try:
+            fields["Result"] = results.encode(value)
+            size = utf8_size(fields["Result"], "result")
+        except InvalidError as error:
+            raise GiveUp(f"invalid_result: {error}") from None
+        if size > _MAX_RESULT_BYTES:
+            raise GiveUp(f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}")
+    return Outcome("DeleteMessage", _json(fields), "Send" in fields) if fields else DELETE
+
+
+def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
+    """Logs why a job has failed. Returns None if the worker no longer has its message."""
+    if job._cause == LEASE_LOST:
+        return None
+    if isinstance(error, GiveUp):
+        log.error("Job %s in %s is dead: %s", job.id, job.queue, error.reason)
+        return failure(describe(error.reason), Dead=True)
+    if job._cause == DRAINED:
+        log.warning("Job %s in %s returns to its queue, because the worker is stopping", job.id, job.queue)
+        return UNUSED
+    if isinstance(error, RetryAfter):
+        if error.reason is None:
+            return Outcome("ReturnMessage", _json({"DelaySeconds": math.ceil(error.delay)}))
+        log.warning("Job %s in %s has failed: %s", job.id, job.queue, error.reason)
+        return failure(describe(error.reason), DelaySeconds=math.ceil(error.delay))
+    log.error("Job %s in %s has failed in attempt %d", job.id, job.queue, job.attempt, exc_info=error)
+    return failure(f"{TIME_LIMIT}: {describe(error)}" if job._cause == TIME_LIMIT else describe(error))

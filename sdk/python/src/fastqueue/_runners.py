@@ -1,0 +1,142 @@
+"""Runs handlers: ordinary functions in threads, and async functions as tasks of the user's event loop."""
+
+import asyncio
+import contextvars
+import inspect
+import threading
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from queue import SimpleQueue
+from typing import Any
+
+from . import _tracing
+from ._errors import InvalidError
+from ._gate import gate
+from ._job import DRAINED, GiveUp, Job
+from ._operations import QueueCalls
+from ._outcome import Outcome, after_error, after_return
+from ._slots import Lease, Slots
+
+
+def _decode(queue: QueueCalls[Any, Any], job: Job[Any]) -> Job[Any]:
+    try:
+        job.data = queue._payloads.decode(job._message["Body"])
+    except InvalidError as error:
+        raise GiveUp(f"invalid_payload: {error}") from None
+    return job
+
+
+async def _await(value: Awaitable[Any]) -> Any:
+    return await value
+
+
+class ThreadRunner:
+    """Starts threads as they are needed, up to the concurrency. They are daemons, so a job that hangs cannot keep the process alive."""
+
+    def __init__(
+        self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop | None
+    ) -> None:
+        self._slots = slots
+        self._queue = queue
+        self._handler = handler
+        self._loop = loop
+        self._context = contextvars.copy_context()
+        self._turns: SimpleQueue[bool] = SimpleQueue()
+        self._threads = 0  # without the abandoned ones
+        self._idle = 0  # threads that wait, minus the turns that wait
+
+    def wake(self) -> None:
+        if self._idle <= 0 and self._threads < self._slots.concurrency:
+            threading.Thread(target=self._serve, name=f"fastqueue-{self._slots.queue}", daemon=True).start()
+            self._threads += 1
+        else:
+            self._idle -= 1
+            self._turns.put(True)
+
+    def abandon(self) -> None:
+        self._threads -= 1
+        if self._idle < 0:  # the turn was meant for a thread that had a job
+            self._turns.get()
+            self._idle += 1
+            self.wake()
+
+    def close(self) -> None:
+        for _ in range(self._threads):
+            self._turns.put(False)
+
+    def _serve(self) -> None:
+        is_woken = True
+        while True:
+            while lease := self._slots.take(is_woken):
+                is_woken = False
+                if not self._slots.finish(lease, self._context.copy().run(self._run, lease.job), takes_next=True):
+                    return
+            with gate.lock:
+                self._idle += 1
+            if not (is_woken := self._turns.get()):
+                return
+
+    def _run(self, job: Job[Any]) -> Outcome | None:
+        try:
+            with _tracing.processing(job.queue, job._message):
+                value = self._handler(_decode(self._queue, job))
+                if value is not None and inspect.isawaitable(value):  # from a lambda or a decorator around an async function
+                    value = (
+                        asyncio.run_coroutine_threadsafe(_await(value), self._loop).result() if self._loop else asyncio.run(_await(value))
+                    )
+                return after_return(job, value, self._queue._results)
+        except BaseException as error:
+            return after_error(job, error)
+
+
+class TaskRunner:
+    """A job is taken in the first step of its task, so a blocked event loop takes none."""
+
+    def __init__(
+        self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop
+    ) -> None:
+        self._slots = slots
+        self._queue = queue
+        self._handler = handler
+        self._loop = loop
+        self._context = contextvars.copy_context()
+        self._tasks: set[asyncio.Task[None]] = set()  # an event loop has only weak references
+
+    def wake(self) -> None:
+        self._in_loop(self._start)
+
+    def abandon(self) -> None:
+        pass
+
+    def close(self) -> None:
+        pass
+
+    def _in_loop(self, function: Callable[..., object], *arguments: object) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            if asyncio._get_running_loop() is self._loop:
+                self._loop.call_soon(function, *arguments)
+            else:
+                self._loop.call_soon_threadsafe(function, *arguments)
+
+    def _start(self) -> None:
+        task = self._loop.create_task(self._serve(), context=self._context.copy())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def _serve(self) -> None:
+        if lease := self._slots.take(is_woken=True):
+            self._slots.finish(lease, await self._run(lease), takes_next=False)
+
+    async def _run(self, lease: Lease) -> Outcome | None:
+        job, task = lease.job, asyncio.current_task()
+        assert task is not None
+        job._interrupt = lambda: self._in_loop(task.cancel, job._cause)
+        try:
+            with _tracing.processing(job.queue, job._message):
+                return after_return(job, await self._handler(_decode(self._queue, job)), self._queue._results)
+        except BaseException as error:
+            if isinstance(error, asyncio.CancelledError) and task.cancelling():
+                job._cause = job._cause or DRAINED  # the event loop is shutting down
+            return after_error(job, error)
+        finally:
+            job._interrupt = None

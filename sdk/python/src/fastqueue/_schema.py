@@ -1,0 +1,137 @@
+"""Turns JSON values into the types of annotations, and checks them on the way."""
+
+import dataclasses
+import enum
+import json
+import types
+import typing
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any
+from uuid import UUID
+
+from ._errors import invalid
+
+Reader = Callable[[Any, str], Any]  # gets a value and its path, and raises ValueError
+
+_FROM_TEXT: dict[Any, Callable[[str], Any]] = {
+    datetime: datetime.fromisoformat,
+    date: date.fromisoformat,
+    time: time.fromisoformat,
+    UUID: UUID,
+    Decimal: Decimal,
+}
+_JSON_NAMES = {str: "a string", int: "a whole number", float: "a number", bool: "true or false", list: "a list", dict: "an object"}
+
+
+def _expect(value: Any, kind: type, path: str) -> Any:
+    if type(value) is kind:
+        return value
+    if (kind is float and type(value) is int and abs(value) < 1e308) or (kind is int and type(value) is float and value.is_integer()):
+        return kind(value)
+    raise ValueError(f"{path} must be {_JSON_NAMES.get(kind, 'null')}, but is {_JSON_NAMES.get(type(value), 'null')}")
+
+
+def reader_for(hint: Any, records: dict[Any, Reader]) -> Reader:
+    """Returns the reader of a type. records has those of the classes so far, which can contain themselves."""
+    hint = type(None) if hint is None else getattr(hint, "__supertype__", hint)
+    origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
+    if hint in (Any, object):
+        return lambda value, path: value
+    if hint in (str, int, float, bool, type(None)):
+        return lambda value, path: _expect(value, hint, path)
+    if hasattr(hint, "model_validate_json"):
+        return _model(hint)
+    if origin is typing.Literal:
+        return _converted(lambda value: arguments[arguments.index(value)], f"one of {arguments}")
+    if isinstance(hint, enum.EnumType):
+        return _converted(hint, f"a value of {hint.__name__}")
+    if hint in _FROM_TEXT:
+        return _converted(lambda value: _FROM_TEXT[hint](_expect(value, str, "")), f"a {hint.__name__} as a string")
+    if dataclasses.is_dataclass(hint) or typing.is_typeddict(hint):
+        return records.get(hint) or _record(hint, records)
+    if origin in (typing.Union, types.UnionType):
+        return _any_of([reader_for(argument, records) for argument in arguments])
+    if origin is tuple and arguments and arguments[-1] is not ...:
+        return _tuple([reader_for(argument, records) for argument in arguments])
+    if origin in (list, tuple, set, frozenset, Sequence):
+        item, make = reader_for(arguments[0] if arguments else Any, records), list if origin is Sequence else origin
+        return lambda value, path: make(item(v, f"{path}[{i}]") for i, v in enumerate(_expect(value, list, path)))
+    if origin in (dict, Mapping) and arguments[:1] in ((), (str,)):
+        item = reader_for(arguments[1] if arguments else Any, records)
+        return lambda value, path: {k: item(v, f"{path}.{k}") for k, v in _expect(value, dict, path).items()}
+    raise invalid(f"Jobs cannot have the type {hint}. Use JSON types and dataclasses, or a Pydantic model for anything else.")
+
+
+def _converted(convert: Callable[[Any], Any], wanted: str) -> Reader:
+    def read(value: Any, path: str) -> Any:
+        try:
+            return convert(value)
+        except (ValueError, ArithmeticError):
+            raise ValueError(f"{path} must be {wanted}") from None
+
+    return read
+
+
+def _model(model: Any) -> Reader:
+    return lambda value, path: model.model_validate_json(json.dumps(value))  # strict models accept times only in JSON
+
+
+def _any_of(readers: list[Reader]) -> Reader:
+    def read(value: Any, path: str) -> Any:
+        reasons = []
+        for reader in readers:
+            try:
+                return reader(value, path)
+            except ValueError as error:
+                reasons.append(str(error))
+        raise ValueError("; or ".join(reasons))
+
+    return read
+
+
+def _tuple(readers: list[Reader]) -> Reader:
+    def read(value: Any, path: str) -> Any:
+        if len(_expect(value, list, path)) != len(readers):
+            raise ValueError(f"{path} must have {len(readers)} elements")
+        return tuple(reader(value[i], f"{path}[{i}]") for i, reader in enumerate(readers))
+
+    return read
+
+
+def _record(kind: Any, records: dict[Any, Reader]) -> Reader:
+    """Unknown fields are ignored, so that producers can be deployed before their workers."""
+
+    def read(value: Any, path: str) -> Any:
+        if missing := required - _expect(value, dict, path).keys():
+            raise ValueError(f"{path}.{min(missing)} is missing")
+        return kind(**{name: reader(value[name], f"{path}.{name}") for name, reader in fields.items() if name in value})
+
+    records[kind] = read
+    hints = typing.get_type_hints(kind, localns={kind.__name__: kind})
+    if dataclasses.is_dataclass(kind):
+        own = [field for field in dataclasses.fields(kind) if field.init]
+        hints = {field.name: hints[field.name] for field in own}
+        required = {field.name for field in own if field.default is field.default_factory is dataclasses.MISSING}
+    else:
+        required = set(kind.__required_keys__)
+    fields = {name: reader_for(hint, records) for name, hint in hints.items()}
+    return read
+
+
+def plain(value: Any) -> Any:
+    """Returns what stands for a value in JSON."""
+    if hasattr(value, "model_dump"):
+        return value.model_dump(mode="json", by_alias=True)
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, UUID | Decimal):
+        return str(value)
+    if isinstance(value, enum.Enum):
+        return value.value
+    if isinstance(value, set | frozenset):
+        return list(value)
+    raise TypeError(f"JSON has no {type(value).__name__}")

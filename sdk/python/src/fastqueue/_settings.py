@@ -1,0 +1,123 @@
+"""Where the nodes are, and how a client proves who it is. The variables are those of the command line."""
+
+import os
+import ssl
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import TypedDict
+from urllib.parse import urlsplit
+
+from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
+
+
+class ClientOptions(TypedDict, total=False):
+    api_key: str | None
+    """Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN."""
+    api_key_file: str | os.PathLike[str] | None
+    """A file with a key or token, which is read again when it changes. Default: FASTQUEUE_API_KEY_FILE."""
+    ca_file: str | os.PathLike[str] | None
+    """The authority of the nodes' certificates. Default: FASTQUEUE_CA_FILE, or else those of this machine."""
+    cert_file: str | os.PathLike[str] | None
+    """A client certificate with its key. Default: FASTQUEUE_CERT_FILE."""
+    timeout: float
+    """Seconds for one attempt at one node. Default: 10."""
+    retry_timeout: float
+    """Seconds for which a call is retried while no node can do it. Default: 10."""
+
+
+def check_names(given: object, known: type) -> None:
+    """Rejects options that a TypedDict does not have."""
+    assert isinstance(given, dict)
+    for name in given:
+        if name not in known.__annotations__:
+            raise invalid(f'There is no option "{name}". The options are {", ".join(known.__annotations__)}.')
+
+
+@dataclass(frozen=True)
+class Address:
+    url: str
+    is_tls: bool
+    host: str
+    port: int
+    authority: str
+    path: str
+
+    @staticmethod
+    def parse(url: str) -> "Address":
+        if "@" in url:
+            raise invalid("The URL must not contain a credential. Set FASTQUEUE_API_KEY instead.")
+        try:
+            parts = urlsplit(url)
+            is_tls = parts.scheme == "https"
+            if parts.scheme in ("http", "https") and parts.hostname and url.isascii() and not (parts.query or parts.fragment or " " in url):
+                parts.hostname.encode("idna")
+                return Address(url, is_tls, parts.hostname, parts.port or (443 if is_tls else 80), parts.netloc, parts.path)
+        except ValueError:
+            pass
+        raise invalid(f'"{url}" is not the URL of a node. Set FASTQUEUE_URL to one like http://127.0.0.1:9080.')
+
+    def failure(self, cause: BaseException, *, was_sent: bool) -> FastQueueError:
+        """Returns the error for a connection that has failed."""
+        if isinstance(cause, ssl.SSLCertVerificationError):
+            advice = "Set FASTQUEUE_CA_FILE to its authority, and use a name that it has."
+            return InvalidError(f"The certificate of {self.url} is not trusted: {cause.verify_message}. {advice}", code="certificate")
+        if isinstance(cause, ssl.SSLError) and cause.reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE") and not was_sent:
+            return InvalidError(f"{self.url} does not use TLS. Use http:// in FASTQUEUE_URL.", code="bad_response")
+        if isinstance(cause, ssl.SSLError) and "ALERT" in (cause.reason or "") and not was_sent:
+            return InvalidError(f"{self.url} has refused TLS: {cause.reason}. Check FASTQUEUE_CERT_FILE.", code="certificate")
+        why = str(cause) or type(cause).__name__
+        return UnavailableError(
+            f"No response from {self.url}: {why}. Check that a node runs there, or set FASTQUEUE_URL.",
+            code="no_response",
+            outcome="unknown" if was_sent else "not_applied",
+        )
+
+
+class Settings:
+    def __init__(self, url: str | Sequence[str] | None, options: ClientOptions) -> None:
+        check_names(options, ClientOptions)
+        env = os.environ
+        url = url or env.get("FASTQUEUE_URL") or "http://127.0.0.1:9080"
+        self.addresses = [Address.parse(one.strip().rstrip("/")) for one in (url.split(",") if isinstance(url, str) else url)]
+        self.timeout = options.get("timeout", 10)
+        self.retry_timeout = options.get("retry_timeout", 10)
+        if not (self.timeout > 0 and self.retry_timeout >= 0):
+            raise invalid("timeout must be above 0 seconds, and retry_timeout at least 0.")
+        self._key, self._key_file = options.get("api_key"), options.get("api_key_file")
+        if not self._key and not self._key_file:
+            self._key, self._key_file = env.get("FASTQUEUE_API_KEY") or env.get("FASTQUEUE_TOKEN"), env.get("FASTQUEUE_API_KEY_FILE")
+        self._ca_file = options.get("ca_file") or env.get("FASTQUEUE_CA_FILE") or None
+        self._cert_file = options.get("cert_file") or env.get("FASTQUEUE_CERT_FILE")
+
+    def authorization(self) -> str:
+        """Returns the value of the header. Clients are often created on import, so a missing key fails only the first call."""
+        key = self._key or ""
+        if self._key_file:
+            try:
+                key = Path(self._key_file).read_text("utf-8-sig")
+            except (OSError, ValueError) as error:
+                raise invalid(f"Cannot read the API key from {self._key_file}: {error}") from None
+        key = key.strip()
+        if not key:
+            raise invalid('There is no API key. Create one with "fastqueue auth api-key create", and set FASTQUEUE_API_KEY.')
+        if not (key.isascii() and key.isprintable()):
+            raise invalid("The API key has several lines or characters that no key has. Check FASTQUEUE_API_KEY or its file.")
+        return "Bearer " + key
+
+    @cached_property
+    def tls(self) -> ssl.SSLContext:
+        try:
+            context = ssl.create_default_context(cafile=self._ca_file)
+        except OSError as error:
+            raise invalid(f"Cannot use {self._ca_file} as a CA file in PEM format: {error}", "certificate") from None
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 would reject authorities that the command line accepts
+        if self._cert_file:
+            try:
+                context.load_cert_chain(self._cert_file)
+            except OSError as error:
+                raise invalid(
+                    f"Cannot use {self._cert_file} as a PEM file with a certificate and its key: {error}", "certificate"
+                ) from None
+        return context

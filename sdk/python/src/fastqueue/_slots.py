@@ -1,0 +1,327 @@
+"""The jobs that a worker holds for one queue, from their arrival until their messages are deleted or returned."""
+
+import json
+import math
+import os
+import socket
+import time
+from collections import deque
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Protocol
+
+from ._calls import log
+from ._errors import FastQueueError, from_fields
+from ._gate import gate
+from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, Job
+from ._outcome import UNUSED, Outcome, failure
+from ._stream import Stream, Write
+
+STEP = 0.1  # seconds between two calls of check, and the time for which a worker fetches jobs ahead
+
+_LONGEST_AHEAD = 0.8  # seconds; then a job that has not begun returns, for other workers
+_LIMIT_HANG_TIME = 2  # seconds for which the worker waits for a job after its time limit
+_SETTLE_TIME = 300  # seconds for a delete or return
+_IDLE_HEARTBEAT = 20
+_MAX_BATCH = 1000
+
+
+class Runner(Protocol):
+    """Runs jobs in the threads of the user. Its callers hold the lock."""
+
+    def wake(self) -> None:
+        """Has Slots.take called soon, with is_woken."""
+
+    def abandon(self) -> None:
+        """Learns that a job hangs, and that another one has its slot."""
+
+
+class Lease:
+    """A job with the times that its worker watches."""
+
+    __slots__ = ("began", "give_up_at", "is_alone", "is_last", "is_over", "job", "leased", "renew_at", "reported", "shown", "since")
+
+    def __init__(self, job: Job[Any], now: float, renew_at: float) -> None:
+        self.job = job
+        self.is_last = "Confirm" in job._message
+        self.is_alone = "Alone" in job._message
+        self.since = now  # when it began to wait for a runner
+        self.leased = now  # the latest start of its lease; inf: the lease is lost
+        self.renew_at = renew_at  # inf: a renewal is under way
+        self.began = 0.0
+        self.give_up_at = math.inf
+        self.is_over = False  # the handler has returned, or the worker has given up on it
+        self.shown: str | None = None  # the progress that the cluster has
+        self.reported = 0.0
+
+
+class Slots:
+    """Runners call take and finish. The thread of the stream calls the rest, so a job that blocks holds up no renewal."""
+
+    runner: Runner
+
+    def __init__(
+        self,
+        stream: Stream,
+        queue: str,
+        concurrency: int,
+        visibility: int,
+        time_limit: float,
+        fail: Callable[[FastQueueError], None],
+        is_stopped: Callable[[], bool],
+    ) -> None:
+        self.queue = queue
+        self.concurrency = concurrency
+        self.fail = fail
+        self._is_stopped = is_stopped  # true up to a step before the call of stop
+        self.wants_jobs = True
+        self.held = 0
+        """The messages that are not yet deleted, returned or lost."""
+        self._stream = stream
+        self._visibility = visibility
+        self._time_limit = time_limit
+        self._waiting: deque[Lease] = deque()
+        self._confirmed: deque[Lease] = deque()  # last attempts that have a slot and can begin
+        self._running: set[Lease] = set()  # all that have a slot
+        self._is_starting = False  # the runner is about to take a job
+        self._is_stalled = False  # the runner has left jobs waiting although slots were free
+        self._begun = 0  # in this step
+        self._begun_before = 0
+        self._last_heartbeat = time.monotonic()
+        worker = f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}"
+        self._name = f'"QueueName":"{queue}"'
+        self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{concurrency},"VisibilityTimeout":{visibility}'
+        with gate.lock:
+            gate.on_open.append(self._resume)
+
+    def room(self) -> tuple[int, int]:
+        with gate.lock:
+            free = self.concurrency - len(self._running) - len(self._waiting)
+            if self._is_stalled or gate.alone:
+                return min(free, 0), 0
+            return free, min(max(self._begun - self.concurrency, self._begun_before - self.concurrency, 0), _MAX_BATCH)
+
+    def deliver(self, messages: list[dict[str, Any]]) -> None:
+        now = time.monotonic()
+        leases = [Lease(Job(self.queue, message), now, now + self._visibility / 2) for message in messages]
+        with gate.lock:
+            self.held += len(leases)
+            self._waiting += leases
+            self._return_waiting(-math.inf if self.wants_jobs else math.inf)
+            self._start_next()
+
+    def _resume(self) -> None:
+        self._start_next()
+        self._stream.wake()
+
+    def _can_take(self) -> bool:
+        return bool(self._waiting) and len(self._running) < self.concurrency and not gate.alone
+
+    def _start_next(self) -> None:
+        if not self._is_starting and (self._confirmed or self._can_take()):
+            self._is_starting = True
+            self.runner.wake()
+
+    def take(self, is_woken: bool) -> Lease | None:
+        """Returns a job that the caller must begin at once."""
+        now = time.monotonic()
+        with gate.lock:
+            if is_woken:
+                self._is_starting = False
+            if self._is_stalled:
+                self._is_stalled = False
+                self._stream.wake()
+            while (self._confirmed or self._can_take()) and not self._is_stopped():
+                if self._confirmed:
+                    lease = self._confirmed.popleft()
+                else:
+                    self._running.add(lease := self._waiting.popleft())
+                    if lease.is_alone:
+                        gate.enter_alone(lease, partial(self._renew, lease))
+                        continue
+                    gate.running += 1
+                    if lease.is_last:
+                        self._renew(lease)
+                        continue
+                if now > lease.renew_at:  # the process was suspended
+                    self._settle(lease, UNUSED)
+                    continue
+                lease.began = now
+                self._begun += 1
+                self._start_next()
+                return lease
+            return None
+
+    def finish(self, lease: Lease, outcome: Outcome | None, *, takes_next: bool) -> bool:
+        """Ends a job. Returns False if the worker had given up on it. With takes_next, the caller then calls take."""
+        with gate.lock:
+            if lease.is_over:
+                return False
+            self._settle(lease, outcome)
+            if not takes_next:
+                self._start_next()
+            return True
+
+    def _settle(self, lease: Lease, outcome: Outcome | None) -> None:
+        """A last attempt keeps its slot until the result, because a crash of the next job would make it dead."""
+        lease.is_over = True
+        if not (outcome and lease.began and (lease.is_last or outcome.has_follow_ups)):
+            self._free(lease)
+        if outcome:
+            self._write(lease, outcome.action, outcome.fields, time.monotonic() + _SETTLE_TIME, partial(self._settled, lease, outcome))
+        else:
+            self.held -= 1
+            self._stream.wake()
+
+    def _free(self, lease: Lease) -> None:
+        if lease in self._running:
+            self._running.remove(lease)
+            gate.leave(lease, lease.is_alone)
+
+    def _write(self, lease: Lease, action: str, fields: str, deadline: float, done: Callable[[FastQueueError | None], None]) -> None:
+        self._stream.write(Write(action, f'{self._name},"ReceiptHandle":"{lease.job._message["ReceiptHandle"]}"{fields}', deadline, done))
+
+    def _settled(self, lease: Lease, outcome: Outcome, error: FastQueueError | None) -> None:
+        if error and not (lease.job._cause == LEASE_LOST and _is_gone(error)):
+            log.warning("%s has failed for job %s in %s, which can run again: %s", outcome.action, lease.job.id, self.queue, error)
+        with gate.lock:
+            if error and outcome.has_follow_ups and error.outcome == "not_applied":
+                self._settle(lease, failure(f"{error.code}: a follow-up job was rejected: {error.detail}"))
+                return
+            self.held -= 1
+            if lease in self._running:
+                self._free(lease)
+                self._resume()
+
+    def check(self, now: float) -> None:
+        """Does what is due. It replaces timers for each job."""
+        with gate.lock:
+            if self._begun != self._begun_before:
+                self._stream.wake()
+            self._begun_before, self._begun = self._begun, 0
+            if self._waiting and self._waiting[0].since < now - _LONGEST_AHEAD:
+                self._is_stalled = self._is_starting
+                self._return_waiting(now - _LONGEST_AHEAD)
+            expired = [lease for lease in list(self._running) if not lease.is_over and not self._check(lease, now)]
+            self._start_next()
+            watched = [lease for lease in self._running if lease.began and not lease.is_over and lease.leased < math.inf]
+        for lease in expired:
+            log.warning("Job %s in %s must end, because no node has renewed its lease in time", lease.job.id, self.queue)
+        self._heartbeat([lease for lease in watched if now - lease.began >= 0.5], now)
+
+    def _return_waiting(self, before: float) -> None:
+        while self._waiting and self._waiting[0].since < before:
+            self._settle(self._waiting.popleft(), UNUSED)
+
+    def _check(self, lease: Lease, now: float) -> bool:
+        """Returns False if the lease has just expired."""
+        job = lease.job
+        if not lease.began:
+            if now - lease.since > (_LONGEST_AHEAD if lease in self._confirmed else self._visibility / 2):
+                self._is_stalled |= lease in self._confirmed
+                self._return_unbegun(lease)
+        elif now > lease.give_up_at:
+            self.runner.abandon()
+            self._settle(lease, {TIME_LIMIT: failure(f"{TIME_LIMIT}, and has not returned"), DRAINED: UNUSED}.get(job._cause or ""))
+        else:
+            if now - lease.began >= self._time_limit:
+                self._end(lease, TIME_LIMIT, now + _LIMIT_HANG_TIME)
+            if now + STEP > lease.leased + self._visibility:
+                self._lose(lease)
+                return False
+            has_news = job._progress is not lease.shown and now - lease.reported >= 1
+            if now > lease.renew_at or (has_news and lease.renew_at < math.inf):
+                self._renew(lease)
+        return True
+
+    def _return_unbegun(self, lease: Lease) -> None:
+        if lease in self._confirmed:
+            self._confirmed.remove(lease)
+        self._settle(lease, UNUSED)
+
+    def _end(self, lease: Lease, cause: str, give_up_at: float) -> None:
+        lease.give_up_at = min(lease.give_up_at, give_up_at)
+        lease.job._tell(cause)
+
+    def _lose(self, lease: Lease) -> None:
+        lease.leased = lease.renew_at = math.inf
+        lease.job._tell(LEASE_LOST)
+
+    def _renew(self, lease: Lease) -> None:
+        now, progress = time.monotonic(), lease.job._progress
+        fields = f',"VisibilityTimeout":{self._visibility}' + ("" if progress is lease.shown else f',"Progress":{json.dumps(progress)}')
+        lease.renew_at, lease.reported = math.inf, now
+        self._write(lease, "RenewLease", fields, lease.leased + self._visibility, partial(self._renewed, lease, now, progress))
+
+    def _renewed(self, lease: Lease, asked: float, progress: str | None, error: FastQueueError | None) -> None:
+        with gate.lock:
+            if lease.is_over or lease.leased == math.inf:
+                return
+            if not error:
+                lease.leased, lease.renew_at, lease.shown = asked, asked + self._visibility / 2, progress
+                if not lease.began:
+                    lease.since = time.monotonic()
+                    self._confirmed.append(lease)
+            elif not lease.began:
+                self._settle(lease, None if _is_gone(error) else UNUSED)
+            elif _is_gone(error):
+                self._lose(lease)
+            else:
+                lease.renew_at = time.monotonic() + 1
+            self._start_next()
+        if error:
+            log.warning("The lease of job %s in %s was not renewed: %s", lease.job.id, self.queue, error)
+
+    def _heartbeat(self, leases: list[Lease], now: float) -> None:
+        """Idle workers send at the start of a second, because a node needs less CPU time for heartbeats that come together."""
+        since = now - self._last_heartbeat
+        if since >= (1 if leases else _IDLE_HEARTBEAT + (-0.5 if time.time() % 1 < STEP else 0.5)):
+            self._last_heartbeat = now
+            for start in range(0, len(leases) or 1, _MAX_BATCH):
+                some = leases[start : start + _MAX_BATCH]
+                handles = json.dumps([lease.job._message["ReceiptHandle"] for lease in some])
+                self._stream.heartbeat(f'{self._name},"ReceiptHandles":{handles}', partial(self._heard, some))
+
+    def _heard(self, leases: list[Lease], result: dict[str, Any]) -> None:
+        lost = [leases[i] for i in result.get("Lost", ())]
+        if "Error" in result and (error := from_fields(result["Error"]["status"], result["Error"])).status in (403, 404):
+            lost = leases if error.status == 404 else []
+            self.fail(error)
+        with gate.lock:
+            lost = [lease for lease in lost if not lease.is_over and lease.leased < math.inf]
+            for lease in lost:
+                self._lose(lease)
+        for lease in lost:
+            log.warning("Job %s in %s must end, because it was cancelled or another worker has it", lease.job.id, self.queue)
+
+    def stop(self) -> int:
+        """Gives back the jobs that have not begun, and takes no more. Returns the number of running ones."""
+        with gate.lock:
+            self.wants_jobs = False
+            self._return_waiting(math.inf)
+            for lease in [lease for lease in self._running if not lease.began and not lease.is_over]:
+                self._return_unbegun(lease)
+            self._stream.wake()
+            return sum(not lease.is_over for lease in self._running)
+
+    def drain(self, give_up_at: float) -> None:
+        """Tells the running jobs to end."""
+        with gate.lock:
+            for lease in self._running:
+                if not lease.is_over:
+                    self._end(lease, DRAINED, give_up_at)
+
+    def close(self) -> None:
+        """Leaves the process to other workers."""
+        with gate.lock:
+            gate.on_open.remove(self._resume)
+            self._waiting.clear()
+            self._confirmed.clear()
+            for lease in list(self._running):
+                lease.is_over = True
+                lease.job._tell(LEASE_LOST)
+                self._free(lease)
+
+
+def _is_gone(error: FastQueueError) -> bool:
+    return error.code in ("message_not_found", "receipt_superseded", "message_not_leased", "queue_not_found")

@@ -1,0 +1,299 @@
+"""The stream of docs/stream.md: one connection at a time, and a session that makes writes safe to repeat."""
+
+import asyncio
+import json
+import math
+import os
+import time
+from collections import defaultdict, deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Protocol
+
+from websockets.asyncio.client import ClientConnection
+from websockets.exceptions import ConnectionClosed
+
+from ._calls import log, pause_after
+from ._connect import end_of_stream, open_stream
+from ._errors import AuthError, FastQueueError, UnavailableError, from_fields, is_temporary
+from ._settings import Address, Settings
+
+_FRAME_OPERATIONS = 900  # with subscriptions and heartbeats; the node allows 1,000
+_FRAME_BYTES = 48 << 10
+_OPEN_NUMBERS = 16_000
+
+Done = Callable[[FastQueueError | None], None]
+
+
+class Subscriber(Protocol):
+    """The receiver of the jobs of one queue. The stream calls it in its own thread."""
+
+    wants_jobs: bool
+    subscription: str
+    """The JSON of the fields of Subscribe, without the credit."""
+
+    def room(self) -> tuple[int, int]:
+        """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
+
+    def deliver(self, messages: list[dict[str, Any]]) -> None: ...
+
+    def fail(self, error: FastQueueError) -> None: ...
+
+
+class Write:
+    __slots__ = ("action", "deadline", "done", "failures", "fields", "in_doubt", "time")
+
+    def __init__(self, action: str, fields: str, deadline: float, done: Done) -> None:
+        self.action = action
+        self.fields = fields
+        self.deadline = deadline
+        self.done = done
+        self.time = 0  # of the frame with its first attempt
+        self.in_doubt = False  # an attempt may have had an effect
+        self.failures = 0
+
+
+class _Subscription:
+    def __init__(self, subscriber: Subscriber, number: int) -> None:
+        self.subscriber = subscriber
+        self.number = number
+        self.brought = 0
+        self.credit = (0, 0)  # as the node knows it
+        self.is_ending = False
+
+
+class _Link:
+    """What ends with a connection."""
+
+    def __init__(self, socket: ClientConnection, address: Address) -> None:
+        self.socket = socket
+        self.address = address
+        self.time = 0
+        self.heard = time.monotonic()  # or when the node began to owe a result
+        self.sent: set[int] = set()  # numbers of the writes without a result
+        self.repeats: deque[int] = deque()
+        self.heartbeats: deque[tuple[str, Callable[[dict[str, Any]], None]]] = deque()
+        self.beating: dict[int, Callable[[dict[str, Any]], None]] = {}
+        self.subscriptions: dict[int, _Subscription] = {}
+        self.dropped: FastQueueError | None = None
+
+    def drop(self, why: FastQueueError) -> None:
+        self.dropped = self.dropped or why
+        self.socket.transport.abort()
+
+
+class Stream:
+    """Any thread can call write and wake. Everything else belongs to the event loop that has created the stream."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.subscribers: list[Subscriber] = []
+        self.has_connected = False
+        self._settings = settings
+        self._session = os.urandom(16).hex()
+        self._loop = asyncio.get_running_loop()
+        self._changed = asyncio.Event()
+        self._is_woken = False
+        self._queued: deque[Write] = deque()
+        self._paused: list[tuple[float, Write]] = []
+        self._open: dict[int, Write] = {}  # in the order of their numbers
+        self._next_number = 1
+        self._node = 0
+        self._link: _Link | None = None
+        self._refusal: FastQueueError | None = None
+
+    def write(self, write: Write) -> None:
+        """Repeats a write until it has a result or its deadline is over. Then it calls done, in the thread of the stream."""
+        self._queued.append(write)
+        self.wake()
+
+    def wake(self) -> None:
+        if not self._is_woken:
+            self._is_woken = True
+            with suppress(RuntimeError):  # a job that hangs can outlive the event loop
+                self._loop.call_soon_threadsafe(self._changed.set)
+
+    def heartbeat(self, fields: str, done: Callable[[dict[str, Any]], None]) -> None:
+        """Without a connection, it does nothing."""
+        if self._link:
+            self._link.heartbeats.append((fields, done))
+            self.wake()
+
+    def is_subscribed(self) -> bool:
+        return bool(self._link and self._link.subscriptions)
+
+    def check(self, now: float) -> None:
+        """Does what is due. It replaces a timer for each write."""
+        if (link := self._link) and (link.sent or link.beating) and now - link.heard > self._settings.timeout:
+            link.drop(link.address.failure(TimeoutError("the node is silent"), was_sent=True))
+        for paused in [paused for paused in self._paused if paused[0] <= now]:
+            self._paused.remove(paused)
+            self.write(paused[1])
+        if self._refusal:
+            now = math.inf
+        late = [self._open.pop(number) for number, write in list(self._open.items()) if write.deadline <= now]
+        for _ in range(len(self._queued)):
+            write = self._queued.popleft()
+            (late if write.deadline <= now else self._queued).append(write)
+        for write in late:
+            write.done(self._refusal or UnavailableError("No node has responded in time.", code="no_response", outcome="unknown"))
+
+    async def run(self) -> None:
+        """Keeps a connection. Raises an error if the credential is rejected, or if there has never been one and waiting will not help."""
+        began, failures, reported = time.monotonic(), 0, ""
+        while True:
+            try:
+                link = await self._connect()
+            except FastQueueError as caught:
+                error = caught
+                never_responded = error.status == 0 and time.monotonic() - began >= self._settings.retry_timeout
+                if isinstance(error, AuthError) or (not self.has_connected and (never_responded or not is_temporary(error))):
+                    self._refusal = error
+                    raise
+            else:
+                opened = time.monotonic()
+                error = await self._serve(link)
+                if time.monotonic() - opened > 1:
+                    failures, reported = 0, ""
+            error.outcome = "not_applied"
+            if error.code not in ("move", "token_expired") and (error.code != reported or failures % 30 == 0):
+                log.warning("The worker has no connection, and will try again: %s", error)
+                reported = error.code
+            if failures:
+                await asyncio.sleep(pause_after(error, failures))
+            failures += 1
+
+    async def _connect(self) -> _Link:
+        addresses, errors = self._settings.addresses, []
+        for _ in addresses:
+            address, self._node = addresses[self._node], (self._node + 1) % len(addresses)
+            authorization = self._settings.authorization()
+            try:
+                return _Link(await open_stream(self._settings, address, self._session, authorization), address)
+            except AuthError:
+                if self._settings.authorization() == authorization:  # otherwise its file has just changed
+                    raise
+                return await self._connect()
+            except FastQueueError as error:
+                errors.append(error)
+        raise max(errors, key=lambda error: (is_temporary(error), error.status))
+
+    async def _serve(self, link: _Link) -> FastQueueError:
+        """Uses a connection until its end, and returns the reason."""
+        writer = None
+        try:
+            async with asyncio.timeout(self._settings.timeout):
+                link.time = json.loads(await link.socket.recv(decode=False))["Time"]
+            link.repeats.extend(self._open)
+            self._link, self.has_connected = link, True
+            writer = asyncio.create_task(self._write_frames(link))
+            while True:
+                self._read(link, json.loads(await link.socket.recv(decode=False)))
+        except ConnectionClosed as closed:
+            error = end_of_stream(link.address, closed)
+        except TimeoutError as cause:
+            error = link.address.failure(cause, was_sent=False)
+        finally:
+            self._link = None
+            link.socket.transport.abort()
+            if writer:
+                writer.cancel()
+        for number in link.sent & self._open.keys():
+            self._open[number].in_doubt |= error.outcome == "unknown"
+        return link.dropped or error
+
+    async def _write_frames(self, link: _Link) -> None:
+        with suppress(ConnectionClosed):  # the reader finds the reason, after the results that have arrived
+            while True:
+                self._changed.clear()
+                self._is_woken = False
+                while frame := self._next_frame(link):
+                    await link.socket.send(frame)
+                await self._changed.wait()
+
+    def _number(self) -> int:
+        self._next_number += 1
+        return self._next_number - 1
+
+    def _next_frame(self, link: _Link) -> str:
+        if not link.sent and not link.beating:
+            link.heard = time.monotonic()
+        lists: dict[str, list[str]] = defaultdict(list)
+        self._add_subscriptions(link, lists)
+        count, size = sum(map(len, lists.values())), 0
+        lowest = next(iter(self._open), self._next_number)
+        while count < _FRAME_OPERATIONS and size < _FRAME_BYTES:
+            if link.repeats:
+                if not (write := self._open.get(number := link.repeats.popleft())):
+                    continue
+            elif link.heartbeats:
+                fields, link.beating[number := self._number()] = link.heartbeats.popleft()
+                lists["Heartbeat"].append(f'{{"Number":{number},{fields}}}')
+                count, size = count + 1, size + len(fields)
+                continue
+            elif self._queued and self._next_number - lowest < _OPEN_NUMBERS:
+                write = self._open[number := self._number()] = self._queued.popleft()
+            else:
+                break
+            if write.in_doubt:
+                lists[write.action].append(f'{{"Number":{number},"Repeat":{write.time},{write.fields}}}')
+            else:
+                write.time = link.time
+                lists[write.action].append(f'{{"Number":{number},{write.fields}}}')
+            link.sent.add(number)
+            count, size = count + 1, size + len(write.fields)
+        if not lists:
+            return ""
+        operations = ",".join(f'"{action}":[{",".join(items)}]' for action, items in lists.items())
+        return f'{{"Time":{link.time},"LowestOpen":{lowest},{operations}}}'
+
+    def _add_subscriptions(self, link: _Link, lists: dict[str, list[str]]) -> None:
+        """Adds what makes the subscriptions of the node match the subscribers."""
+        known = {id(subscription.subscriber): subscription for subscription in link.subscriptions.values()}
+        for subscriber in self.subscribers:
+            own, action, fields = known.get(id(subscriber)), "SetCredit", ""
+            if not subscriber.wants_jobs:
+                if own and not own.is_ending:
+                    own.is_ending = True
+                    lists["Unsubscribe"].append(f'{{"Number":{own.number}}}')
+                continue
+            if own is None:
+                own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
+                link.subscriptions[own.number] = own
+            free, ahead = subscriber.room()
+            if fields or own.credit != (own.brought + free, ahead):
+                own.credit = (own.brought + free, ahead)
+                lists[action].append(f'{{"Number":{own.number},"Credit":{own.credit[0]},"Ahead":{ahead}{fields}}}')
+
+    def _read(self, link: _Link, frame: dict[str, Any]) -> None:
+        link.time, link.heard = frame["Time"], time.monotonic()
+        if subscription := link.subscriptions.get(frame.get("Subscription", 0)):
+            subscription.brought += len(frame["Messages"])
+            subscription.subscriber.deliver(frame["Messages"])
+        for result in frame.get("Results", ()):
+            number = result["Number"]
+            error = from_fields(result["Error"]["status"], result["Error"]) if "Error" in result else None
+            if error and (error.outcome == "unknown" or error.status == 401 or (error.status == 503 and error.code != "overloaded")):
+                link.drop(error)
+            link.sent.discard(number)
+            if write := self._open.get(number):
+                self._finish(number, write, error)
+            elif done := link.beating.pop(number, None):
+                done(result)
+            elif (subscription := link.subscriptions.pop(number, None)) and error:
+                if error.status in (400, 403, 404):
+                    subscription.subscriber.fail(error)
+                else:
+                    link.drop(error)
+        if self._queued:  # they may have waited for numbers
+            self.wake()
+
+    def _finish(self, number: int, write: Write, error: FastQueueError | None) -> None:
+        if error and error.outcome == "unknown" and error.code != "session_expired":
+            write.in_doubt = True  # the next connection repeats it
+        elif error and (error.status == 401 or is_temporary(error) or error.code in ("limit_reached", "session_expired")):
+            del self._open[number]
+            write.in_doubt, write.failures = False, write.failures + 1
+            self._paused.append((min(time.monotonic() + pause_after(error, write.failures), write.deadline), write))
+        else:
+            del self._open[number]
+            write.done(error)

@@ -1,0 +1,89 @@
+"""Spans for sends and jobs, if the API of OpenTelemetry is installed."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from typing import Any
+
+from ._message import MAX_MESSAGE_BYTES, size
+
+try:
+    from opentelemetry import propagate, trace
+
+    _tracer: trace.Tracer | None = trace.get_tracer("fastqueue")
+except ImportError:
+    _tracer = None
+
+_MAX_ATTRIBUTES = 10
+_LARGEST_CONTEXT = 600  # bytes
+_nothing = nullcontext()
+
+
+def _attributes(operation: str, queue: str) -> dict[str, str | int]:
+    return {
+        "messaging.system": "fastqueue",
+        "messaging.operation.name": operation,
+        "messaging.operation.type": operation,
+        "messaging.destination.name": queue,
+    }
+
+
+def _record(span: "trace.Span", error: BaseException) -> None:
+    span.set_attribute("error.type", getattr(error, "code", None) or type(error).__qualname__)
+    span.set_status(trace.StatusCode.ERROR, type(error).__qualname__)
+    span.record_exception(error)
+
+
+def inject(entries: Sequence[dict[str, Any]], span: "trace.Span | None" = None) -> None:
+    """Adds the context of a span, or else the current one, to the messages that have room and no context."""
+    if _tracer is None:
+        return
+    carrier: dict[str, str] = {}
+    propagate.inject(carrier, trace.set_span_in_context(span) if span else None)
+    for fields in entries if "traceparent" in carrier else ():
+        attributes = fields.setdefault("MessageAttributes", {})
+        for name in () if "traceparent" in attributes else ("traceparent", "tracestate"):
+            if carrier.get(name) and len(attributes) < _MAX_ATTRIBUTES and size(fields) + _LARGEST_CONTEXT <= MAX_MESSAGE_BYTES:
+                attributes.setdefault(name, carrier[name])
+
+
+@contextmanager
+def sending(queue: str, entries: Sequence[dict[str, Any]], *, is_batch: bool) -> Iterator["trace.Span | None"]:
+    """The span is never the current one, because a call is a generator that its driver leaves between its steps."""
+    if _tracer is None:
+        yield None
+        return
+    span = _tracer.start_span(f"send {queue}", kind=trace.SpanKind.PRODUCER, attributes=_attributes("send", queue))
+    if is_batch:
+        span.set_attribute("messaging.batch.message_count", len(entries))
+    inject(entries, span)
+    try:
+        yield span
+    except Exception as error:
+        _record(span, error)
+        raise
+    finally:
+        span.end()
+
+
+def processing(queue: str, message: Mapping[str, Any]) -> AbstractContextManager[None]:
+    attributes = message.get("Attributes") or {}
+    if _tracer is None or ("traceparent" not in attributes and isinstance(trace.get_tracer_provider(), trace.ProxyTracerProvider)):
+        return _nothing  # nothing to record or to pass on
+    return _processing(_tracer, queue, message["MessageId"], {name: v for name, v in attributes.items() if isinstance(v, str)})
+
+
+@contextmanager
+def _processing(tracer: "trace.Tracer", queue: str, message_id: str, attributes: Mapping[str, str]) -> Iterator[None]:
+    with tracer.start_as_current_span(
+        f"process {queue}",
+        propagate.extract(attributes),
+        trace.SpanKind.CONSUMER,
+        _attributes("process", queue) | {"messaging.message.id": message_id},
+        record_exception=False,
+        set_status_on_exception=False,
+    ) as span:
+        try:
+            yield
+        except BaseException as error:
+            _record(span, error)
+            raise

@@ -1,0 +1,127 @@
+"""A real node for your tests. With pytest, the fixtures `fastqueue_node` and `fastqueue_client` need no import."""
+
+import os
+import secrets
+import shutil
+import socket
+import subprocess
+import tempfile
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Self, Unpack
+
+from ._calls import Api
+from ._client import Client
+from ._errors import FastQueueError, UnavailableError, invalid
+from ._operations import In, Out, QueueCalls
+from ._settings import Settings
+from ._worker import Handler, Worker, WorkOptions
+
+__all__ = ["Node", "working"]
+
+_START_SECONDS = 60
+
+
+def _free_address() -> str:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return f"127.0.0.1:{server.getsockname()[1]}"
+
+
+class Node:
+    """Starts the program `fastqueue` in a temporary folder. Close it, or use it with `with`.
+
+    `url` and `api_key` give all rights. `env` has them as variables for other processes.
+    """
+
+    def __init__(self, program: str | os.PathLike[str] = "fastqueue") -> None:
+        path = shutil.which(program)
+        if path is None:
+            raise invalid(f'There is no program "{program}". Put that of a release in the PATH, or run "go install ./cmd/fastqueue".')
+        for attempts_left in reversed(range(5)):  # another program can take a free port first
+            self._folder = Path(tempfile.mkdtemp(prefix="fastqueue-"))
+            try:
+                self._start(path)
+                return
+            except BaseException as error:
+                self.close()
+                if not attempts_left or "address already in use" not in str(error):
+                    raise
+
+    def _start(self, program: str) -> None:
+        address, password, log = _free_address(), secrets.token_hex(16), self._folder / "log"
+        env = {name: value for name, value in os.environ.items() if not name.startswith("FASTQUEUE_")}
+        flags = ["--data-dir", str(self._folder / "data"), "--http-addr", address, "--cluster-addr", _free_address()]
+        with log.open("w") as output:
+            self._process = subprocess.Popen(
+                [program, "serve", *flags, "--disk-reserve", "1MiB", "--segment-bytes", "4MiB"],
+                env=env | {"FASTQUEUE_ADMIN_PASSWORD": password, "FASTQUEUE_CONFIG": os.devnull},
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+            )
+        self.url = "http://" + address
+        deadline = time.monotonic() + _START_SECONDS
+        while True:
+            try:
+                self._call("none", "GET", "/readyz")
+                token = self._call("none", "POST", "/v1/auth/login", {"username": "admin", "password": password})["access_token"]
+                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["admin"], "sqs": False})["key"]
+                break
+            except FastQueueError as error:
+                if self._process.poll() is not None or time.monotonic() > deadline:
+                    raise UnavailableError(f"The node has not started: {log.read_text()[-2000:]}", code="no_response") from error
+                time.sleep(0.02)
+        self.env = {"FASTQUEUE_URL": self.url, "FASTQUEUE_API_KEY": self.api_key}
+
+    def _call(self, token: str, method: str, path: str, fields: object = None) -> Any:
+        api = Api(Settings(self.url, {"api_key": token, "retry_timeout": 0}))
+        return api.run(api.request(method, path, fields))
+
+    def client(self) -> Client:
+        return Client(self.url, api_key=self.api_key)
+
+    def reset(self) -> None:
+        """Deletes all schedules, sets and queues."""
+        for kind in ("schedules", "sets", "queues"):
+            while items := self._call(self.api_key, "GET", f"/v1/{kind}")[kind]:
+                for item in items:
+                    self._call(self.api_key, "DELETE", f"/v1/{kind}/{item['name']}")
+
+    def close(self) -> None:
+        """Ends the node and deletes its folder."""
+        if process := getattr(self, "_process", None):
+            process.kill()
+            process.wait()
+        shutil.rmtree(self._folder, ignore_errors=True)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+@contextmanager
+def working(queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Iterator[None]:
+    """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()`."""
+    options.setdefault("drain_time", 1)
+    worker = Worker().add(queue, handler, **options)
+    ended: Future[None] = Future()
+
+    def run() -> None:
+        try:
+            worker.run()
+            ended.set_result(None)
+        except BaseException as error:
+            ended.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    try:
+        yield
+    finally:
+        worker.stop()
+        ended.result()

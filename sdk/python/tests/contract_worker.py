@@ -1,0 +1,88 @@
+"""The program for systemtest/contract, which describes what it does. Its first argument is "thread" or "async"."""
+
+import asyncio
+import itertools
+import os
+import signal
+import sys
+import time
+
+from fastqueue import Client, JobCancelled
+
+style, name, *numbers = sys.argv[1:]
+slots, visibility, time_limit, drain_time = map(int, numbers)
+queue = Client().queue(name, text=True)
+
+
+def say(text):
+    os.write(1, f"{text}\n".encode())
+
+
+def steps(job, name, action, argument):
+    """Yields the seconds of each pause, and returns the result."""
+    say(f"begin {name} {os.getpid()}")
+    match action:
+        case "fail":
+            raise RuntimeError(argument)
+        case "panic":
+            return {}[name]
+        case "crash":
+            os.kill(os.getpid(), signal.SIGKILL)
+        case "sleep":
+            yield int(argument)
+        case "wait":
+            while not os.path.exists(argument):
+                yield 0.05
+        case "block":
+            time.sleep(int(argument))
+        case "result":
+            return argument
+        case "large":
+            return "x" * int(argument)
+        case "binary":
+            return "\ud800"
+        case "follow":
+            job.send(queue, f"{name}-next ok")
+            return argument
+        case "report":
+            for i in itertools.takewhile(lambda _: not os.path.exists(argument), itertools.count(1)):
+                job.progress(str(i))
+                yield 0.001
+            job.progress("last")
+            say(f"reported {name}")
+            yield 600
+        case _:
+            assert action == "ok"
+    return None
+
+
+def words(job):
+    return [*job.data.partition("\n")[0].split(" ", 2), ""][:3]
+
+
+def in_thread(job):
+    pauses = steps(job, *words(job))
+    try:
+        while True:
+            job.sleep(next(pauses))
+    except StopIteration as end:
+        return end.value
+    except JobCancelled:
+        say(f"told {words(job)[0]}")
+        raise
+
+
+async def in_loop(job):
+    pauses = steps(job, *words(job))
+    try:
+        while True:
+            await asyncio.sleep(next(pauses))
+    except StopIteration as end:
+        return end.value
+    except asyncio.CancelledError:
+        say(f"told {words(job)[0]}")
+        raise
+
+
+options = {"concurrency": slots, "visibility_timeout": visibility, "time_limit": time_limit, "drain_time": drain_time}
+queue.work(in_thread if style == "thread" else in_loop, **{name: value for name, value in options.items() if value})
