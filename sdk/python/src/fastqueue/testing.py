@@ -34,7 +34,7 @@ def _free_address() -> str:
 class Node:
     """Starts the program `fastqueue` in a temporary folder. Close it, or use it with `with`.
 
-    `url` and `api_key` give all rights. `env` has them as variables for other processes.
+    `url` and `api_key` give all rights for queues. `env` has them as variables for other processes.
     """
 
     def __init__(self, program: str | os.PathLike[str] = "fastqueue") -> None:
@@ -69,7 +69,7 @@ class Node:
             try:
                 self._call("none", "GET", "/readyz")
                 token = self._call("none", "POST", "/v1/auth/login", {"username": "admin", "password": password})["access_token"]
-                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["admin"], "sqs": False})["key"]
+                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["manage *"], "sqs": False})["key"]
                 break
             except FastQueueError as error:
                 if self._process.poll() is not None or time.monotonic() > deadline:
