@@ -1,0 +1,26 @@
+#!/bin/sh
+# Installs the pinned tools and builds dist/. Without the argument "install", it then runs the linter and the tests.
+set -eu
+cd "$(dirname "$0")"
+PATH=$PWD/node_modules/.bin:$PATH
+
+if ! cmp -s package-lock.json node_modules/.installed; then
+  npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+  cp package-lock.json node_modules/.installed
+fi
+
+# The build is also the type check.
+sources=$(find src tsconfig.json package-lock.json -type f -exec cksum {} + | sort | cksum)
+if [ ! -f dist/index.js ] || [ "$sources" != "$(cat node_modules/.built 2>/dev/null)" ]; then
+  rm -rf dist node_modules/.built
+  tsc
+  echo "$sources" >node_modules/.built
+fi
+[ "${1:-}" != install ] || exit 0
+
+biome ci --error-on-warnings .
+bin=$(mktemp -d)
+trap 'rm -rf "$bin"' EXIT
+# Unlike "go build", "go run" caches the linked program.
+go -C ../.. run -exec 'cp -f' ./cmd/fastqueue "$bin/fastqueue"
+PATH=$bin:$PATH vitest run "$@"

@@ -1,0 +1,81 @@
+import { FastQueueError, toError } from "./errors.js";
+import { JobHandle, type JobSource } from "./job-handle.js";
+import { type Entry, maxMessageBytes, sizeOf } from "./message.js";
+
+/** Some messages of sendMany have failed. */
+export class BatchError<Out = unknown> extends FastQueueError {
+  override name = "BatchError";
+
+  constructor(
+    /** A handle or an error for each message, in their order. */
+    readonly jobs: (JobHandle<Out> | FastQueueError)[],
+  ) {
+    const errors = jobs.filter((job) => job instanceof FastQueueError);
+    super({
+      code: "batch_failed",
+      detail: `${errors.length} of ${jobs.length} messages have failed, and the field jobs says which. The first: ${errors[0]?.message}`,
+      outcome: errors.some((error) => error.outcome === "unknown") ? "unknown" : "not_applied",
+    });
+  }
+}
+
+interface BatchResponse {
+  Successful: { Id: string; MessageId: string; Duplicate?: boolean }[];
+  Failed?: { Id: string; Code: string; Message: string }[];
+}
+
+const maxBatchEntries = 1000;
+/** Covers the type names that a node counts for the attributes of a message. */
+const spareBytes = 100;
+
+/** Sends any number of messages in their order. It throws only if the first request fails as a whole. */
+export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
+  const jobs: (JobHandle<Out> | FastQueueError)[] = [];
+  for (const batch of batchesOf(entries)) {
+    try {
+      jobs.push(...(await sendBatch<Out>(source, batch)));
+    } catch (error) {
+      if (jobs.length === 0 || !(error instanceof FastQueueError)) throw error;
+      const unsent = new FastQueueError({ code: "not_sent", detail: "An earlier request has failed. Send this message again." });
+      const failed = jobs.length + batch.length;
+      return entries.map((_, i) => jobs[i] ?? (i < failed ? error : unsent));
+    }
+  }
+  return jobs;
+}
+
+function* batchesOf(entries: Entry[]): Generator<Entry[]> {
+  let batch: Entry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    const size = sizeOf(entry) + spareBytes;
+    if (batch.length === maxBatchEntries || (batch.length > 0 && bytes + size > maxMessageBytes)) {
+      yield batch;
+      batch = [];
+      bytes = 0;
+    }
+    batch.push(entry);
+    bytes += size;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
+async function sendBatch<Out>(source: JobSource, batch: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
+  const body = { Action: "SendMessageBatch", Entries: batch.map((entry, i) => ({ Id: String(i), ...entry })) };
+  const call = { method: "POST", path: source.path, body, expect: "Successful", hasIdempotencyKey: true } as const;
+  const response = await source.http.call<BatchResponse>(call);
+  const jobs = new Array<JobHandle<Out> | FastQueueError>(batch.length);
+  for (const { Id, MessageId, Duplicate } of response.Successful) jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate);
+  for (const { Id, Code, Message } of response.Failed ?? [])
+    jobs[Number(Id)] = toError({ code: Code, detail: Message, status: statusOf(Code) });
+  return jobs;
+}
+
+/** The entries of a batch have a code, but no status. */
+function statusOf(code: string): number {
+  if (code === "queue_full" || code === "busy") return 429;
+  if (code === "forbidden") return 403;
+  if (code.endsWith("_not_found")) return 404;
+  return code === "invalid" || code === "message_too_long" ? 400 : 409;
+}

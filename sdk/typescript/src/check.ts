@@ -1,0 +1,32 @@
+// Checks of arguments, for callers without a type checker.
+
+import { invalid } from "./errors.js";
+
+/** Rejects unknown options, because a misspelled one would have no effect. */
+export function checkOptions(options: object, known: readonly string[]): void {
+  if (typeof options !== "object" || options === null) throw invalid(`The options must be an object with any of: ${known.join(", ")}.`);
+  for (const name of Object.keys(options)) {
+    if (!known.includes(name)) throw invalid(`There is no option ${name}. Use any of: ${known.join(", ")}.`);
+  }
+}
+
+export function checkNumber(name: string, value: number, least: number, most: number): number {
+  if (typeof value !== "number" || !(value >= least && value <= most)) {
+    throw invalid(`${name} must be a number from ${least} to ${most}, but is ${String(value)}.`);
+  }
+  return value;
+}
+
+export function checkText(name: string, value: unknown): string {
+  if (typeof value !== "string") throw invalid(`${name} must be a string, but has the type ${typeof value}.`);
+  if (!value.isWellFormed()) throw invalid(`${name} has a lone surrogate, which UTF-8 cannot encode. Use base64 for binary data.`);
+  return value;
+}
+
+export function checkName(name: string, value: string): string {
+  if (checkText(name, value) === "" || value.length > 1024) throw invalid(`${name} must not be empty or longer than 1,024 characters.`);
+  return value;
+}
+
+/** The longest time in seconds that fits into a timer. */
+export const longestTimer = 2_000_000;

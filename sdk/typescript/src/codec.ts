@@ -1,0 +1,85 @@
+import { checkText } from "./check.js";
+import { invalid } from "./errors.js";
+
+/** The part of Standard Schema that this library uses. Zod, Valibot and ArkType implement it. */
+export interface Schema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly validate: (value: unknown) => Validated<Output> | Promise<Validated<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+type Validated<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** Converts payloads or results to text and back. Only a schema can make its methods return promises. */
+export class Codec {
+  readonly #what: "payload" | "result";
+  readonly #isText: boolean;
+  readonly #schema: Schema | undefined;
+
+  constructor(what: "payload" | "result", isText: boolean, schema?: Schema) {
+    if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function") {
+      throw invalid(`The option ${what} must be a Standard Schema, such as one of Zod or Valibot.`);
+    }
+    this.#what = what;
+    this.#isText = isText;
+    this.#schema = schema;
+  }
+
+  withoutSchema(): Codec {
+    return new Codec(this.#what, this.#isText);
+  }
+
+  /** The schema checks what the reader will get, so a Date that JSON turns into a string fails here and not there. */
+  encode(value: unknown): string | Promise<string> {
+    const text = this.#stringify(value);
+    const checked = this.#schema && this.decode(text);
+    return checked instanceof Promise ? checked.then(() => text) : text;
+  }
+
+  decode(text: string): unknown {
+    const value = this.#isText ? text : this.#parse(text);
+    if (!this.#schema) return value;
+    const validated = this.#schema["~standard"].validate(value);
+    return "then" in validated ? Promise.resolve(validated).then((v) => this.#accept(v)) : this.#accept(validated);
+  }
+
+  #stringify(value: unknown): string {
+    let text: string | undefined;
+    try {
+      text = this.#isText ? checkText(`With the option text, the ${this.#what}`, value) : JSON.stringify(value);
+    } catch (error) {
+      const why = error instanceof Error ? error.message : "toJSON has failed";
+      throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
+    }
+    if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
+    return text;
+  }
+
+  #parse(text: string): unknown {
+    try {
+      return JSON.parse(text);
+    } catch (error) {
+      const advice = "For plain text, open the queue with the option { text: true }.";
+      throw this.#invalid(`The ${this.#what} is not JSON: ${(error as Error).message}. ${advice}`);
+    }
+  }
+
+  #accept(validated: Validated<unknown>): unknown {
+    if (!validated.issues) return validated.value;
+    const issues = validated.issues.slice(0, 10).map(({ path, message }) => {
+      const names = Array.from(path ?? [], (part) => String(typeof part === "object" ? part.key : part));
+      return names.length > 0 ? `${names.join(".")}: ${message}` : message;
+    });
+    throw this.#invalid(`The ${this.#what} does not match its schema: ${issues.join("; ")}`);
+  }
+
+  #invalid(detail: string): Error {
+    return invalid(detail, `invalid_${this.#what}`);
+  }
+}

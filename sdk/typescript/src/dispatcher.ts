@@ -1,0 +1,233 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Attempt, type Task } from "./attempt.js";
+import {
+  type Cause,
+  type Cell,
+  type Command,
+  changeState,
+  type Ending,
+  type Notice,
+  type Plan,
+  type Pushed,
+  State,
+  stateOf,
+} from "./protocol.js";
+
+/** Jobs that never wait give the event loop a turn after this time, for the application's timers, sockets and signals. */
+const longestRunMs = 4;
+
+/** One call of work, in the application's thread. */
+export class Runner {
+  /** Jobs without a slot, in their order, from the index `next`. */
+  waiting: Offer[] = [];
+  next = 0;
+  slotsInUse = 0;
+  /** Jobs with the state "done" that the other thread has not been told of. */
+  done: number[] = [];
+  /** The moving average of the time of a job. */
+  jobMs = 0;
+  isStopping = false;
+  /** The other thread fetches nothing until it gets "resume". */
+  isPaused = false;
+
+  constructor(
+    readonly id: number,
+    readonly task: Task,
+    readonly plan: Plan,
+  ) {}
+}
+
+interface Offer extends Cell {
+  readonly id: number;
+  readonly runner: Runner;
+  readonly message: Pushed;
+  /** After a suspension of the process, this thread can see an old job before the other one has returned it. */
+  readonly beginBy: number;
+  isActive: boolean;
+  attempt: Attempt | undefined;
+  timer: NodeJS.Timeout | undefined;
+}
+
+/** Gives slots to the jobs of all workers of the process, and begins them. */
+export class Dispatcher {
+  readonly #post: (command: Command) => void;
+  readonly #runners: Runner[] = [];
+  readonly #withSlot = new Map<number, Offer>();
+  readonly #confirmed: Offer[] = [];
+  /** The job that runs alone, and those that wait for that. They keep all others out. */
+  #alone: Offer[] = [];
+  /** Jobs that run, or are being confirmed or settled. */
+  #active = 0;
+  #turn = 0;
+  #yielded = 0;
+  #isDispatching = false;
+  #willReport = false;
+
+  constructor(post: (command: Command) => void) {
+    this.#post = post;
+  }
+
+  add(runner: Runner): void {
+    this.#runners.push(runner);
+  }
+
+  remove(runner: Runner): void {
+    this.#runners.splice(this.#runners.indexOf(runner), 1);
+    for (const offer of this.#withSlot.values()) {
+      if (offer.runner !== runner) continue;
+      offer.attempt?.tell("lease_lost");
+      this.#release(offer);
+    }
+  }
+
+  offer(runner: Runner, { frame, firstId, states, arrived }: Notice & { type: "jobs" }): void {
+    const beginBy = performance.now() + arrived + runner.plan.leaseMs / 2 - Date.now();
+    runner.waiting = runner.waiting.slice(runner.next);
+    runner.next = 0;
+    (JSON.parse(frame).Messages as Pushed[]).forEach((message, index) => {
+      const id = firstId + index;
+      runner.waiting.push({ id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined });
+    });
+    void this.#dispatch();
+  }
+
+  confirmed(id: number): void {
+    const offer = this.#withSlot.get(id);
+    if (offer) this.#confirmed.push(offer);
+    void this.#dispatch();
+  }
+
+  tell(id: number, cause: Cause): void {
+    this.#withSlot.get(id)?.attempt?.tell(cause);
+  }
+
+  release(id: number): void {
+    const offer = this.#withSlot.get(id);
+    if (offer) this.#release(offer);
+  }
+
+  /** Lets paused workers fetch again, unless their jobs could not begin. */
+  resume(): void {
+    if (this.#alone.length > 0) return;
+    for (const runner of this.#runners) {
+      if (runner.isPaused) this.#post({ type: "resume", worker: runner.id });
+      runner.isPaused = false;
+    }
+  }
+
+  async #dispatch(): Promise<void> {
+    if (this.#isDispatching) return;
+    this.#isDispatching = true;
+    for (;;) {
+      let now = performance.now();
+      if (now - this.#yielded > longestRunMs) {
+        await nextTurn();
+        await nextTurn(); // only the second one is sure to come after the poll for signals
+        now = this.#yielded = performance.now();
+      }
+      const offer = this.#take(now);
+      if (!offer) break;
+      this.#begin(offer, now);
+      // A handler that does not wait ends during these two microtasks, so the next one cannot hide its end by blocking.
+      await undefined;
+      await undefined;
+    }
+    this.#isDispatching = false;
+  }
+
+  /** Returns the next job, whose state is now "begun". */
+  #take(now: number): Offer | undefined {
+    for (let offer = this.#confirmed.shift(); offer; offer = this.#confirmed.shift()) {
+      if (!offer.runner.isStopping && changeState(offer, State.confirmed, State.begun)) return offer;
+    }
+    for (let i = 0; i < this.#runners.length; i++) {
+      this.#turn = (this.#turn + 1) % this.#runners.length;
+      const offer = this.#takeFrom(this.#runners[this.#turn] as Runner, now);
+      if (offer) return offer;
+    }
+    if (this.#alone[0] && this.#active === 0) this.#confirm(this.#alone[0]);
+    return undefined;
+  }
+
+  #takeFrom(runner: Runner, now: number): Offer | undefined {
+    while (!runner.isStopping && runner.slotsInUse < runner.plan.concurrency) {
+      const offer = runner.waiting[runner.next];
+      if (!offer) break;
+      const { Alone, Confirm } = offer.message;
+      if (this.#alone.length > 0 && !Alone && stateOf(offer) === State.offered) break;
+      if (++runner.next === runner.waiting.length) {
+        runner.waiting = [];
+        runner.next = 0;
+      }
+      if (now > offer.beginBy || !changeState(offer, State.offered, Alone || Confirm ? State.reserved : State.begun)) continue;
+      runner.slotsInUse++;
+      this.#withSlot.set(offer.id, offer);
+      if (Alone) this.#alone.push(offer);
+      else if (Confirm) this.#confirm(offer);
+      else return this.#activate(offer);
+    }
+    return undefined;
+  }
+
+  #activate(offer: Offer): Offer {
+    offer.isActive = true;
+    this.#active++;
+    return offer;
+  }
+
+  #confirm(offer: Offer): void {
+    this.#activate(offer);
+    this.#post({ type: "confirm", worker: offer.runner.id, id: offer.id });
+  }
+
+  #begin(offer: Offer, began: number): void {
+    const { id, runner } = offer;
+    const attempt = new Attempt(runner.task, offer.message, ({ memory }) =>
+      this.#post({ type: "progress", worker: runner.id, id, memory }),
+    );
+    offer.attempt = attempt;
+    if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);
+    void attempt.run().then((ending) => this.#end(offer, ending, performance.now() - began));
+  }
+
+  #end(offer: Offer, ending: Ending | undefined, tookMs: number): void {
+    const { id, runner } = offer;
+    if (!this.#withSlot.has(id)) return; // the other thread has given up on it
+    clearTimeout(offer.timer);
+    runner.jobMs += (tookMs - runner.jobMs) / (runner.jobMs === 0 ? 1 : 8);
+    // Such a job keeps its slot until its write has a result, so that a crash in the next job cannot make it dead.
+    const keepsSlot = Boolean(offer.message.Confirm || offer.message.Alone || (ending?.action === "DeleteMessage" && ending.fields.Send));
+    if (ending || keepsSlot) {
+      ending ??= { action: "DeleteMessage", fields: {} };
+      this.#post({ type: "end", worker: runner.id, id, ending, keepsSlot, jobMs: runner.jobMs });
+    } else {
+      changeState(offer, State.begun, State.done);
+      runner.done.push(id);
+      this.#reportSoon();
+    }
+    if (!keepsSlot) this.#release(offer);
+  }
+
+  #reportSoon(): void {
+    if (this.#willReport) return;
+    this.#willReport = true;
+    setImmediate(() => {
+      this.#willReport = false;
+      for (const runner of this.#runners) {
+        if (runner.done.length > 0) this.#post({ type: "done", worker: runner.id, ids: runner.done.splice(0), jobMs: runner.jobMs });
+      }
+    });
+  }
+
+  #release(offer: Offer): void {
+    clearTimeout(offer.timer);
+    this.#withSlot.delete(offer.id);
+    offer.runner.slotsInUse--;
+    if (offer.isActive) this.#active--;
+    if (offer.message.Alone) {
+      this.#alone = this.#alone.filter((other) => other !== offer);
+      this.resume();
+    }
+    if (!this.#isDispatching) void this.#dispatch();
+  }
+}

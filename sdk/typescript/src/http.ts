@@ -1,0 +1,148 @@
+import { randomUUID } from "node:crypto";
+import http from "node:http";
+import https from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Failure, isTemporary, isWrongAddress, toError } from "./errors.js";
+import { backoff, networkFailure, notFastQueue, readObject, responseFailure } from "./response.js";
+import { Credential, type Settings } from "./settings.js";
+
+/** Nodes remember an idempotency key for at least two minutes. */
+const longestRepeatMs = 90_000;
+
+export interface Call {
+  method: "GET" | "POST" | "PATCH" | "DELETE";
+  path: string;
+  body?: object;
+  /** A field that the response must have. */
+  expect?: string;
+  isRead?: boolean;
+  hasIdempotencyKey?: boolean;
+  /** The seconds for which the node may wait. */
+  wait?: number;
+  /** The value of performance.now() at which the call ends at the latest. */
+  deadline?: number;
+}
+
+type Attempt = { value: object } | { failure: Failure };
+
+/** Sends requests, and retries them at other nodes. Idle connections do not keep the process alive. */
+export class Http {
+  readonly #settings: Settings;
+  readonly #credential: Credential;
+  readonly #agents = new Map<string, http.Agent>();
+  #node = 0;
+
+  constructor(settings: Settings) {
+    this.#settings = settings;
+    this.#credential = new Credential(settings);
+  }
+
+  async call<T>(call: Call): Promise<T> {
+    const { urls, retryMs } = this.#settings;
+    const body = call.body && JSON.stringify(call.body);
+    const headers: Record<string, string> = body ? { "Content-Type": "application/json" } : {};
+    if (call.hasIdempotencyKey) headers["Idempotency-Key"] = randomUUID();
+    let retryUntil = Infinity;
+    let deadline = call.deadline ?? Infinity;
+    let hasDoubt = false;
+    const errorOf = (failure: Failure) => toError({ ...failure, outcome: hasDoubt ? "unknown" : "not_applied" });
+
+    for (let round = 0; ; round++) {
+      const failures: Failure[] = [];
+      for (let i = 0, first = this.#node; i < urls.length; i++) {
+        const node = (first + i) % urls.length;
+        const began = performance.now();
+        if (i > 0 && began >= deadline) break;
+        const attempt = await this.#attempt(urls[node] as string, call, headers, body, deadline);
+        if ("value" in attempt) return attempt.value as T;
+        const { failure } = attempt;
+        if (failure.outcome === "unknown" && !call.isRead) {
+          hasDoubt = true;
+          deadline = Math.min(deadline, began + longestRepeatMs);
+        }
+        if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
+        if (this.#node === node) this.#node = (node + 1) % urls.length;
+        retryUntil = Math.min(retryUntil, performance.now() + retryMs);
+        failures.push(failure);
+        if (failure.code === "overloaded") break; // all nodes forward to the same leader
+      }
+      const failure = mostUseful(failures);
+      const left = Math.min(retryUntil, deadline - 100) - performance.now();
+      if (left <= 0 || failures.every(isWrongAddress)) throw errorOf(failure);
+      await sleep(Math.min(backoff(round, failure), left));
+    }
+  }
+
+  close(): void {
+    for (const agent of this.#agents.values()) {
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
+    }
+  }
+
+  /** Waits have their own connections, so that many of them cannot hold up a send. */
+  #agent(isTls: boolean, isWait: boolean): http.Agent {
+    const name = `${isTls} ${isWait}`;
+    let agent = this.#agents.get(name);
+    if (!agent) {
+      const options = { keepAlive: true, timeout: 50_000, maxSockets: isWait ? Infinity : 256 };
+      agent = isTls ? new https.Agent({ ...options, ...this.#settings.tls }) : new http.Agent(options);
+      this.#agents.set(name, agent);
+    }
+    return agent;
+  }
+
+  #attempt(url: string, call: Call, headers: object, body: string | undefined, deadline: number): Promise<Attempt> {
+    return new Promise((resolve) => {
+      const isTls = url.startsWith("https:");
+      const request = (isTls ? https : http).request(`${url}/v1${call.path}`, {
+        method: call.method,
+        agent: this.#agent(isTls, Boolean(call.wait)),
+        headers: { ...headers, Authorization: this.#credential.header() },
+      });
+      let isConnected = false;
+      const fail = (error: Error) => {
+        clearTimeout(timer);
+        resolve({ failure: networkFailure(url, error, isConnected) });
+        request.destroy();
+      };
+      const limit = Math.min(this.#settings.timeoutMs + 1000 * (call.wait ?? 0), deadline - performance.now());
+      const timer = setTimeout(() => fail(new Error("the timeout is over")), Math.max(limit, 1));
+      request.on("error", fail);
+      request.on("socket", (socket) => {
+        isConnected = !socket.connecting;
+        if (!isConnected) socket.once(isTls ? "secureConnect" : "connect", () => (isConnected = true));
+      });
+      request.on("response", (response) => {
+        readObject(response).then((value) => {
+          clearTimeout(timer);
+          const status = response.statusCode ?? 0;
+          if (status >= 300) resolve({ failure: responseFailure(url, response, value) });
+          else if (call.expect ? value && call.expect in value : value || status === 204) resolve({ value: value ?? {} });
+          else resolve({ failure: { ...notFastQueue(url), status } });
+        }, fail);
+      });
+      request.end(body);
+    });
+  }
+}
+
+/** A response says more than a node that is down. */
+export function mostUseful(failures: Failure[]): Failure {
+  return failures.find((failure) => failure.code !== "unavailable") ?? (failures[0] as Failure);
+}
+
+export function pathOf(kind: string, name: string): string {
+  return `/${kind}/${encodeURIComponent(name)}`;
+}
+
+export function camelCase<T>(fields: object): T {
+  return renamed(fields, (name) => name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase())) as T;
+}
+
+export function snakeCase(fields: object): object {
+  return renamed(fields, (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+}
+
+function renamed(fields: object, rename: (name: string) => string): object {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [rename(name), value]));
+}

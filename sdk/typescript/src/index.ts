@@ -1,0 +1,25 @@
+export { BatchError } from "./batch.js";
+export { Client } from "./client.js";
+export type { Schema } from "./codec.js";
+export {
+  AuthError,
+  ConflictError,
+  FastQueueError,
+  InvalidError,
+  JobFailedError,
+  NotFoundError,
+  type Outcome,
+  QueueFullError,
+  UnavailableError,
+  UpgradeError,
+  WaitTimeoutError,
+} from "./errors.js";
+export { GiveUp, type Job, RetryAfter } from "./job.js";
+export { JobHandle, type JobState, type JobStatus } from "./job-handle.js";
+export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
+export type { Message, SendOptions } from "./message.js";
+export { Queue, type QueueOptions } from "./queue.js";
+export type { QueueDetails, QueueSettings } from "./queue-settings.js";
+export type { ClientOptions, Logger } from "./settings.js";
+export type { WaitOptions } from "./wait.js";
+export type { WorkOptions } from "./work.js";

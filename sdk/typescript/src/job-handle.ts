@@ -1,0 +1,89 @@
+import type { Codec } from "./codec.js";
+import { isOwnEffect, JobFailedError } from "./errors.js";
+import type { Http } from "./http.js";
+import { type WaitOptions, waitFor } from "./wait.js";
+
+export type JobState = "delayed" | "ready" | "leased" | "dead" | "done" | "cancelled" | "expired";
+
+export interface JobStatus {
+  id: string;
+  state: JobState;
+  attempts: number;
+  /** The latest progress of a running job. */
+  progress: string | undefined;
+  /** The error of the last failed attempt. */
+  reason: string | undefined;
+}
+
+interface Peeked {
+  MessageId: string;
+  State: JobState;
+  Attempts: number;
+  Progress?: string;
+  Result?: string;
+  Failures?: { Error: string }[];
+}
+
+/** @internal */
+export interface JobSource {
+  http: Http;
+  path: string;
+  result: Codec;
+}
+
+/** @internal */
+export type JobName = { MessageId: string } | { MessageDeduplicationId: string; MessageGroupId: string | undefined };
+
+/** Names a job that was sent. A handle from queue.job({ key }) has no ID. */
+export class JobHandle<Out = unknown, Id extends string | undefined = string> {
+  readonly id: Id;
+  /** The key was taken, so this is the earlier job. */
+  readonly duplicate: boolean;
+  readonly #source: JobSource;
+  readonly #name: JobName;
+
+  /** @internal */
+  constructor(source: JobSource, name: JobName, duplicate = false) {
+    this.id = ("MessageId" in name ? name.MessageId : undefined) as Id;
+    this.duplicate = duplicate;
+    this.#source = source;
+    this.#name = name;
+  }
+
+  /** Returns the current state. A finished job that is not kept gives NotFoundError. */
+  async status(): Promise<JobStatus> {
+    const job = await this.#peek(this.#name, 0, Infinity);
+    return { id: job.MessageId, state: job.State, attempts: job.Attempts, progress: job.Progress, reason: job.Failures?.at(-1)?.Error };
+  }
+
+  /** Waits for the result of a kept job. It throws JobFailedError if the job is dead, cancelled or expired. */
+  async result(options: WaitOptions = {}): Promise<Out> {
+    let name = this.#name;
+    const done = await waitFor(this.id ? `Job ${this.id}` : "The job", options, async (wait, deadline) => {
+      const job = await this.#peek(name, wait, deadline);
+      name = { MessageId: job.MessageId }; // the key can be free when the job has ended
+      if (job.State === "dead" || job.State === "cancelled" || job.State === "expired") {
+        throw new JobFailedError(job.MessageId, job.State, job.Failures?.at(-1)?.Error ?? "");
+      }
+      return job.State === "done" ? job : undefined;
+    });
+    return (done.Result ? this.#source.result.decode(done.Result) : undefined) as Out;
+  }
+
+  /** Deletes the job, and tells its worker. By ID, this needs the right manage. By key, send is enough. */
+  async cancel(): Promise<void> {
+    const { http, path } = this.#source;
+    try {
+      await http.call({ method: "POST", path, body: { Action: "DeleteMessage", ...this.#name } });
+    } catch (error) {
+      if (!isOwnEffect(error, "message_not_found")) throw error;
+    }
+  }
+
+  async #peek(name: JobName, wait: number, deadline: number): Promise<Peeked> {
+    const { http, path } = this.#source;
+    const body = { Action: "PeekMessage", ...name, WaitTimeSeconds: wait || undefined };
+    const call = { method: "POST", path, body, expect: "Messages", isRead: true, wait, deadline } as const;
+    return (await http.call<{ Messages: [Peeked] }>(call)).Messages[0];
+  }
+}

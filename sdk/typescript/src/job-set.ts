@@ -1,0 +1,71 @@
+import { checkName, checkOptions } from "./check.js";
+import { isOwnEffect } from "./errors.js";
+import { camelCase, type Http, pathOf } from "./http.js";
+import { type WaitOptions, waitFor } from "./wait.js";
+
+/** How the members of a set have ended. */
+export interface SetCounts {
+  name: string;
+  total: number;
+  done: number;
+  dead: number;
+  cancelled: number;
+  expired: number;
+}
+
+export interface SetStatus extends SetCounts {
+  queue: string;
+  status: "open" | "sealed" | "ended" | "expired";
+  /** Members that have not ended. */
+  open: number;
+  /** The job that the set has sent at its end. */
+  messageId?: string;
+  /** Why the set could not send that job yet. */
+  error?: string;
+}
+
+/** A set counts jobs, and can send one when all have ended. */
+export class JobSet {
+  readonly name: string;
+  readonly #http: Http;
+  readonly #path: string;
+
+  /** @internal */
+  constructor(http: Http, name: string) {
+    this.name = checkName("The name of a set", name);
+    this.#http = http;
+    this.#path = pathOf("sets", name);
+  }
+
+  /** Lets the set end. From now on, only follow-up jobs of its members can join. */
+  async seal(): Promise<SetStatus> {
+    return camelCase(await this.#http.call({ method: "POST", path: `${this.#path}/seal`, expect: "status" }));
+  }
+
+  status(): Promise<SetStatus> {
+    return this.#look(0, Infinity);
+  }
+
+  /** Waits until the set has ended or expired. */
+  wait(options: WaitOptions = {}): Promise<SetStatus> {
+    return waitFor(`Set ${this.name}`, options, async (wait, deadline) => {
+      const set = await this.#look(wait, deadline);
+      return set.status === "ended" || set.status === "expired" ? set : undefined;
+    });
+  }
+
+  /** Deletes the set, which then never sends its job. With cancel, its open members are deleted, too. */
+  async delete(options: { cancel?: boolean } = {}): Promise<void> {
+    checkOptions(options, ["cancel"]);
+    try {
+      await this.#http.call({ method: "DELETE", path: this.#path + (options.cancel ? "?cancel=true" : "") });
+    } catch (error) {
+      if (!isOwnEffect(error, "set_not_found")) throw error;
+    }
+  }
+
+  async #look(wait: number, deadline: number): Promise<SetStatus> {
+    const path = this.#path + (wait ? `?wait=${wait}` : "");
+    return camelCase(await this.#http.call({ method: "GET", path, expect: "status", isRead: true, wait, deadline }));
+  }
+}

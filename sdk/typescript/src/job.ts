@@ -1,0 +1,61 @@
+import { checkNumber } from "./check.js";
+import type { SetCounts } from "./job-set.js";
+import type { SendOptions } from "./message.js";
+
+/** One attempt of a job, as its handler gets it. */
+export interface Job<In = unknown> {
+  readonly id: string;
+  readonly queue: string;
+  readonly data: In;
+  /** Binary values of other producers are in base64. */
+  readonly attributes: Record<string, string>;
+  /** Counts from 1. */
+  readonly attempt: number;
+  readonly group: string | undefined;
+  readonly key: string | undefined;
+  /** The set of which the job is a member. */
+  readonly set: string | undefined;
+  /** Only the job that a set sends at its end has counts. */
+  readonly setCounts: SetCounts | undefined;
+  readonly sent: Date;
+  /** Aborts if the job is cancelled, loses its lease, or reaches its time limit or the end of the drain time. */
+  readonly signal: AbortSignal;
+
+  /** Reports progress, as often as you like. The first 1,024 bytes are stored. */
+  progress(text: string): void;
+
+  /**
+   * Adds one of up to 10 follow-up jobs. The cluster sends them in the step that finishes this job, and only if the handler succeeds.
+   * A queue that is given by name uses the option text of this job's queue.
+   */
+  send<Data>(queue: string | Target<Data>, data: NoInfer<Data>, options?: SendOptions): void;
+}
+
+/** A Queue that takes Data. */
+export interface Target<Data> {
+  readonly name: string;
+  send(data: Data): unknown;
+}
+
+/** Throw this to choose the seconds until the next attempt. Without a reason, the attempt does not count. */
+export class RetryAfter extends Error {
+  override name = "RetryAfter";
+  readonly seconds: number;
+
+  constructor(
+    seconds: number,
+    readonly reason?: string | Error,
+  ) {
+    super(`retry after ${seconds} s`);
+    this.seconds = Math.ceil(checkNumber("The seconds of RetryAfter", seconds, 0, 315_360_000));
+  }
+}
+
+/** Throw this to make the job dead at once, because another attempt would fail, too. */
+export class GiveUp extends Error {
+  override name = "GiveUp";
+
+  constructor(readonly reason: string | Error = "the job gave up") {
+    super(reason instanceof Error ? reason.message : reason);
+  }
+}

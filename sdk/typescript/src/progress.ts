@@ -1,0 +1,36 @@
+const maxProgressBytes = 1024;
+const headerBytes = 8;
+
+/** The latest progress of a job in shared memory. A report costs no message, and arrives even if the job never yields. */
+export class Progress {
+  /** A version, which is odd during a write, and the length of the text. */
+  readonly #header: Int32Array;
+  readonly #text: Buffer;
+  #taken = 0;
+
+  constructor(readonly memory = new SharedArrayBuffer(headerBytes + maxProgressBytes)) {
+    this.#header = new Int32Array(memory, 0, 2);
+    this.#text = Buffer.from(memory, headerBytes);
+  }
+
+  /** Cuts a longer text after a whole character. */
+  write(text: string): void {
+    Atomics.add(this.#header, 0, 1);
+    Atomics.store(this.#header, 1, this.#text.write(text));
+    Atomics.add(this.#header, 0, 1);
+  }
+
+  /** Returns the text if it was written since the last call. */
+  take(): string | undefined {
+    for (let attempt = 0; attempt < 1000; attempt++) {
+      const version = Atomics.load(this.#header, 0);
+      if (version === this.#taken) return undefined;
+      const text = this.#text.toString("utf8", 0, Atomics.load(this.#header, 1));
+      if (version % 2 === 0 && Atomics.load(this.#header, 0) === version) {
+        this.#taken = version;
+        return text;
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,79 @@
+// What the application's thread and the stream's thread share. The first runs jobs (dispatcher.ts). The second has the connections and
+// keeps the leases (thread/), so it goes on while a job blocks the event loop.
+
+import type { Failure } from "./errors.js";
+import type { Settings } from "./settings.js";
+
+/**
+ * Each job has one of these states in shared memory. Both threads change it with compare-and-swap, so a job either begins or returns.
+ *
+ *     offered ------------------------> begun -> done
+ *     offered -> reserved -> confirmed -> begun          (a last attempt)
+ *     offered, reserved or confirmed -> returned
+ *
+ * "done" is a success with nothing to store. The stream's thread sees it even if the next job blocks the event loop.
+ */
+export const State = { offered: 0, reserved: 1, confirmed: 2, begun: 3, done: 4, returned: 5 } as const;
+
+/** The place of a job's state. */
+export interface Cell {
+  readonly states: Int32Array;
+  readonly index: number;
+}
+
+export function stateOf(cell: Cell): number {
+  return Atomics.load(cell.states, cell.index);
+}
+
+export function changeState(cell: Cell, from: number, to: number): boolean {
+  return Atomics.compareExchange(cell.states, cell.index, from, to) === from;
+}
+
+/** A job as a node pushes it. */
+export interface Pushed {
+  MessageId: string;
+  ReceiptHandle: string;
+  Body: string;
+  Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
+  SystemAttributes: Record<string, string | undefined>;
+  Confirm?: boolean;
+  Alone?: boolean;
+}
+
+/** One call of work. Times are milliseconds. */
+export interface Plan {
+  queue: string;
+  concurrency: number;
+  leaseMs: number;
+  timeLimitMs: number;
+  drainMs: number;
+}
+
+/** The write that ends an attempt. */
+export type Ending =
+  | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[] } }
+  | { action: "ReturnMessage"; fields: { Error?: string; DelaySeconds?: number; Dead?: boolean } };
+
+/** Why a job is told to end. It is the code of the error in job.signal.reason. */
+export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
+
+/** To the stream's thread. */
+export type Command =
+  | { type: "start"; worker: number; client: number; settings: Settings; plan: Plan }
+  | { type: "done"; worker: number; ids: number[]; jobMs: number }
+  | { type: "end"; worker: number; id: number; ending: Ending; keepsSlot: boolean; jobMs: number }
+  | { type: "confirm"; worker: number; id: number }
+  | { type: "progress"; worker: number; id: number; memory: SharedArrayBuffer }
+  | { type: "resume"; worker: number }
+  | { type: "stop"; worker: number; drainMs: number }
+  | { type: "exit"; finished: Int32Array };
+
+/** To the application's thread. "jobs" has the node's frame, because parsing it again is faster than cloning objects. */
+export type Notice =
+  | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; arrived: number }
+  | { type: "confirmed"; id: number }
+  | { type: "tell"; id: number; cause: Cause }
+  | { type: "release"; id: number }
+  | { type: "paused"; worker: number }
+  | { type: "log"; worker: number; text: string }
+  | { type: "ended"; worker: number; failure: Failure | undefined };

@@ -1,0 +1,183 @@
+import { BatchError, sendEntries } from "./batch.js";
+import { checkName, checkOptions } from "./check.js";
+import { Codec, type Schema } from "./codec.js";
+import { FastQueueError, invalid, isOwnEffect } from "./errors.js";
+import { camelCase, type Http, pathOf, snakeCase } from "./http.js";
+import type { Job } from "./job.js";
+import { JobHandle, type JobSource } from "./job-handle.js";
+import { JobSet } from "./job-set.js";
+import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
+import { type QueueDetails, type QueueSettings, settingNames } from "./queue-settings.js";
+import type { Logger, Settings } from "./settings.js";
+import { Trace } from "./trace.js";
+import { type WorkOptions, work } from "./work.js";
+
+export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
+  /** Checks each payload, in the producer and in the worker. */
+  payload?: Schema<Sent, In>;
+  /** Checks the result of each kept job. */
+  result?: Schema<Returned, Out>;
+  /** Payloads and results are plain strings instead of JSON. */
+  text?: boolean;
+}
+
+/** @internal What the queues of a client share. */
+export interface Connection {
+  id: number;
+  http: Http;
+  settings: Settings;
+  logger: Logger;
+}
+
+/** A job gets In, and its producer gets Out. Sent and Returned differ from them only if a schema transforms values. */
+export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
+  readonly name: string;
+  /** @internal */
+  readonly payload: Codec;
+  readonly #connection: Connection;
+  readonly #source: JobSource;
+
+  /** @internal */
+  constructor(connection: Connection, name: string, options: QueueOptions<In, Out, Sent, Returned>) {
+    checkOptions(options, ["payload", "result", "text"]);
+    const isText = Boolean(options.text);
+    this.name = checkName("The name of a queue", name);
+    this.payload = new Codec("payload", isText, options.payload);
+    this.#connection = connection;
+    this.#source = { http: connection.http, path: pathOf("queue", name), result: new Codec("result", isText, options.result) };
+  }
+
+  /** Creates the queue. An existing queue stays as it is. */
+  async create(settings: QueueSettings = {}): Promise<this> {
+    checkOptions(settings, settingNames);
+    try {
+      await this.#source.http.call({ method: "POST", path: "/queues", body: { ...snakeCase(settings), name: this.name }, expect: "name" });
+    } catch (error) {
+      if (!(error instanceof FastQueueError && error.code === "queue_exists")) throw error;
+    }
+    return this;
+  }
+
+  async details(): Promise<QueueDetails> {
+    return camelCase(await this.#source.http.call({ method: "GET", path: pathOf("queues", this.name), expect: "name", isRead: true }));
+  }
+
+  /** Deletes the queue with its jobs. */
+  delete(): Promise<void> {
+    return this.#delete(pathOf("queues", this.name), "queue_not_found");
+  }
+
+  /** Sends a job. It is stored once, also if the request is retried. */
+  send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
+    return this.#traced(async (trace) => {
+      const entry = await toEntry(this.payload, data, options);
+      trace?.inject(entry);
+      const [job] = await sendEntries<Out>(this.#source, [entry]);
+      if (!(job instanceof JobHandle)) throw job;
+      trace?.set("messaging.message.id", job.id);
+      return job;
+    });
+  }
+
+  /** Sends any number of jobs, with options for those that lack their own. If only some are stored, it throws BatchError. */
+  sendMany(messages: Iterable<Message<Sent>>, options: SendOptions = {}): Promise<JobHandle<Out>[]> {
+    return this.#traced(async (trace) => {
+      const entries: Entry[] = [];
+      for (const message of messages) {
+        if (typeof message !== "object" || message === null || !("data" in message)) {
+          throw invalid("sendMany takes objects with the field data, such as [{ data: 1 }, { data: 2, delay: 60 }].");
+        }
+        const { data, ...own } = message;
+        const entry = await toEntry(this.payload, data, { ...options, ...own });
+        trace?.inject(entry);
+        entries.push(entry);
+      }
+      trace?.set("messaging.batch.message_count", entries.length);
+      const jobs = await sendEntries<Out>(this.#source, entries);
+      if (jobs.some((job) => job instanceof FastQueueError)) throw new BatchError(jobs);
+      return jobs as JobHandle<Out>[];
+    });
+  }
+
+  /** Returns the handle of a job, without a request. */
+  job(id: string): JobHandle<Out>;
+  job(name: { key: string; group?: string }): JobHandle<Out, undefined>;
+  job(name: string | { key: string; group?: string }): JobHandle<Out, string | undefined> {
+    if (typeof name !== "object") return new JobHandle(this.#source, { MessageId: checkName("The ID of a job", name) });
+    checkOptions(name, ["key", "group"]);
+    return new JobHandle(this.#source, { MessageDeduplicationId: checkName("key", name.key), MessageGroupId: name.group });
+  }
+
+  /** Creates or updates a schedule, which sends a job at the times of a crontab line. The default time zone is UTC. */
+  async schedule(
+    name: string,
+    cron: string,
+    data: Sent,
+    options: Omit<SendOptions, "at" | "set"> & { timeZone?: string } = {},
+  ): Promise<void> {
+    const path = pathOf("schedules", checkName("The name of a schedule", name));
+    const { timeZone = "UTC", ...others } = options;
+    const body = { cron, time_zone: timeZone, queue: this.name, message: await toEntry(this.payload, data, others) };
+    try {
+      await this.#source.http.call({ method: "POST", path: "/schedules", body: { name, ...body }, expect: "name" });
+    } catch (error) {
+      if (!(error instanceof FastQueueError && error.code === "schedule_exists")) throw error;
+      await this.#update(path, body);
+    }
+  }
+
+  async unschedule(name: string): Promise<void> {
+    await this.#delete(pathOf("schedules", checkName("The name of a schedule", name)), "schedule_not_found");
+  }
+
+  /** Creates a set that sends data to this queue after its last member. Without data, it only counts. */
+  async createSet(name: string, data?: Sent, options: Omit<SendOptions, "at" | "set" | "key"> = {}): Promise<JobSet> {
+    const set = new JobSet(this.#source.http, name);
+    const message = data === undefined ? undefined : await toEntry(this.payload, data, options);
+    try {
+      await this.#source.http.call({ method: "POST", path: "/sets", body: { name, queue: this.name, message }, expect: "name" });
+    } catch (error) {
+      if (!isOwnEffect(error, "set_exists")) throw error;
+    }
+    return set;
+  }
+
+  /** Runs jobs until SIGTERM, SIGINT or options.signal. It fails if the credential is rejected or the queue is missing. */
+  work(handler: (job: Job<In>) => Returned | PromiseLike<Returned>, options: WorkOptions = {}): Promise<void> {
+    const task = { queue: this.name, payload: this.payload, result: this.#source.result, handler: handler as (job: Job) => unknown };
+    return work(this.#connection, task, options);
+  }
+
+  async #traced<T>(send: (trace: Trace | undefined) => Promise<T>): Promise<T> {
+    const trace = Trace.ofSend(this.name);
+    if (!trace) return send(undefined);
+    try {
+      return await trace.run(() => send(trace));
+    } catch (error) {
+      trace.fail(error);
+      throw error;
+    } finally {
+      trace.end();
+    }
+  }
+
+  /** Processes that start together update the same schedule at the same time. */
+  async #update(path: string, body: object): Promise<void> {
+    for (let left = 10; ; left--) {
+      try {
+        await this.#source.http.call({ method: "PATCH", path, body, expect: "name" });
+        return;
+      } catch (error) {
+        if (left === 0 || !(error instanceof FastQueueError && error.code === "schedule_changed")) throw error;
+      }
+    }
+  }
+
+  async #delete(path: string, codeIfMissing: string): Promise<void> {
+    try {
+      await this.#source.http.call({ method: "DELETE", path });
+    } catch (error) {
+      if (!isOwnEffect(error, codeIfMissing)) throw error;
+    }
+  }
+}

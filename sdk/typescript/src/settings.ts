@@ -1,0 +1,126 @@
+import { readFileSync, statSync } from "node:fs";
+import { createSecureContext } from "node:tls";
+import { checkNumber, checkOptions } from "./check.js";
+import { invalid } from "./errors.js";
+
+/** Gets the troubles of workers. `console`, pino and winston fit. */
+export interface Logger {
+  warn(message: string): void;
+}
+
+/** Times are seconds. */
+export interface ClientOptions {
+  /** One address, several with commas, or a list. Default: FASTQUEUE_URL, or http://127.0.0.1:9080. */
+  url?: string | readonly string[] | undefined;
+  /** An API key or access token. Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN. */
+  apiKey?: string | undefined;
+  /** A file with a key or token, which is read again when it changes. Default: FASTQUEUE_API_KEY_FILE. */
+  apiKeyFile?: string | undefined;
+  /** A PEM file with the certificate authority of the nodes. Default: FASTQUEUE_CA_FILE. */
+  caFile?: string | undefined;
+  /** A PEM file with a client certificate and its key. Default: FASTQUEUE_CERT_FILE. */
+  certFile?: string | undefined;
+  /** The time for one attempt. Default: 10. */
+  timeout?: number | undefined;
+  /** How long a call is retried after its first failure. Default: 10. */
+  retryTimeout?: number | undefined;
+  /** Default: console. */
+  logger?: Logger | undefined;
+}
+
+/** Checked options, which can pass between threads. Times are milliseconds. */
+export interface Settings {
+  urls: string[];
+  apiKey: string;
+  apiKeyFile: string | undefined;
+  tls: { ca?: string; cert?: string; key?: string };
+  timeoutMs: number;
+  retryMs: number;
+}
+
+export function readSettings(options: ClientOptions): Settings {
+  checkOptions(options, ["url", "apiKey", "apiKeyFile", "caFile", "certFile", "timeout", "retryTimeout", "logger"]);
+  const { env } = process;
+  const list = String(options.url ?? (env.FASTQUEUE_URL || "http://127.0.0.1:9080"));
+  const apiKeyFile = options.apiKeyFile || (options.apiKey ? undefined : env.FASTQUEUE_API_KEY_FILE || undefined);
+  const apiKey = apiKeyFile ? readFile("apiKeyFile", apiKeyFile) : options.apiKey || env.FASTQUEUE_API_KEY || env.FASTQUEUE_TOKEN || "";
+  return {
+    urls: list.split(",").map(checkUrl),
+    apiKey: checkKey(apiKey),
+    apiKeyFile,
+    tls: readTls(options.caFile || env.FASTQUEUE_CA_FILE, options.certFile || env.FASTQUEUE_CERT_FILE),
+    timeoutMs: 1000 * checkNumber("timeout", options.timeout ?? 10, 0.001, 3600),
+    retryMs: 1000 * checkNumber("retryTimeout", options.retryTimeout ?? 10, 0, Infinity),
+  };
+}
+
+function checkUrl(text: string): string {
+  const url = URL.canParse(text.trim()) ? new URL(text.trim()) : undefined;
+  if (text.includes("@") || url?.search) throw invalid("The URL must have no credentials or parameters. Use the option apiKey.");
+  if (url?.protocol !== "http:" && url?.protocol !== "https:") {
+    throw invalid(`The URL "${text}" is not valid. Set FASTQUEUE_URL or the option url to an address such as http://127.0.0.1:9080.`);
+  }
+  return url.origin + url.pathname.replace(/\/+$/, "");
+}
+
+function checkKey(text: string): string {
+  const key = String(text).trim();
+  if (!/^[!-~]*$/.test(key)) throw invalid("The API key has spaces or special characters. Give only the key, which begins with fqk_.");
+  return key;
+}
+
+function readFile(option: string, path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    throw invalid(`The file of ${option} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+function readTls(caFile: string | undefined, certFile: string | undefined): Settings["tls"] {
+  const tls: Settings["tls"] = {};
+  if (caFile) {
+    tls.ca = readFile("caFile", caFile);
+    if (!tls.ca.includes("-----BEGIN CERTIFICATE-----")) throw invalid(`caFile ${caFile} has no certificate in the PEM format.`);
+  }
+  if (certFile) {
+    tls.cert = tls.key = readFile("certFile", certFile);
+    try {
+      createSecureContext(tls);
+    } catch (error) {
+      throw invalid(`certFile ${certFile} must have a certificate and its key in the PEM format: ${(error as Error).message}`);
+    }
+  }
+  return tls;
+}
+
+/** The current API key or token. */
+export class Credential {
+  readonly #file: string | undefined;
+  #key: string;
+  #version = "";
+
+  constructor(settings: Settings) {
+    this.#file = settings.apiKeyFile;
+    this.#key = settings.apiKey;
+  }
+
+  /** Returns the value of the header Authorization. */
+  header(): string {
+    if (this.#file) this.#reload(this.#file);
+    return `Bearer ${this.#key}`;
+  }
+
+  #reload(file: string): void {
+    try {
+      const { ino, ctimeMs, size } = statSync(file);
+      const version = `${ino} ${ctimeMs} ${size}`;
+      if (version === this.#version) return;
+      this.#key = checkKey(readFileSync(file, "utf8")) || this.#key;
+      // A second write within one tick of the file system's clock has the same time.
+      if (Date.now() - ctimeMs > 2000) this.#version = version;
+    } catch {
+      // The file is being replaced. The last key applies until a node rejects it.
+    }
+  }
+}

@@ -1,0 +1,112 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { devNull, tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "./client.js";
+import { FastQueueError } from "./errors.js";
+import { Http } from "./http.js";
+import { readSettings } from "./settings.js";
+
+export interface NodeOptions {
+  /** The path of the program. Default: fastqueue in PATH. */
+  program?: string | undefined;
+  /** Seconds until the node must be ready. Default: 60. */
+  timeout?: number | undefined;
+}
+
+/** A real node with its data in a temporary folder. */
+export interface TestNode {
+  readonly client: Client;
+  readonly url: string;
+  /** A key with the right `manage *`. */
+  readonly apiKey: string;
+  /** Ends the node and deletes its data. That also happens when the process exits. */
+  stop(): Promise<void>;
+}
+
+/** Starts a node on free ports of 127.0.0.1. */
+export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
+  for (let left = 3; ; left--) {
+    try {
+      return await start(options.program ?? "fastqueue", options.timeout ?? 60);
+    } catch (error) {
+      // Another process can take a port before the node does.
+      if (left === 0 || !/address already in use|is in use/.test(String(error))) throw error;
+    }
+  }
+}
+
+async function start(program: string, timeout: number): Promise<TestNode> {
+  const [http, cluster] = await freeAddresses();
+  const url = `http://${http}`;
+  const folder = mkdtempSync(join(tmpdir(), "fastqueue-"));
+  const password = randomUUID();
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("FASTQUEUE_")));
+  const flags = [`--data-dir=${join(folder, "data")}`, `--http-addr=${http}`, `--cluster-addr=${cluster}`, "--disk-reserve=16MiB"];
+  const child = spawn(program, ["serve", ...flags, "--segment-bytes=4MiB", "--heartbeat=100ms"], {
+    env: { ...env, FASTQUEUE_CONFIG: devNull, FASTQUEUE_ADMIN_PASSWORD: password },
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  let log = "";
+  let hasEnded = false;
+  child.stderr.on("data", (chunk) => (log = (log + chunk).slice(-4000)));
+  child.on("error", (error) => {
+    log = `${error.message}. Build the program with "go install ./cmd/fastqueue" in FastQueue's repository, and add it to PATH or give the option program.`;
+  });
+  const ended = new Promise((resolve) => child.on("close", resolve)).then(() => (hasEnded = true));
+  const remove = () => {
+    child.kill("SIGKILL");
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  };
+  process.on("exit", remove);
+  const stop = async () => {
+    keepProcessAlive(child, true);
+    child.kill("SIGKILL");
+    await ended;
+    process.off("exit", remove);
+    remove();
+  };
+
+  for (const end = performance.now() + 1000 * timeout; ; await sleep(20)) {
+    try {
+      const apiKey = await createKey(url, password);
+      keepProcessAlive(child, false);
+      return { client: new Client({ url, apiKey }), url, apiKey, stop };
+    } catch (error) {
+      if (!hasEnded && performance.now() < end) continue;
+      const why = hasEnded ? log : `${error}\n${log}`;
+      await stop();
+      throw new FastQueueError({ code: "node_failed", detail: `The node has not started: ${why}` });
+    }
+  }
+}
+
+async function createKey(url: string, password: string): Promise<string> {
+  const post = async <T>(apiKey: string, path: string, body: object, expect: string) => {
+    const http = new Http(readSettings({ url, apiKey, retryTimeout: 0 }));
+    return http.call<T>({ method: "POST", path, body, expect }).finally(() => http.close());
+  };
+  const login = await post<{ access_token: string }>("none", "/auth/login", { username: "admin", password }, "access_token");
+  const body = { name: "test", can: ["manage *"], sqs: false };
+  return (await post<{ key: string }>(login.access_token, "/auth/api-keys", body, "key")).key;
+}
+
+async function freeAddresses(): Promise<string[]> {
+  const servers = [createServer(), createServer()];
+  await Promise.all(servers.map((server) => once(server.listen(0, "127.0.0.1"), "listening")));
+  const addresses = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await Promise.all(servers.map((server) => once(server.close(), "close")));
+  return addresses;
+}
+
+/** A test that forgets stop must not hang. */
+function keepProcessAlive(child: ChildProcess, isKept: boolean): void {
+  for (const handle of [child, child.stderr as unknown as ChildProcess]) {
+    if (isKept) handle.ref();
+    else handle.unref();
+  }
+}

@@ -1,0 +1,202 @@
+import { hostname } from "node:os";
+import { describe, type Failure, isTemporary } from "../errors.js";
+import type { Command, Notice, Plan, Pushed } from "../protocol.js";
+import { backoff } from "../response.js";
+import { Leases } from "./leases.js";
+import type { Subscriber } from "./link.js";
+import type { Member, Stream } from "./stream.js";
+
+/** How often the times of all jobs are checked. It replaces timers for each job. */
+export const tickMs = 100;
+/** A worker fetches the jobs that it can begin within this time. */
+const aheadMs = 100;
+const maxAhead = 1000;
+/** How long a worker that stops waits for the jobs that are on their way, to return them. */
+const unsubscribeMs = 2000;
+const idleHeartbeatSeconds = 20;
+
+const workerName = `${hostname().slice(0, 100)}/${process.pid}`;
+let nextJobId = 1;
+
+/** One call of work, in the stream's thread. It subscribes, sets the credit and stops. */
+export class Consumer implements Member, Subscriber {
+  readonly #id: number;
+  readonly #plan: Plan;
+  readonly #stream: Stream;
+  readonly #notify: (notice: Notice) => void;
+  readonly #leases: Leases;
+  #subscription = 0;
+  #subscribeAt = 0;
+  #failures = 0;
+  #jobMs = 0;
+  #endedNow = 0;
+  #endedBefore = 0;
+  #isPaused = false;
+  #second = 0;
+  #heartbeatSecond = Math.floor(Date.now() / 1000);
+  #stop: { at: number; drainUntil: number; writeUntil: number } | undefined;
+  #failure: Failure | undefined;
+  #hasEnded = false;
+
+  constructor(id: number, plan: Plan, stream: Stream, notify: (notice: Notice) => void) {
+    this.#id = id;
+    this.#plan = plan;
+    this.#stream = stream;
+    this.#notify = notify;
+    this.#leases = new Leases(plan, stream.writes, {
+      notify,
+      log: (text) => this.log(text),
+      notTaken: () => this.#pause(),
+      settled: (hasFreedSlot) => {
+        if (hasFreedSlot) stream.link?.flushSoon();
+        this.#endIfIdle();
+      },
+    });
+  }
+
+  handle(command: Exclude<Command, { type: "start" | "exit" }>): void {
+    switch (command.type) {
+      case "done":
+        for (const id of command.ids) this.#leases.end(id);
+        this.#count(command.ids.length, command.jobMs);
+        break;
+      case "end":
+        this.#leases.end(command.id, command.ending, command.keepsSlot);
+        this.#count(1, command.jobMs);
+        break;
+      case "confirm":
+        this.#leases.confirm(command.id);
+        break;
+      case "progress":
+        this.#leases.watchProgress(command.id, command.memory);
+        break;
+      case "resume":
+        this.#isPaused = false;
+        break;
+      case "stop":
+        this.#beginStop(command.drainMs);
+    }
+    this.#stream.link?.flushSoon();
+  }
+
+  tick(): void {
+    this.#endedBefore = this.#endedNow;
+    this.#endedNow = 0;
+    if (this.#endedBefore === 0) this.#stream.link?.flushSoon(); // Ahead may have fallen
+    if (this.#stop && performance.now() >= this.#stop.drainUntil) this.#leases.endDrainTime();
+    this.#leases.check();
+    this.connected();
+    this.#heartbeat();
+    this.#endIfIdle();
+  }
+
+  /** The process is about to exit, so no job will end. */
+  abandon(): void {
+    this.#beginStop(Infinity);
+    this.#leases.forgetRunning();
+    this.#endIfIdle();
+  }
+
+  connected(): void {
+    const { link } = this.#stream;
+    if (this.#subscription || this.#stop || !link?.isUsable || performance.now() < this.#subscribeAt) return;
+    const { queue, concurrency, leaseMs } = this.#plan;
+    this.#subscription = link.subscribe(
+      { QueueName: queue, Worker: workerName, Slots: concurrency, VisibilityTimeout: leaseMs / 1000 },
+      this,
+    );
+  }
+
+  fail(failure: Failure): void {
+    if (!this.#stop) this.#failure = { ...failure, outcome: "not_applied" };
+    this.#beginStop(this.#plan.drainMs);
+  }
+
+  log(text: string): void {
+    this.#notify({ type: "log", worker: this.#id, text });
+  }
+
+  /** Ahead also depends on the jobs that have just ended, because those that compute share one thread and not all slots. */
+  demand(): [number, number] {
+    const { concurrency } = this.#plan;
+    const free = concurrency - this.#leases.inUse;
+    if (this.#isPaused || this.#stop) return [Math.min(free, 0), 0];
+    const bySlots = Math.floor((concurrency * aheadMs) / Math.max(this.#jobMs, 0.001));
+    return [free, Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead)];
+  }
+
+  deliver(messages: Pushed[], frame: string): void {
+    const states = new Int32Array(new SharedArrayBuffer(4 * messages.length));
+    const firstId = nextJobId;
+    nextJobId += messages.length;
+    this.#failures = 0;
+    this.#leases.add(messages, firstId, states);
+    if (this.#stop) this.#leases.check();
+    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, arrived: Date.now() });
+  }
+
+  unsubscribed(failure: Failure | undefined): void {
+    this.#subscription = 0;
+    if (failure && !isTemporary(failure) && failure.status !== 409) this.fail(failure);
+    else if (failure && failure.code !== "move") {
+      this.log(`no jobs, will try again: ${describe({ ...failure, outcome: undefined })}`);
+      this.#subscribeAt = performance.now() + backoff(this.#failures++, failure);
+    }
+    this.#endIfIdle();
+  }
+
+  #count(ended: number, jobMs: number): void {
+    this.#endedNow += ended;
+    this.#jobMs = jobMs;
+  }
+
+  /** Jobs were not taken in time, so no more are fetched until the application's thread responds. */
+  #pause(): void {
+    if (!this.#isPaused) this.#notify({ type: "paused", worker: this.#id });
+    this.#isPaused = true;
+  }
+
+  /** Heartbeats go out at the start of a second, because a node needs less CPU time for those that come together. */
+  #heartbeat(): void {
+    const second = Math.floor(Date.now() / 1000);
+    const { link } = this.#stream;
+    if (second === this.#second || !link?.isUsable) return;
+    this.#second = second;
+    const running = this.#leases.running();
+    if (running.length === 0 && Math.abs(second - this.#heartbeatSecond) < idleHeartbeatSeconds) return;
+    this.#heartbeatSecond = second;
+    do {
+      const jobs = running.splice(0, 1000);
+      const handles = jobs.map((job) => job.handle);
+      link.heartbeat(this.#plan.queue, handles, (lost, failure) => {
+        const isGone = failure?.code === "queue_not_found";
+        for (const job of isGone ? jobs : lost.map((i) => jobs[i])) {
+          if (job) this.#leases.lose(job, "it was cancelled, or another worker has it");
+        }
+        if (failure && (isGone || failure.code === "forbidden")) this.fail(failure);
+      });
+    } while (running.length > 0);
+  }
+
+  #beginStop(drainMs: number): void {
+    const now = performance.now();
+    if (!this.#stop) this.#stream.link?.unsubscribe(this.#subscription);
+    this.#stop ??= { at: now, drainUntil: Infinity, writeUntil: Infinity };
+    this.#stop.drainUntil = Math.min(this.#stop.drainUntil, now + drainMs);
+    this.#leases.beginNoMore();
+    this.#endIfIdle();
+  }
+
+  #endIfIdle(): void {
+    const stop = this.#stop;
+    if (!stop || this.#hasEnded || this.#leases.held > 0) return;
+    const now = performance.now();
+    const { unsettled } = this.#leases;
+    stop.writeUntil = Math.min(stop.writeUntil, now + this.#stream.settings.timeoutMs);
+    if ((this.#subscription && now < stop.at + unsubscribeMs) || (unsettled > 0 && now < stop.writeUntil)) return;
+    if (unsettled > 0) this.log(`no node has confirmed the end of ${unsettled} jobs, which can run again when their leases expire`);
+    this.#hasEnded = true;
+    this.#stream.leave(this);
+    this.#notify({ type: "ended", worker: this.#id, failure: this.#failure });
+  }
+}

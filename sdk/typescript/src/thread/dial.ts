@@ -1,0 +1,43 @@
+import WebSocket from "ws";
+import type { Failure } from "../errors.js";
+import { networkFailure, notFastQueue, readObject, responseFailure } from "../response.js";
+import type { Settings } from "../settings.js";
+
+/** An open socket is paused after its first frame, which has the cluster's time. */
+export type Dialed = { socket: WebSocket; time: number } | { failure: Failure };
+
+export function dial(url: string, session: string, authorization: string, settings: Settings): Promise<Dialed> {
+  return new Promise((resolve) => {
+    const socket = new WebSocket(`${url.replace(/^http/, "ws")}/v1/stream?session=${session}`, "fastqueue.v1", {
+      ...settings.tls,
+      headers: { Authorization: authorization },
+      perMessageDeflate: false,
+    });
+    const fail = (failure: Failure) => {
+      clearTimeout(timer);
+      resolve({ failure: { ...failure, outcome: "not_applied" } });
+      socket.terminate();
+    };
+    const onError = (error: Error) => fail(networkFailure(url, error, false));
+    const onClose = () => onError(new Error("the connection was closed"));
+    const timer = setTimeout(() => onError(new Error("the timeout is over")), settings.timeoutMs);
+    socket.on("error", onError).on("close", onClose);
+    socket.on("unexpected-response", (_, response) => {
+      readObject(response).then((body) => fail(explain(responseFailure(url, response, body))), onError);
+    });
+    socket.once("message", (data) => {
+      const time = Number(/"Time": ?(\d+)/.exec(String(data))?.[1]);
+      if (!time) return fail(notFastQueue(url));
+      clearTimeout(timer);
+      socket.pause();
+      socket.off("error", onError).off("close", onClose);
+      resolve({ socket, time });
+    });
+  });
+}
+
+function explain(failure: Failure): Failure {
+  if (failure.status === 426) return { ...failure, code: "websocket_required" };
+  if (failure.status !== 404 && failure.status !== 409) return failure;
+  return { ...failure, code: "upgrade_unfinished", detail: `The address offers no stream for workers. ${failure.detail}` };
+}

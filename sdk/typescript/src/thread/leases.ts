@@ -1,0 +1,255 @@
+import { describe, type Failure, isTemporary } from "../errors.js";
+import { Progress } from "../progress.js";
+import { type Cell, changeState, type Ending, type Notice, type Plan, type Pushed, State, stateOf } from "../protocol.js";
+import { reasonOf } from "../reason.js";
+import type { Writes } from "./writes.js";
+
+/** How long a job waits for its start, before it returns to the queue for other workers. */
+const longestWaitMs = 800;
+/** How long a job can go on after its time limit or the drain time. */
+const hangMs = 2000;
+const progressPauseMs = 1000;
+/** A job is told this long before its lease expires. */
+const leaseMarginMs = 150;
+/** A receipt handle works until another worker has the job, so the last write is retried even after a short lease. */
+const shortestRetryMs = 60_000;
+
+const plainDelete: Ending = { action: "DeleteMessage", fields: {} };
+const unused: Ending = { action: "ReturnMessage", fields: {} };
+const overTime: Ending = {
+  action: "ReturnMessage",
+  fields: { Error: "time_limit: The job has reached its time limit, and has not returned." },
+};
+
+/** A job that waits or runs. Times are values of performance.now(). */
+export interface Lease extends Cell {
+  readonly id: number;
+  readonly messageId: string;
+  readonly handle: string;
+  /** When the job arrived or was confirmed. */
+  offered: number;
+  /** When the worker asked for the latest lease. */
+  leased: number;
+  /** Infinity during a renewal. */
+  renewAt: number;
+  /** When this thread first saw that the job has begun, or 0. */
+  began: number;
+  reported: number;
+  progress: Progress | undefined;
+  isLost: boolean;
+}
+
+interface Owner {
+  notify(notice: Notice): void;
+  log(text: string): void;
+  notTaken(): void;
+  settled(hasFreedSlot: boolean): void;
+}
+
+/** Keeps the jobs of one worker from their arrival until they are deleted, returned or lost. */
+export class Leases {
+  /** Deletes and returns without a result. */
+  unsettled = 0;
+  readonly #plan: Plan;
+  readonly #writes: Writes;
+  readonly #owner: Owner;
+  readonly #queueField: string;
+  readonly #jobs = new Map<number, Lease>();
+  #keptSlots = 0;
+  #isStopping = false;
+  #giveUpAt = Infinity;
+
+  constructor(plan: Plan, writes: Writes, owner: Owner) {
+    this.#plan = plan;
+    this.#writes = writes;
+    this.#owner = owner;
+    this.#queueField = `"QueueName":${JSON.stringify(plan.queue)}`;
+  }
+
+  get held(): number {
+    return this.#jobs.size;
+  }
+
+  /** Jobs that have a slot or wait for one. */
+  get inUse(): number {
+    return this.#jobs.size + this.#keptSlots;
+  }
+
+  running(): Lease[] {
+    return [...this.#jobs.values()].filter((job) => job.began > 0 && !job.isLost);
+  }
+
+  add(messages: Pushed[], firstId: number, states: Int32Array): void {
+    const now = performance.now();
+    const renewAt = now + this.#plan.leaseMs / 2;
+    messages.forEach(({ MessageId: messageId, ReceiptHandle: handle }, index) => {
+      const id = firstId + index;
+      this.#jobs.set(id, {
+        id,
+        messageId,
+        handle,
+        states,
+        index,
+        offered: now,
+        leased: now,
+        renewAt,
+        began: 0,
+        reported: 0,
+        progress: undefined,
+        isLost: false,
+      });
+    });
+  }
+
+  /** Makes a last attempt count. The application's thread has reserved a slot for it. */
+  confirm(id: number): void {
+    const job = this.#jobs.get(id);
+    if (!job) return;
+    this.#renew(job, undefined, (failure) => {
+      if (failure) {
+        this.#owner.log(`job ${job.messageId} cannot begin its last attempt: ${describe(failure)}`);
+        this.#returnUnused(job, State.reserved);
+      } else if (changeState(job, State.reserved, State.confirmed)) {
+        job.offered = performance.now();
+        this.#owner.notify({ type: "confirmed", id });
+      }
+    });
+  }
+
+  watchProgress(id: number, memory: SharedArrayBuffer): void {
+    const job = this.#jobs.get(id);
+    if (job) job.progress = new Progress(memory);
+  }
+
+  /** Deletes or returns a job. With keepsSlot, the application's thread waits for "release". */
+  end(id: number, ending = plainDelete, keepsSlot = false): void {
+    const job = this.#jobs.get(id);
+    if (!job) return;
+    this.#jobs.delete(id);
+    this.unsettled++;
+    if (keepsSlot) this.#keptSlots++;
+    this.#settle(job, ending, keepsSlot);
+  }
+
+  lose(job: Lease, why: string): void {
+    if (job.isLost || !this.#jobs.has(job.id)) return;
+    job.isLost = true;
+    this.#owner.notify({ type: "tell", id: job.id, cause: "lease_lost" });
+    this.#owner.log(`job ${job.messageId} has lost its lease: ${why}`);
+  }
+
+  beginNoMore(): void {
+    this.#isStopping = true;
+    this.check();
+  }
+
+  endDrainTime(): void {
+    if (this.#giveUpAt < Infinity) return;
+    this.#giveUpAt = performance.now() + hangMs;
+    for (const id of this.#jobs.keys()) this.#owner.notify({ type: "tell", id, cause: "worker_stopping" });
+  }
+
+  forgetRunning(): void {
+    this.#jobs.clear();
+  }
+
+  /** Does what is due for each job. */
+  check(): void {
+    const now = performance.now();
+    for (const job of this.#jobs.values()) {
+      const state = stateOf(job);
+      if (state === State.done) this.end(job.id);
+      else if (state === State.begun) this.#checkRunning(job, now);
+      else if (this.#isStopping) this.#returnUnused(job, state);
+      else if (now - job.offered >= (state === State.reserved ? this.#plan.leaseMs / 2 : longestWaitMs)) {
+        if (this.#returnUnused(job, state)) this.#owner.notTaken();
+      }
+    }
+  }
+
+  /** Returns false if the application's thread has changed the state first. */
+  #returnUnused(job: Lease, state: number): boolean {
+    if (!changeState(job, state, State.returned)) return false;
+    if (state !== State.offered) this.#owner.notify({ type: "release", id: job.id });
+    this.end(job.id, unused);
+    return true;
+  }
+
+  #checkRunning(job: Lease, now: number): void {
+    job.began ||= now;
+    const isOverTime = now >= job.began + this.#plan.timeLimitMs + hangMs;
+    if (isOverTime || now >= this.#giveUpAt) {
+      if (!isOverTime) this.#owner.log(`job ${job.messageId} returns to the queue, but still runs. Let its handler use job.signal`);
+      this.#owner.notify({ type: "tell", id: job.id, cause: isOverTime ? "time_limit" : "worker_stopping" });
+      this.#owner.notify({ type: "release", id: job.id });
+      this.end(job.id, isOverTime ? overTime : unused);
+    } else if (now + leaseMarginMs >= job.leased + this.#plan.leaseMs) {
+      this.lose(job, "no node has confirmed the renewal in time");
+    } else if (!job.isLost && job.renewAt < Infinity) {
+      const progress = now - job.reported >= progressPauseMs ? job.progress?.take() : undefined;
+      if (progress !== undefined) job.reported = now;
+      if (progress !== undefined || now >= job.renewAt) this.#renew(job, progress, (failure) => this.#renewed(job, failure));
+    }
+  }
+
+  #renew(job: Lease, Progress: string | undefined, done: (failure: Failure | undefined) => void): void {
+    const { leaseMs } = this.#plan;
+    const asked = performance.now();
+    job.renewAt = Infinity;
+    this.#writes.add("RenewLease", this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Progress }), job.leased + leaseMs, (failure) => {
+      if (!failure) job.leased = asked;
+      job.renewAt = failure ? performance.now() + Math.min(leaseMs / 10, 1000) : asked + leaseMs / 2;
+      if (this.#jobs.has(job.id)) done(failure);
+    });
+  }
+
+  #renewed(job: Lease, failure: Failure | undefined): void {
+    if (!failure) return;
+    if (isGone(failure)) this.lose(job, describe(failure));
+    else if (!job.isLost) this.#owner.log(`the lease of job ${job.messageId} was not renewed, will try again: ${describe(failure)}`);
+  }
+
+  #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {
+    const finish = () => {
+      this.unsettled--;
+      if (keepsSlot) {
+        this.#keptSlots--;
+        this.#owner.notify({ type: "release", id: job.id });
+      }
+      this.#owner.settled(keepsSlot);
+    };
+    if (ending.action === "ReturnMessage") {
+      if (job.isLost) return void queueMicrotask(finish);
+      if (ending.fields.Error) this.#owner.log(`job ${job.messageId} has failed: ${ending.fields.Error}`);
+    }
+    const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);
+    this.#writes.add(ending.action, fields, performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs), (failure) => {
+      const followUps = ending.action === "DeleteMessage" && ending.fields.Send;
+      if (failure && followUps && rejectsFollowUps(failure)) {
+        const queues = [...new Set(followUps.map((followUp) => followUp.Queue))].join(" or ");
+        const reason = reasonOf(`follow_up_rejected: A follow-up job for ${queues} was rejected: ${describe(failure)}`);
+        return this.#settle(job, { action: "ReturnMessage", fields: { Error: reason } }, keepsSlot);
+      }
+      if (failure && !job.isLost) {
+        this.#owner.log(`job ${job.messageId} was not ${ending.action === "DeleteMessage" ? "deleted" : "returned"}: ${describe(failure)}`);
+      }
+      finish();
+    });
+  }
+
+  /** Receipt handles are base64, so they need no escapes. */
+  #fields(job: Lease, more: object | undefined): string {
+    const rest = more ? JSON.stringify(more).slice(1, -1) : "";
+    return `${this.#queueField},"ReceiptHandle":"${job.handle}"${rest && `,${rest}`}`;
+  }
+}
+
+const goneCodes = ["message_not_found", "receipt_superseded", "message_not_leased"];
+
+function isGone({ code }: Failure): boolean {
+  return goneCodes.includes(code) || code === "queue_not_found";
+}
+
+function rejectsFollowUps(failure: Failure): boolean {
+  return !goneCodes.includes(failure.code) && !isTemporary(failure) && failure.outcome !== "unknown";
+}

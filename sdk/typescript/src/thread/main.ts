@@ -1,0 +1,53 @@
+// The entry of the stream's thread.
+
+import { type MessagePort, parentPort } from "node:worker_threads";
+import type { Command, Notice } from "../protocol.js";
+import { Consumer, tickMs } from "./consumer.js";
+import { Stream } from "./stream.js";
+
+const port = parentPort as MessagePort;
+const consumers = new Map<number, Consumer>();
+/** One for each client. */
+const streams = new Map<number, Stream>();
+let exit: Int32Array | undefined;
+
+function notify(notice: Notice): void {
+  port.postMessage(notice);
+  if (notice.type === "ended") consumers.delete(notice.worker);
+  allowExit();
+}
+
+function allowExit(): void {
+  if (!exit || consumers.size > 0) return;
+  Atomics.store(exit, 0, 1);
+  Atomics.notify(exit, 0);
+}
+
+function start({ worker, client, settings, plan }: Command & { type: "start" }): void {
+  let stream = streams.get(client);
+  if (!stream || stream.isClosed) {
+    stream = new Stream(settings);
+    streams.set(client, stream);
+  }
+  const consumer = new Consumer(worker, plan, stream, notify);
+  consumers.set(worker, consumer);
+  stream.join(consumer);
+}
+
+port.on("message", (command: Command) => {
+  if (command.type === "start") start(command);
+  else if (command.type !== "exit") consumers.get(command.worker)?.handle(command);
+  else {
+    exit = command.finished;
+    for (const consumer of consumers.values()) consumer.abandon();
+    allowExit();
+  }
+});
+
+setInterval(() => {
+  for (const [client, stream] of streams) {
+    if (stream.isClosed) streams.delete(client);
+    else stream.tick(tickMs);
+  }
+  for (const consumer of consumers.values()) consumer.tick();
+}, tickMs);

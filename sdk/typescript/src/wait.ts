@@ -1,0 +1,41 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { checkNumber, checkOptions } from "./check.js";
+import { UnavailableError, WaitTimeoutError } from "./errors.js";
+
+export interface WaitOptions {
+  /** Seconds until WaitTimeoutError. Default: no limit. */
+  timeout?: number | undefined;
+}
+
+/** How long a wait goes on while no node responds, once one has. */
+const longestOutageMs = 60_000;
+/** The time for the last response, after the timeout. */
+const graceMs = 2000;
+
+/** Calls look until it returns a value. The first look is short, because only a response lets the wait outlive an outage. */
+export async function waitFor<T>(
+  what: string,
+  options: WaitOptions,
+  look: (wait: number, deadline: number) => Promise<T | undefined>,
+): Promise<T> {
+  checkOptions(options, ["timeout"]);
+  const end = performance.now() + 1000 * checkNumber("timeout", options.timeout ?? Infinity, 0, Infinity);
+  let responded: number | undefined;
+  for (;;) {
+    const began = performance.now();
+    const wait = Math.max(0, Math.min(responded ? 20 : 1, Math.floor((end - began + 50) / 1000)));
+    try {
+      const value = await look(wait, end + graceMs);
+      if (value !== undefined) return value;
+      responded = performance.now();
+    } catch (error) {
+      if (!(error instanceof UnavailableError) || !responded || performance.now() - responded > longestOutageMs + 1000 * wait) throw error;
+    }
+    if (performance.now() >= end) {
+      const detail = `${what} has not ended within ${options.timeout} s, and goes on. Check that a worker runs, or wait again.`;
+      throw new WaitTimeoutError({ code: "wait_timeout", detail });
+    }
+    const pause = Math.min(began + 100, end) - performance.now(); // a node that is stopping responds at once
+    if (pause > 0) await sleep(pause);
+  }
+}

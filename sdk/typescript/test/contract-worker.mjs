@@ -1,0 +1,65 @@
+// The program for systemtest/contract, whose doc.go describes it.
+
+import { existsSync, writeSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client } from "../dist/index.js";
+
+const [name, ...numbers] = process.argv.slice(2);
+const [concurrency, visibilityTimeout, timeLimit, drainTime] = numbers.map((text) => Number(text) || undefined);
+const queue = new Client().queue(name, { text: true });
+
+const print = (line) => writeSync(1, `${line}\n`);
+
+async function until(job, name, isOver, pause = 50) {
+  while (!isOver()) {
+    if (job.signal.aborted) {
+      print(`told ${name}`);
+      throw job.signal.reason;
+    }
+    await sleep(pause);
+  }
+}
+
+const actions = {
+  ok() {},
+  fail(_job, _name, text) {
+    throw new Error(text);
+  },
+  panic: (job) => job.missing.field,
+  crash: () => process.kill(process.pid, "SIGKILL"),
+  sleep(job, name, seconds) {
+    const end = Date.now() + 1000 * seconds;
+    return until(job, name, () => Date.now() >= end);
+  },
+  wait: (job, name, file) => until(job, name, () => existsSync(file)),
+  block(_job, _name, seconds) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000 * seconds);
+  },
+  result: (_job, _name, text) => text,
+  large: (_job, _name, size) => "x".repeat(Number(size)),
+  binary: () => "\ud800",
+  follow(job, name, text) {
+    job.send(queue, `${name}-next ok`);
+    return text;
+  },
+  async report(job, name, file) {
+    let count = 0;
+    const reportOnce = () => {
+      job.progress(String(++count));
+      return existsSync(file);
+    };
+    await until(job, name, reportOnce, 1);
+    job.progress("last");
+    print(`reported ${name}`);
+    await until(job, name, () => false);
+  },
+};
+
+await queue.work(
+  (job) => {
+    const [name, action, ...argument] = job.data.split("\n", 1)[0].split(" ");
+    print(`begin ${name} ${process.pid}`);
+    return actions[action](job, name, argument.join(" "));
+  },
+  { concurrency, visibilityTimeout, timeLimit, drainTime },
+);
