@@ -1,0 +1,88 @@
+"""Compares the libraries for TypeScript and Python with BullMQ and Celery. docs/benchmarks.md describes the method."""
+
+import argparse
+import re
+import shlex
+import signal
+import sys
+from functools import partial
+from pathlib import Path
+
+import report
+from measure import Result, Row, measure
+from processes import Failure
+from report import HERE
+from servers import fastqueue_server, redis_server
+
+
+def on_redis(title: str, jobs: int, *program: str) -> list[Row]:
+    return [Row(f"{title}, Redis with `{mode}`", partial(redis_server, mode), program, jobs) for mode in ("always", "everysec")]
+
+
+def on_fastqueue(title: str, jobs: int, *program: str) -> list[Row]:
+    return [Row(f"{title}, {name}", partial(fastqueue_server, nodes), program, jobs) for nodes, name in ((1, "1 node"), (3, "3 nodes"))]
+
+
+TABLES = {
+    "TypeScript, concurrency 100": [
+        *on_redis("BullMQ", 15_000, "node", f"{HERE}/with_bullmq.mjs"),
+        *on_fastqueue("FastQueue", 50_000, "node", f"{HERE}/with_fastqueue.mjs"),
+    ],
+    "Python": [
+        *on_redis("Celery with 2 processes", 1_000, "python", f"{HERE}/with_celery.py"),
+        *on_fastqueue("FastQueue with 2 threads", 40_000, "python", f"{HERE}/with_fastqueue.py", "plain"),
+        *on_fastqueue("FastQueue with 100 async jobs", 25_000, "python", f"{HERE}/with_fastqueue.py", "async"),
+    ],
+}
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="scripts/compare/libraries/run.sh", description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3, help="measurements of each row (default: 3)")
+    parser.add_argument("--scale", type=float, default=1, help="factor for the number of jobs, at least 0.01 (default: 1)")
+    parser.add_argument("--only", default="", metavar="REGEXP", help="rows whose 'TABLE: ROW' matches, such as 'Python.*1 node'")
+    parser.add_argument("--dir", type=Path, default=Path("/var/tmp"), help="directory on a disk for temporary data (default: /var/tmp)")
+    parser.add_argument("--write", action="store_true", help="write the results to docs/benchmarks.md")
+    options = parser.parse_args()
+    if options.rounds < 1 or options.scale < 0.01:
+        parser.error("--rounds must be at least 1, and --scale at least 0.01")
+    if not options.dir.is_dir():
+        parser.error(f"--dir {options.dir} is not a directory")
+    return options
+
+
+def select(pattern: str) -> list[tuple[str, Row]]:
+    rows = {f"{table}: {row.title}": (table, row) for table in TABLES for row in TABLES[table]}
+    selected = [row for name, row in rows.items() if re.search(pattern, name, re.IGNORECASE)]
+    if not selected:
+        raise Failure("\n  ".join([f"--only {pattern} matches none of these rows:", *rows]))
+    return selected
+
+
+def main() -> None:
+    options = parse_options()
+    rows = select(options.only)
+    circumstances = (
+        f"`{shlex.join(['scripts/compare/libraries/run.sh', *sys.argv[1:]])}` on {report.machine(options.dir)}.\n{report.versions()}."
+    )
+    results: dict[str, dict[str, list[Result]]] = {}
+    for number in range(1, options.rounds + 1):
+        for table, row in rows if number % 2 else reversed(rows):  # no row always follows the same one
+            result = measure(row, round(row.jobs * options.scale), options.dir.resolve())
+            results.setdefault(table, {}).setdefault(row.title, []).append(result)
+            print(f"round {number}, {table}: {row.title}: {result.jobs_per_second:,.0f} jobs per second", file=sys.stderr)
+
+    legend = f"The ratio is the rate divided by that of the table's first row. The numbers are medians; rounds: {options.rounds}."
+    text = "\n\n".join([*(report.table(table, results[table]) for table in results), legend, circumstances])
+    print(text)
+    if options.write:
+        report.write(HERE.parents[2] / "docs/benchmarks.md", text)
+
+
+if __name__ == "__main__":
+    for stop in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(stop, lambda number, _: sys.exit(128 + number))  # ends the processes and removes the data
+    try:
+        main()
+    except (Failure, re.error) as error:
+        sys.exit(str(error))

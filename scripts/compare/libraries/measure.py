@@ -1,0 +1,79 @@
+"""Measures one contender on one server.
+
+A contender is a program that runs in an empty directory, with the variables of the server and the number of jobs in JOBS:
+
+- With the argument "fill", it sends the jobs {"number": 0} and so on, and exits.
+- With "work", it runs jobs until SIGTERM. Each job sets the byte with its number in the file "ran" to 1.
+"""
+
+import tempfile
+import time
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from pathlib import Path
+
+from processes import Failure, Process, cpu_seconds, started, wait_for_success, wait_until
+from servers import Server
+
+WARM_UP = 0.1  # the part of the jobs before the clock starts
+
+
+@dataclass(frozen=True)
+class Row:
+    title: str
+    server: Callable[[Path], AbstractContextManager[Server]]
+    program: Sequence[str]
+    jobs: int  # enough for about two seconds
+
+
+@dataclass(frozen=True)
+class Result:
+    jobs_per_second: float
+    client_cpu_seconds: float  # for one job
+    server_cpu_seconds: float
+
+
+def measure(row: Row, jobs: int, parent: Path) -> Result:
+    """Starts a new server, fills its queue, and measures how a worker empties it."""
+    with tempfile.TemporaryDirectory(prefix="fastqueue-compare-", dir=parent) as name:
+        directory = Path(name)
+        (directory / "log").touch()
+        try:
+            with row.server(directory) as server:
+                return fill_and_empty(row.program, jobs, server, directory)
+        except Exception as error:
+            log = (directory / "log").read_text(errors="replace")
+            raise Failure(f"{log[-4000:]}\n{row.title}: {error}") from error
+
+
+def fill_and_empty(program: Sequence[str], jobs: int, server: Server, directory: Path) -> Result:
+    variables = {**server.variables, "JOBS": str(jobs)}
+    ran = directory / "ran"
+    ran.write_bytes(bytes(jobs))
+    with started([*program, "fill"], directory, variables) as producer:
+        wait_for_success(producer)
+    wait_until(f"the server has {jobs} jobs", lambda: server.jobs_left() == jobs, server.processes)
+
+    with started([*program, "work"], directory, variables) as worker:
+        result = watch(lambda: jobs - server.jobs_left(), jobs, worker, server)
+        worker.terminate()
+        wait_for_success(worker)
+    if missing := ran.read_bytes().count(0):
+        raise Failure(f"the queue is empty, but {missing} of {jobs} jobs did not run")
+    return result
+
+
+def watch(done: Callable[[], int], jobs: int, client: Process, server: Server) -> Result:
+    """Measures from the end of the warm-up until done() has reached the number of jobs."""
+    running = [client, *server.processes]
+    wait_until("the warm-up has ended", lambda: done() >= jobs * WARM_UP, running)
+    client_cpu, server_cpu = cpu_seconds([client]), cpu_seconds(server.processes)
+    measured, start = jobs - done(), time.monotonic()
+    if measured < jobs / 2:
+        raise Failure(f"only {measured} of {jobs} jobs were left after the warm-up: raise --scale")
+    wait_until("all jobs are done", lambda: done() == jobs, running)
+    seconds = time.monotonic() - start
+    return Result(
+        measured / seconds, (cpu_seconds([client]) - client_cpu) / measured, (cpu_seconds(server.processes) - server_cpu) / measured
+    )

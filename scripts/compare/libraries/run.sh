@@ -1,0 +1,32 @@
+#!/usr/bin/env bash
+# Compares the libraries for TypeScript and Python with BullMQ and Celery on this machine. See --help for all flags.
+#
+#   scripts/compare/libraries/run.sh                          all rows, about 4 minutes
+#   scripts/compare/libraries/run.sh --rounds 1 --scale 0.1   a quick test
+#   scripts/compare/libraries/run.sh --only 'always|1 node'   some rows
+#   scripts/compare/libraries/run.sh --write                  also write the results to docs/benchmarks.md
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+tree=$here/../../..
+
+install() {
+  python3 -m venv "$here/.venv"
+  "$here/.venv/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt" --editable "$tree/sdk/python"
+  npm --prefix "$here" ci --silent --ignore-scripts --no-audit --no-fund
+  "$tree/sdk/typescript/check.sh" install
+  go -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$here/.venv/bin/fastqueue" # unlike "go build", this caches the linked program
+
+  # Debian's package redis-server adds only a service and this link to redis-tools.
+  if ! command -v redis-server >/dev/null; then
+    if [[ ! -x /usr/bin/redis-check-rdb ]]; then
+      local sudo=()
+      ((EUID == 0)) || sudo=(sudo)
+      "${sudo[@]}" apt-get update --quiet
+      "${sudo[@]}" apt-get install --quiet --yes --no-install-recommends redis-tools
+    fi
+    ln --symbolic --force /usr/bin/redis-check-rdb "$here/.venv/bin/redis-server"
+  fi
+}
+
+install >&2
+PATH=$here/.venv/bin:$PATH exec python "$here/compare.py" "$@"
