@@ -23,6 +23,8 @@ from ._errors import (
 )
 from ._job import GiveUp, Job, JobCancelled, RetryAfter
 from ._message import Message, SendOptions
+from ._queue_settings import QueueSettings
+from ._settings import ClientOptions
 from ._status import JobStatus, SetCounts, SetStatus
 from ._worker import Worker, WorkOptions
 
@@ -34,6 +36,7 @@ __all__ = [
     "AuthError",
     "BatchError",
     "Client",
+    "ClientOptions",
     "ConflictError",
     "FastQueueError",
     "GiveUp",
@@ -48,6 +51,7 @@ __all__ = [
     "NotFoundError",
     "Queue",
     "QueueFullError",
+    "QueueSettings",
     "RetryAfter",
     "SendOptions",
     "SetCounts",

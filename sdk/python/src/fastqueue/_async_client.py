@@ -6,6 +6,7 @@ from typing import Any, Literal, Self, Unpack, overload
 from ._calls import Api
 from ._message import Message, SendOptions
 from ._operations import In, JobCalls, Out, QueueCalls, SetCalls, Timeout
+from ._queue_settings import QueueSettings
 from ._settings import ClientOptions, Settings
 from ._status import JobStatus, SetStatus
 from ._worker import Handler, Worker, WorkOptions
@@ -50,7 +51,7 @@ class AsyncJobSet(SetCalls):
 class AsyncQueue(QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
 
-    async def create(self, **settings: Any) -> Self:
+    async def create(self, **settings: Unpack[QueueSettings]) -> Self:
         """Creates the queue with the settings of the API, such as max_attempts=5. An existing queue stays as it is."""
         await self._api.run_async(self._create(settings))
         return self
@@ -73,7 +74,7 @@ class AsyncQueue(QueueCalls[In, Out]):
 
     def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None) -> AsyncJobHandle[Out]:
         """Returns the handle of an earlier job. A key needs its group if the queue has deduplicate_per_group."""
-        return AsyncJobHandle(self, id, key=key, group=group)
+        return AsyncJobHandle(self, id, False, key, group)
 
     async def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of a cron expression."""

@@ -154,7 +154,8 @@ class _LoopConnections:
     def close(self) -> None:
         for connections in self.idle.values():
             while connections:
-                connections.pop()[1].transport.abort()
+                _, writer, _ = connections.pop()
+                writer.transport.abort()
 
     def reuse(self, address: Address) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
         while self.idle[address]:

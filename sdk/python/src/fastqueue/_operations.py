@@ -11,6 +11,7 @@ from . import _tracing
 from ._calls import Api, Call
 from ._codec import Codec
 from ._errors import (
+    AuthError,
     BatchError,
     FastQueueError,
     JobFailedError,
@@ -22,6 +23,8 @@ from ._errors import (
     is_temporary,
 )
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
+from ._queue_settings import QueueSettings
+from ._settings import check_names
 from ._status import JobStatus, SetStatus
 
 In = TypeVar("In")
@@ -43,6 +46,8 @@ def checked_name(kind: str, name: str) -> str:
 class Sent(NamedTuple):
     id: str
     duplicate: bool
+    key: str | None
+    group: str | None
 
 
 class QueueCalls(Generic[In, Out]):
@@ -60,7 +65,8 @@ class QueueCalls(Generic[In, Out]):
     def _entry(self, data: In, options: SendOptions) -> dict[str, Any]:
         return entry(self._payloads.encode(data), options)
 
-    def _create(self, settings: dict[str, Any]) -> Call[None]:
+    def _create(self, settings: QueueSettings) -> Call[None]:
+        check_names(settings, QueueSettings)
         try:
             yield from self._api.request("POST", "/v1/queues", {**settings, "name": self.name})
         except FastQueueError as error:
@@ -112,7 +118,11 @@ class QueueCalls(Generic[In, Out]):
                 raise UpgradeError(advice, code="upgrade_unfinished", status=error.status, outcome=error.outcome) from None
             raise
         results: dict[str, Sent | FastQueueError] = {}
-        results.update((one["Id"], Sent(one["MessageId"], one.get("Duplicate", False))) for one in response.get("Successful", ()))
+        for one in response.get("Successful", ()):
+            given = entries[int(one["Id"])]
+            results[one["Id"]] = Sent(
+                one["MessageId"], "Duplicate" in one, given.get("MessageDeduplicationId"), given.get("MessageGroupId")
+            )
         results.update((one["Id"], from_entry(one)) for one in response.get("Failed", ()))
         if len(results) != len(entries):
             raise invalid("The server does not respond like FastQueue. Check FASTQUEUE_URL.", "bad_response")
@@ -206,17 +216,9 @@ def wait_for(look: Callable[[int, float], Call[Out | None]], timeout: Timeout, w
 class JobCalls(Generic[Out]):
     """The base of both kinds of handles."""
 
-    def __init__(
-        self,
-        queue: QueueCalls[Any, Out],
-        id: str | None = None,
-        duplicate: bool = False,
-        *,
-        key: str | None = None,
-        group: str | None = None,
-    ) -> None:
-        if bool(id) == bool(key):
-            raise invalid("Name a job either by its ID or by its key.")
+    def __init__(self, queue: QueueCalls[Any, Out], id: str | None, duplicate: bool, key: str | None, group: str | None) -> None:
+        if not id and not key:
+            raise invalid("Name a job by its ID or by its key.")
         self.id = id or ""
         """The ID of the message. A handle for a key has it after the first status or result."""
         self.duplicate = duplicate
@@ -227,8 +229,8 @@ class JobCalls(Generic[Out]):
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.id or self._key['MessageDeduplicationId']} in {self._queue.name}>"
 
-    def _request(self, action: str, effect: str, wait: int = 0, deadline: float = math.inf) -> Call[Any]:
-        fields: dict[str, Any] = {"Action": action, **({"MessageId": self.id} if self.id else self._key)}
+    def _request(self, action: str, effect: str, wait: int = 0, deadline: float = math.inf, *, by_key: bool = False) -> Call[Any]:
+        fields: dict[str, Any] = {"Action": action, **(self._key if by_key or not self.id else {"MessageId": self.id})}
         if wait:
             fields["WaitTimeSeconds"] = wait
         return self._queue._api.request("POST", f"/v1/queue/{self._queue.name}", fields, effect=effect, wait=wait, deadline=deadline)
@@ -264,8 +266,23 @@ class JobCalls(Generic[Out]):
         return result  # type: ignore[no-any-return]
 
     def _cancel(self) -> Call[bool]:
-        effect = "repeatable" if self.id else "once"  # a key can name a newer job by the next attempt
-        return _delete(self._request("DeleteMessage", effect), "message_not_found")
+        return _delete(self._cancel_requests(), "message_not_found")
+
+    def _cancel_requests(self) -> Call[None]:
+        """The right send is enough only for a key. A key can name a newer job, so it is checked first, and never repeated."""
+        if self.id:
+            try:
+                yield from self._request("DeleteMessage", "repeatable")
+                return
+            except AuthError as error:
+                if error.code != "forbidden":
+                    raise
+                if not self._key["MessageDeduplicationId"]:
+                    error.detail += " With the right send, you can cancel only jobs that have a key."
+                    raise
+            if (yield from self._request("PeekMessage", "none", by_key=True))["Messages"][0]["MessageId"] != self.id:
+                raise NotFoundError("The key names a newer job.", code="message_not_found")
+        yield from self._request("DeleteMessage", "once", by_key=True)
 
 
 class SetCalls:

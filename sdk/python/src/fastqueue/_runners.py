@@ -15,7 +15,7 @@ from ._gate import gate
 from ._job import DRAINED, GiveUp, Job
 from ._operations import QueueCalls
 from ._outcome import Outcome, after_error, after_return
-from ._slots import Lease, Slots
+from ._slots import Slots
 
 
 def _decode(queue: QueueCalls[Any, Any], job: Job[Any]) -> Job[Any]:
@@ -33,6 +33,8 @@ async def _await(value: Awaitable[Any]) -> Any:
 class ThreadRunner:
     """Starts threads as they are needed, up to the concurrency. They are daemons, so a job that hangs cannot keep the process alive."""
 
+    starts_at_once = 1  # each thread wakes the next, so short jobs need few
+
     def __init__(
         self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop | None
     ) -> None:
@@ -45,7 +47,7 @@ class ThreadRunner:
         self._threads = 0  # without the abandoned ones
         self._idle = 0  # threads that wait, minus the turns that wait
 
-    def wake(self) -> None:
+    def wake(self, times: int) -> None:
         if self._idle <= 0 and self._threads < self._slots.concurrency:
             threading.Thread(target=self._serve, name=f"fastqueue-{self._slots.queue}", daemon=True).start()
             self._threads += 1
@@ -58,7 +60,7 @@ class ThreadRunner:
         if self._idle < 0:  # the turn was meant for a thread that had a job
             self._turns.get()
             self._idle += 1
-            self.wake()
+            self.wake(1)
 
     def close(self) -> None:
         for _ in range(self._threads):
@@ -92,6 +94,8 @@ class ThreadRunner:
 class TaskRunner:
     """A job is taken in the first step of its task, so a blocked event loop takes none."""
 
+    starts_at_once = 100  # a turn of the event loop for each job would cost more than a short job
+
     def __init__(
         self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop
     ) -> None:
@@ -102,8 +106,11 @@ class TaskRunner:
         self._context = contextvars.copy_context()
         self._tasks: set[asyncio.Task[None]] = set()  # an event loop has only weak references
 
-    def wake(self) -> None:
-        self._in_loop(self._start)
+    def wake(self, times: int) -> None:
+        if asyncio._get_running_loop() is self._loop:
+            self._start(times)
+        else:
+            self._in_loop(self._start, times)
 
     def abandon(self) -> None:
         pass
@@ -113,23 +120,21 @@ class TaskRunner:
 
     def _in_loop(self, function: Callable[..., object], *arguments: object) -> None:
         with suppress(RuntimeError):  # the loop is closed
-            if asyncio._get_running_loop() is self._loop:
-                self._loop.call_soon(function, *arguments)
-            else:
-                self._loop.call_soon_threadsafe(function, *arguments)
+            self._loop.call_soon_threadsafe(function, *arguments)
 
-    def _start(self) -> None:
-        task = self._loop.create_task(self._serve(), context=self._context.copy())
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+    def _start(self, times: int) -> None:
+        for _ in range(times):
+            # Unlike create_task, this ignores an eager task factory, which would run the job while the caller holds the lock.
+            self._tasks.add(asyncio.Task(self._serve(), loop=self._loop, context=self._context.copy()))
 
     async def _serve(self) -> None:
-        if lease := self._slots.take(is_woken=True):
-            self._slots.finish(lease, await self._run(lease), takes_next=False)
-
-    async def _run(self, lease: Lease) -> Outcome | None:
-        job, task = lease.job, asyncio.current_task()
+        task = asyncio.current_task()
         assert task is not None
+        if lease := self._slots.take(is_woken=True):
+            self._slots.finish(lease, await self._run(lease.job, task), takes_next=False)
+        self._tasks.discard(task)
+
+    async def _run(self, job: Job[Any], task: asyncio.Task[None]) -> Outcome | None:
         job._interrupt = lambda: self._in_loop(task.cancel, job._cause)
         try:
             with _tracing.processing(job.queue, job._message):

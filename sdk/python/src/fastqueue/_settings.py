@@ -2,7 +2,7 @@
 
 import os
 import ssl
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -27,9 +27,8 @@ class ClientOptions(TypedDict, total=False):
     """Seconds for which a call is retried while no node can do it. Default: 10."""
 
 
-def check_names(given: object, known: type) -> None:
+def check_names(given: Iterable[str], known: type) -> None:
     """Rejects options that a TypedDict does not have."""
-    assert isinstance(given, dict)
     for name in given:
         if name not in known.__annotations__:
             raise invalid(f'There is no option "{name}". The options are {", ".join(known.__annotations__)}.')

@@ -29,7 +29,9 @@ _MAX_BATCH = 1000
 class Runner(Protocol):
     """Runs jobs in the threads of the user. Its callers hold the lock."""
 
-    def wake(self) -> None:
+    starts_at_once: int
+
+    def wake(self, times: int) -> None:
         """Has Slots.take called soon, with is_woken."""
 
     def abandon(self) -> None:
@@ -83,7 +85,7 @@ class Slots:
         self._waiting: deque[Lease] = deque()
         self._confirmed: deque[Lease] = deque()  # last attempts that have a slot and can begin
         self._running: set[Lease] = set()  # all that have a slot
-        self._is_starting = False  # the runner is about to take a job
+        self._starting = 0  # calls of take that the runner is about to make
         self._is_stalled = False  # the runner has left jobs waiting although slots were free
         self._begun = 0  # in this step
         self._begun_before = 0
@@ -118,16 +120,18 @@ class Slots:
         return bool(self._waiting) and len(self._running) < self.concurrency and not gate.alone
 
     def _start_next(self) -> None:
-        if not self._is_starting and (self._confirmed or self._can_take()):
-            self._is_starting = True
-            self.runner.wake()
+        if self._starting < self.runner.starts_at_once:
+            free = 0 if gate.alone else self.concurrency - len(self._running)
+            times = min(len(self._confirmed) + min(free, len(self._waiting)), self.runner.starts_at_once) - self._starting
+            if times > 0:
+                self._starting += times
+                self.runner.wake(times)
 
     def take(self, is_woken: bool) -> Lease | None:
         """Returns a job that the caller must begin at once."""
         now = time.monotonic()
         with gate.lock:
-            if is_woken:
-                self._is_starting = False
+            self._starting -= is_woken
             if self._is_stalled:
                 self._is_stalled = False
                 self._stream.wake()
@@ -200,7 +204,7 @@ class Slots:
                 self._stream.wake()
             self._begun_before, self._begun = self._begun, 0
             if self._waiting and self._waiting[0].since < now - _LONGEST_AHEAD:
-                self._is_stalled = self._is_starting
+                self._is_stalled = self._starting > 0
                 self._return_waiting(now - _LONGEST_AHEAD)
             expired = [lease for lease in list(self._running) if not lease.is_over and not self._check(lease, now)]
             self._start_next()

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
 from pathlib import Path
@@ -34,42 +34,45 @@ def _free_address() -> str:
 class Node:
     """Starts the program `fastqueue` in a temporary folder. Close it, or use it with `with`.
 
-    `url` and `api_key` give all rights for queues. `env` has them as variables for other processes.
+    `url` and `api_key` give all rights for queues. `env` has them as variables for other processes. `flags` are added to
+    "fastqueue serve".
     """
 
-    def __init__(self, program: str | os.PathLike[str] = "fastqueue") -> None:
+    def __init__(self, program: str | os.PathLike[str] = "fastqueue", *, flags: Sequence[str] = ()) -> None:
         path = shutil.which(program)
         if path is None:
             raise invalid(f'There is no program "{program}". Put that of a release in the PATH, or run "go install ./cmd/fastqueue".')
         for attempts_left in reversed(range(5)):  # another program can take a free port first
             self._folder = Path(tempfile.mkdtemp(prefix="fastqueue-"))
             try:
-                self._start(path)
+                self._start(path, flags)
                 return
             except BaseException as error:
                 self.close()
                 if not attempts_left or "address already in use" not in str(error):
                     raise
 
-    def _start(self, program: str) -> None:
+    def _start(self, program: str, more_flags: Sequence[str]) -> None:
         address, password, log = _free_address(), secrets.token_hex(16), self._folder / "log"
         env = {name: value for name, value in os.environ.items() if not name.startswith("FASTQUEUE_")}
         flags = ["--data-dir", str(self._folder / "data"), "--http-addr", address, "--cluster-addr", _free_address()]
         with log.open("w") as output:
             self._process = subprocess.Popen(
-                [program, "serve", *flags, "--disk-reserve", "1MiB", "--segment-bytes", "4MiB"],
+                [program, "serve", *flags, "--disk-reserve", "1MiB", "--segment-bytes", "4MiB", *more_flags],
                 env=env | {"FASTQUEUE_ADMIN_PASSWORD": password, "FASTQUEUE_CONFIG": os.devnull},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
             )
-        self.url = "http://" + address
+        self.url, self.admin_password = "http://" + address, password
         deadline = time.monotonic() + _START_SECONDS
         while True:
             try:
                 self._call("none", "GET", "/readyz")
                 token = self._call("none", "POST", "/v1/auth/login", {"username": "admin", "password": password})["access_token"]
-                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["manage *"], "sqs": False})["key"]
+                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["manage *"], "sqs": False})[
+                    "key"
+                ]
                 break
             except FastQueueError as error:
                 if self._process.poll() is not None or time.monotonic() > deadline:

@@ -1,0 +1,108 @@
+import enum
+import re
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Literal, NotRequired, TypedDict
+from uuid import UUID, uuid4
+
+import pydantic
+import pytest
+from conftest import PATIENCE
+
+from fastqueue import InvalidError, JobFailedError
+from fastqueue._codec import Codec
+from fastqueue.testing import working
+
+
+class Size(enum.Enum):
+    SMALL = "small"
+
+
+class Tags(TypedDict):
+    team: str
+    note: NotRequired[str]
+
+
+class Customer(pydantic.BaseModel, strict=True):
+    name: str = pydantic.Field(alias="Name", min_length=1)
+    since: datetime
+
+
+@dataclass
+class Order:
+    id: UUID
+    price: Decimal
+    size: Size
+    customer: Customer
+    tags: Tags
+    place: tuple[float, float]
+    kind: Literal["a", "b"] = "a"
+    parts: list["Order"] = field(default_factory=list)
+    paid: datetime | None = None
+
+
+@dataclass
+class Point:
+    x: int
+    labels: dict[str, list[str]] = field(default_factory=dict)
+
+
+def test_types_arrive_as_they_were_sent(fastqueue_client):
+    queue = fastqueue_client.queue("orders", payload=Order, result=Order).create(keep_finished=60)
+    customer = Customer(Name="Ada", since=datetime.now(UTC))
+    part = Order(uuid4(), Decimal("0.10"), Size.SMALL, customer, {"team": "x"}, (1.0, 2.5))
+    order, seen = (
+        Order(uuid4(), Decimal(3), Size.SMALL, customer, {"team": "y", "note": ""}, (0.0, 0.0), "b", [part], datetime.now(UTC)),
+        [],
+    )
+    with working(queue, lambda job: seen.append(job.data) or job.data.parts[0]):
+        assert queue.send(order).result(PATIENCE) == part
+    assert seen == [order]
+
+
+@pytest.mark.parametrize(
+    ("kind", "body", "reason"),
+    [
+        (Point, "{}", "payload.x is missing"),
+        (Point, '{"x": true}', "payload.x must be a whole number, but is true or false"),
+        (Point, '{"x": 1.5}', "payload.x must be a whole number"),
+        (Point, '{"x": 1, "labels": {"a": ["b", 2]}}', "payload.labels.a[1] must be a string"),
+        (Point, "[]", "payload must be an object, but is a list"),
+        (list[UUID], '["x"]', "payload[0] must be a UUID"),
+        (Decimal, '"x"', "payload must be a Decimal"),
+        (Size | None, '"huge"', "a value of Size; or payload must be null"),
+        (tuple[int, int], "[1]", "must have 2 elements"),
+        (Customer, '{"Name": ""}', "at least 1 character"),
+        (None, "[" * 100_000, "not JSON"),
+    ],
+    ids=lambda value: str(value)[:30],
+)
+def test_invalid_payload_names_its_mistake(kind, body, reason):
+    with pytest.raises(InvalidError, match=re.escape(reason)):
+        Codec("payload", kind).decode(body)
+
+
+def test_other_languages_may_add_fields_and_decimals():
+    assert Codec("payload", Point).decode('\ufeff{"x": 2.0, "new": 1}') == Point(2)
+
+
+def test_invalid_payload_is_dead_at_once(fastqueue_client):
+    text, runs = fastqueue_client.queue("points", text=True).create(keep_finished=60), []
+    plain, wrong, right = text.send_many(["hello", '{"x": "1"}', '{"x": 1}'])
+    with working(fastqueue_client.queue("points", payload=Point), runs.append):
+        for job, reason in ((plain, r"invalid_payload: The payload is not JSON.*text=True"), (wrong, "invalid_payload: payload.x must be")):
+            with pytest.raises(JobFailedError, match=reason):
+                job.result(PATIENCE)
+            assert job.status().attempts == 1
+        assert right.result(PATIENCE) is None
+    assert len(runs) == 1
+
+
+def test_producer_checks_its_payload(fastqueue_client):
+    queue = fastqueue_client.queue("points", payload=Point).create()
+    with pytest.raises(InvalidError, match=r"payload\.x must be"):
+        queue.send_many([Point(1), Point("2")])
+    assert queue.details()["message_count"] == 0
+    with pytest.raises(InvalidError, match="cannot have the type"):
+        fastqueue_client.queue("points", payload=bytes)
