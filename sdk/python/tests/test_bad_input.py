@@ -156,3 +156,10 @@ def test_certificates(tmp_path, monkeypatch):
 def test_missing_program():
     with pytest.raises(InvalidError, match="PATH"):
         Node("fastqueue-missing")
+
+
+def test_node_that_cannot_keep_jobs(serve):
+    detail = "Entries[0].KeepSeconds is not a field of this request."
+    url = serve(responding(http(400, json.dumps({"code": "invalid", "detail": detail, "request_id": "1"}))))
+    with pytest.raises(UpgradeError, match="Upgrade all nodes"):
+        Client(url, api_key="key").queue("jobs").send(1, keep=60)

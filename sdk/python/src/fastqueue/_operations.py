@@ -113,8 +113,8 @@ class QueueCalls(Generic[In, Out]):
         try:
             response = yield from self._api.request("POST", f"/v1/queue/{self.name}", fields, effect="keyed")
         except FastQueueError as error:
-            if error.code == "invalid" and re.search(r"(?i)unknown.*\b(KeepSeconds|Set|ReadyAt)\b", error.detail):
-                advice = "The nodes are too old for keep, set and at. Upgrade them (docs/upgrading.md)."
+            if error.code == "invalid" and "is not a field of this request" in error.detail:
+                advice = "The nodes are too old for keep, set and at. Upgrade all nodes (docs/upgrading.md)."
                 raise UpgradeError(advice, code="upgrade_unfinished", status=error.status, outcome=error.outcome) from None
             raise
         results: dict[str, Sent | FastQueueError] = {}
