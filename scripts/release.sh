@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the files of a release: static binaries, the licenses of all linked modules, and checksums. If Docker runs, it also
-# builds the container image. The same source and the same version of Go always give the same binaries.
+# Builds the files of a release: static binaries, the licenses of all linked modules, the Python wheel, the npm tarball, and
+# checksums. If Docker runs, it also builds the container image. The same source and the same version of Go always give the same binaries.
 #
 #   scripts/release.sh v1.2.3 dist                # all platforms
 #   scripts/release.sh v1.2.3 dist linux/amd64    # only this one, and no image
@@ -21,6 +21,7 @@ if [[ -n $(ls -A "$out") ]]; then
   exit 2
 fi
 scripts/licenses.sh >"$out/LICENSES.txt"
+scripts/release_libraries.sh "$version" "$out"
 for platform in "${platforms[@]}"; do
   # The settings of this machine must not change the result.
   env GOFLAGS= GOEXPERIMENT= GOAMD64=v1 GOARM64=v8.0 CGO_ENABLED=0 GOOS="${platform%/*}" GOARCH="${platform#*/}" \
