@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Runs the checks, and installs the programs that they need on Debian and Ubuntu.
 #
-#   scripts/check.sh              the quick steps: at most 12 minutes on two CPUs with a warm cache
+#   scripts/check.sh              the quick steps: at most 14 minutes on two CPUs with a warm cache
 #   scripts/check.sh all          the quick and the slow steps; some need root
 #   scripts/check.sh vet race     only these two steps
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race system)
+quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
 slow_steps=(release console seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
+other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # Installs the packages of missing programs. Each argument is PROGRAM or PROGRAM:PACKAGE,PACKAGE.
@@ -40,9 +41,31 @@ need_seaweedfs() {
   micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge seaweedfs
 }
 
+need_python() {
+  need python3
+  python3 -c 'import ensurepip' 2>/dev/null || need python3-venv
+}
+
+need_node() {
+  need node:nodejs npm
+  node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' ||
+    { echo "Node.js $(node --version) is too old: install version 20 or newer from https://nodejs.org" >&2; return 1; }
+}
+
+# The tests of the worker contract run a worker of each library.
+need_libraries() {
+  need_python
+  need_node
+  sdk/python/check.sh install
+  sdk/typescript/check.sh install
+}
+
+# Lists the files that match a pattern, without those that Git ignores, such as installed packages.
+own_files() { git grep --untracked --files-with-matches '' -- "$1"; }
+
 step_gofmt() { # gofmt exits with 0 even if it lists files
   local found
-  found=$(gofmt -l .)
+  found=$(own_files '*.go' | xargs gofmt -l)
   if [[ -n $found ]]; then
     echo "run gofmt -w on these files:" >&2
     echo "$found" >&2
@@ -58,18 +81,18 @@ step_shellcheck() {
   xargs --no-run-if-empty shellcheck <<<"$scripts"
 }
 
+# The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
 step_vet() {
-  go vet ./...
   go vet -tags system ./...
   go vet -tags faultclock ./cmd/fastqueue
   go vet scripts/screenshots.go
-  go -C scripts/compare vet ./...
+  for module in "${other_modules[@]}"; do go -C "$module" vet ./...; done
 }
 
 step_staticcheck() {
   go run "$staticcheck" -tags system ./...
   go run "$staticcheck" -tags faultclock ./cmd/fastqueue
-  go -C scripts/compare run "$staticcheck" ./...
+  for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
 }
 
 step_imports() { scripts/imports.sh; }
@@ -97,7 +120,7 @@ step_generated() {
   local trees status=0
   trees=$(mktemp -d)
   mkdir "$trees/committed" "$trees/generated"
-  find . -name '*.pb.go' -not -path './.git/*' -exec cp --parents {} "$trees/committed" \;
+  own_files '*.pb.go' | xargs cp --parents --target-directory="$trees/committed"
   scripts/generate.sh "$trees/generated"
   diff --recursive --brief --ignore-matching-lines='^//.*protoc *v' "$trees/committed" "$trees/generated" >&2 || status=1
   rm -rf "$trees"
@@ -107,17 +130,17 @@ step_generated() {
 
 step_test() {
   go test ./...
-  go -C scripts/compare test ./...
+  for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
 }
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
   need gcc:gcc,libc6-dev
-  go test -race -parallel "$(nproc)" -timeout 30m "$@"
+  go test -race -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
-# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters.
-quick_race_packages=(./auth/... ./client/... ./httpd/... ./cluster/replica ./cluster/transport)
+# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
+quick_race_packages=(./httpd/... ./client/... ./auth/... ./cluster/replica ./cluster/transport)
 quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
 
 step_race() {
@@ -132,6 +155,27 @@ step_race_slow() {
   race -skip "$quick_race_tests|^TestStateMachineMatchesModel\$" "${packages[@]}"
 }
 
+# The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
+library_users=(systemtest/libraries/testdata)
+
+step_python() {
+  need_python
+  sdk/python/check.sh
+  export PATH=$PWD/sdk/python/.venv/bin:$PATH MYPY_CACHE_DIR=$PWD/sdk/python/.mypy_cache
+  for folder in "${library_users[@]}"; do
+    (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py)
+  done
+}
+
+step_typescript() {
+  need_node
+  sdk/typescript/check.sh
+  PATH=$PWD/sdk/typescript/node_modules/.bin:$PATH
+  for folder in "${library_users[@]}"; do
+    (cd "$folder" && biome ci --error-on-warnings)
+  done
+}
+
 # Runs the tests with the build tag "system" whose names match the first pattern and not the second one. Each of them must
 # report a result, so a wrong build tag or pattern cannot hide a test. One package runs at a time, because each starts clusters.
 system_tests() {
@@ -141,7 +185,7 @@ system_tests() {
   ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }
   mapfile -t packages < <(grep -lE "^func ($(IFS='|' && echo "${names[*]}"))\(" "${files[@]}" | xargs dirname | sort -u | sed 's|^|./|')
   log=$(mktemp)
-  go test -tags system -count 1 -p 1 -run "^($(IFS='|' && echo "${names[*]}"))\$" -timeout 30m -v "${packages[@]}" >"$log" 2>&1 || status=1
+  go test -tags system -vet=off -count 1 -p 1 -run "^($(IFS='|' && echo "${names[*]}"))\$" -timeout 30m -v "${packages[@]}" >"$log" 2>&1 || status=1
   ((status == 0)) || cat "$log"
   for name in "${names[@]}"; do
     grep -E "^--- (PASS|FAIL|SKIP): $name " "$log" || { echo "$name did not run" >&2; status=1; }
@@ -153,13 +197,15 @@ system_tests() {
 # Real clusters with a killed leader, a drain, a restore, an upgrade and a migration, and the comparison with the releases.
 step_system() {
   need protoc:protobuf-compiler,libprotobuf-dev
+  need_libraries
   system_tests '^TestSystemQuick' '^$'
 }
 
-# These tests also run the workers in docs/workers.md and the programs that read the files in deploy/.
+# These tests also install the packages of the libraries, and run the programs that read the files in deploy/.
 step_system_slow() {
-  need curl haproxy promtool:prometheus systemd-analyze:systemd python3 node:nodejs
+  need curl haproxy promtool:prometheus systemd-analyze:systemd
   need_seaweedfs
+  need_libraries
   system_tests . '^TestSystem(Quick|Journeys$)'
 }
 
@@ -170,18 +216,20 @@ step_console() {
 }
 
 step_sdk() {
-  need curl haproxy python3 node:nodejs npm mvn:maven,default-jdk-headless
-  python3 -c 'import ensurepip' 2>/dev/null || need python3-venv
+  need curl haproxy node:nodejs npm mvn:maven,default-jdk-headless
+  need_python
   systemtest/sdk/test.sh
 }
 
 # Builds a release for this platform. The test of the container image has compiled the packages with the same flags.
 step_release() {
+  need_python
+  need_node
   local out version
   out=$(mktemp -d)
   trap "rm -rf '$out'" EXIT # of the subshell of this step
   scripts/release.sh v0.0.0 "$out" "$(go env GOHOSTOS)/$(go env GOHOSTARCH)"
-  (cd "$out" && sha256sum --check SHA256SUMS)
+  (cd "$out" && sha256sum --check SHA256SUMS && ls fastqueue-0.0.0-py3-none-any.whl fastqueue-0.0.0.tgz)
   version=$("$out"/fastqueue-v0.0.0-* version)
   if [[ $version != "fastqueue v0.0.0 "* ]]; then
     echo "the binary of v0.0.0 has the version $version" >&2

@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting race system system:hidden system:level system:client system:flag seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -27,7 +27,14 @@ declare -A expected=(
   [generated]='run scripts/generate\.sh'
   [test]='FAIL: TestMistake'
   [test:setting]='setting max_length: docs/api.md does not describe it'
+  [test:module]='FAIL: TestMistake'
   [race]='DATA RACE'
+  [python:lint]='F401.*imported but unused'
+  [python:types]='mistake\.py.*Incompatible types'
+  [python:test]='FAILED .*test_mistake'
+  [typescript:lint]='mistake\.ts.*noDoubleEquals'
+  [typescript:types]='mistake\.ts.*TS2322'
+  [typescript:test]='FAIL .*mistake\.test'
   [system]='FAIL: TestSystemQuickMistake'
   [system:hidden]='TestSystemQuickMistake did not run'
   [system:level]='Result\.mistake is newer than 2e21edc'
@@ -62,6 +69,10 @@ mistake_test:setting() {
   find . -name '*_test.go' ! -name queue_setting_test.go -delete
   sed -i 's/`max_length`/`maximum`/' docs/api.md
 }
+mistake_test:module() {
+  delete_tests
+  printf 'package otelfastqueue\n\nimport "testing"\n\nfunc TestMistake(t *testing.T) { t.Error("mistake") }\n' >sdk/go/otelfastqueue/mistake_test.go
+}
 mistake_race() {
   delete_tests
   cat >client/mistake_test.go <<'GO'
@@ -80,6 +91,18 @@ func TestMistake(t *testing.T) {
 	t.Log(n)
 }
 GO
+}
+mistake_python:lint() { echo 'import os' >sdk/python/src/fastqueue/mistake.py; }
+mistake_python:types() { echo 'mistake: int = "x"' >sdk/python/src/fastqueue/mistake.py; }
+mistake_python:test() {
+  rm -f sdk/python/tests/test_*.py
+  printf 'def test_mistake():\n    raise ValueError("mistake")\n' >sdk/python/tests/test_mistake.py
+}
+mistake_typescript:lint() { echo 'export const mistake = (n: number) => n == 1;' >sdk/typescript/src/mistake.ts; }
+mistake_typescript:types() { echo 'export const mistake: number = "x";' >sdk/typescript/src/mistake.ts; }
+mistake_typescript:test() {
+  rm -f sdk/typescript/test/*.test.*
+  printf 'import { expect, test } from "vitest";\n\ntest("mistake", () => expect(1).toBe(2));\n' >sdk/typescript/test/mistake.test.mjs
 }
 mistake_system() {
   delete_tests

@@ -18,6 +18,10 @@ jobs:
         with: {fetch-depth: 0} # the checks build the released commits
       - uses: actions/setup-go@v5
         with: {go-version: 1.26.x, check-latest: true}
+      - uses: actions/setup-node@v4
+        with: {node-version: 20} # the oldest one that the library supports
+      - uses: actions/setup-python@v5
+        with: {python-version: '3.11'} # likewise
       - run: .ci/run
   all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -28,6 +32,8 @@ jobs:
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
         with: {go-version: 1.26.x, check-latest: true}
+      - uses: actions/setup-node@v4
+        with: {node-version: lts/*}
       - uses: mamba-org/setup-micromamba@v2 # for the S3 server of the tests
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
