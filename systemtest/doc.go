@@ -4,6 +4,6 @@
 // build tag "system" and a name that begins with TestSystem. scripts/check.sh runs those that begin with TestSystemQuick, and
 // "scripts/check.sh all" runs all of them.
 //
-// The folder compatibility compares the working tree with each release, migration tests scripts/migrate, and sdk runs the AWS
-// SDKs.
+// The folder compatibility compares the working tree with each release, migration tests scripts/migrate, libraries installs the
+// libraries as users do, and sdk runs the AWS SDKs.
 package systemtest

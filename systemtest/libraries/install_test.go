@@ -1,0 +1,131 @@
+//go:build system
+
+package libraries
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+// The version is a prerelease, which Python and npm write in different ways.
+const (
+	version     = "v1.2.3-rc.1"
+	wheelName   = "fastqueue-1.2.3rc1-py3-none-any.whl"
+	tarballName = "fastqueue-1.2.3-rc.1.tgz"
+)
+
+// python is the interpreter in a project.
+const python = "venv/bin/python"
+
+// prepared has the directories that are complete. The tests do not run in parallel.
+var prepared = map[string]bool{}
+
+// once returns a directory outside the checkout. The first test that needs it fills it.
+func once(t *testing.T, name string, fill func(dir string)) string {
+	t.Helper()
+	dir := filepath.Join(scratch, name)
+	if !prepared[name] {
+		must(t, os.RemoveAll(dir))
+		must(t, os.Mkdir(dir, 0o755))
+		fill(dir)
+		prepared[name] = true
+	}
+	return dir
+}
+
+// program returns the program fastqueue of the working tree.
+func program(t *testing.T) string {
+	return once(t, "bin", func(dir string) { must(t, nodes.Build(t.Context(), dir+"/fastqueue")) }) + "/fastqueue"
+}
+
+// released returns the path of the wheel or the tarball.
+func released(t *testing.T, name string) string {
+	return filepath.Join(once(t, "release", func(dir string) {
+		before := run(t, repository, "git", "diff")
+		run(t, repository, "scripts/release_libraries.sh", version, dir)
+		if run(t, repository, "git", "diff") != before {
+			t.Error("the release has changed the checkout")
+		}
+	}), name)
+}
+
+// gitURL returns the address of the Python library in a repository that has the working tree as its only commit.
+func gitURL(t *testing.T) string {
+	return "git+file://" + once(t, "repository", func(dir string) {
+		run(t, dir, "git", "init")
+		run(t, dir, "git", "--work-tree", repository, "add", "--all")
+		run(t, dir, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--no-gpg-sign", "--no-verify", "--message", "test")
+	}) + "#subdirectory=sdk/python"
+}
+
+func pipInstall(t *testing.T, dir string, packages ...string) {
+	run(t, dir, "python3", "-m", "venv", "venv")
+	run(t, dir, append([]string{"venv/bin/pip", "install"}, packages...)...)
+}
+
+func npmInstall(t *testing.T, dir string) {
+	run(t, dir, "npm", "install", "--no-audit", "--no-fund", released(t, tarballName))
+}
+
+// The next three projects have only the library and its required dependencies.
+
+func wheelProject(t *testing.T) string {
+	return once(t, "wheel", func(dir string) { pipInstall(t, dir, released(t, wheelName)) })
+}
+
+func gitProject(t *testing.T) string {
+	return once(t, "git", func(dir string) { pipInstall(t, dir, gitURL(t)) })
+}
+
+func tarballProject(t *testing.T) string {
+	return once(t, "tarball", func(dir string) {
+		run(t, dir, "npm", "init", "--yes")
+		npmInstall(t, dir)
+	})
+}
+
+// application returns a copy of testdata with the wheel, the tarball, web servers, OpenTelemetry and type checkers.
+func application(t *testing.T) string {
+	return once(t, "application", func(dir string) {
+		must(t, os.CopyFS(dir, os.DirFS("testdata")))
+		pipInstall(t, dir, released(t, wheelName), "--requirement", "requirements.txt")
+		npmInstall(t, dir)
+	})
+}
+
+func TestSystemPackagesHaveVersionAndLicense(t *testing.T) {
+	license := strings.TrimSpace(fixture.RepositoryFile(t, "LICENSE"))
+	for _, c := range []struct {
+		dir, want string
+		line      []string
+	}{
+		{wheelProject(t), "1.2.3rc1", []string{python, "-c", "from importlib.metadata import version; print(version('fastqueue'))"}},
+		{wheelProject(t), license, []string{"sh", "-c", "find venv -path '*/fastqueue-*.dist-info/*' -name LICENSE -exec cat {} +"}},
+		{tarballProject(t), "1.2.3-rc.1", []string{"node", "--print", "require('fastqueue/package.json').version"}},
+		{tarballProject(t), license, []string{"cat", "node_modules/fastqueue/LICENSE"}},
+	} {
+		if got := run(t, c.dir, c.line...); got != c.want {
+			t.Errorf("%q printed %.80q, want %.80q", c.line, got, c.want)
+		}
+	}
+}
+
+// The files have marked mistakes, which the type checkers must find. So a library without types fails, too.
+func TestSystemPackagesHaveTypes(t *testing.T) {
+	app := application(t)
+	run(t, app, "venv/bin/mypy", "--strict", "typed.py", "web.py", "traced.py", "old_cluster.py")
+	project := tarballProject(t)
+	run(t, project, "cp", app+"/typed.mts", ".")
+	compileTypeScript(t, project, "typed.mts")
+}
+
+// compileTypeScript checks a file and the declarations that it imports, and writes the JavaScript next to it.
+func compileTypeScript(t *testing.T, project, file string) {
+	t.Helper()
+	run(t, project, application(t)+"/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", file)
+}
