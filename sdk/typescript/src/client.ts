@@ -19,7 +19,7 @@ export class Client {
   }
 
   /** Returns a queue, without a request. */
-  queue<In = string, Out = string | undefined, Sent = In, Returned = Out>(
+  queue<In = string, Out = string, Sent = In, Returned = unknown>(
     name: string,
     options: QueueOptions<In, Out, Sent, Returned> & { text: true },
   ): Queue<In, Out, Sent, Returned>;

@@ -24,16 +24,19 @@ export async function waitFor<T>(
   for (;;) {
     const began = performance.now();
     const wait = Math.max(0, Math.min(responded ? 20 : 1, Math.floor((end - began + 50) / 1000)));
+    let advice = "Check that a worker runs, or wait again.";
     try {
       const value = await look(wait, end + graceMs);
       if (value !== undefined) return value;
       responded = performance.now();
     } catch (error) {
-      if (!(error instanceof UnavailableError) || !responded || performance.now() - responded > longestOutageMs + 1000 * wait) throw error;
+      const now = performance.now();
+      const givesUp = !responded || now - responded > longestOutageMs + 1000 * wait;
+      if (!(error instanceof UnavailableError) || (givesUp && now < end)) throw error;
+      advice = `The last request has failed: ${error.message}`;
     }
     if (performance.now() >= end) {
-      const detail = `${what} has not ended within ${options.timeout} s, and goes on. Check that a worker runs, or wait again.`;
-      throw new WaitTimeoutError({ code: "wait_timeout", detail });
+      throw new WaitTimeoutError({ code: "wait_timeout", detail: `${what} has not ended within ${options.timeout} s. ${advice}` });
     }
     const pause = Math.min(began + 100, end) - performance.now(); // a node that is stopping responds at once
     if (pause > 0) await sleep(pause);

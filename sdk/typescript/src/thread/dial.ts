@@ -30,7 +30,6 @@ export function dial(url: string, session: string, authorization: string, settin
       if (!time) return fail(notFastQueue(url));
       clearTimeout(timer);
       socket.pause();
-      socket.off("error", onError).off("close", onClose);
       resolve({ socket, time });
     });
   });

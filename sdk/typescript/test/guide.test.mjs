@@ -1,0 +1,49 @@
+// The programs of docs/typescript.md, with the package from its tarball.
+
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "vitest";
+import { newFolder, root, startProcess } from "./helpers.mjs";
+
+const guide = readFileSync(join(root, "../../docs/typescript.md"), "utf8");
+const examples = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
+  return { code, output, name: code.includes('"vitest"') ? `example${i}.test` : `example${i}` };
+});
+
+function install(folder) {
+  const modules = join(folder, "node_modules");
+  mkdirSync(join(modules, "fastqueue"), { recursive: true });
+  const tarball = execFileSync("npm", ["pack", "--ignore-scripts", "--silent", "--pack-destination", folder], {
+    cwd: root,
+    encoding: "utf8",
+  });
+  execFileSync("tar", ["-xzf", join(folder, tarball.trim()), "--strip-components=1", "-C", join(modules, "fastqueue")]);
+  for (const name of ["ws", "zod", "vitest", "@types"]) symlinkSync(join(root, "node_modules", name), join(modules, name));
+}
+
+test("the examples have correct types and print what the guide shows", async (t) => {
+  t.expect(examples.length).toBe(guide.split("```ts").length - 1);
+  const cwd = newFolder(t);
+  install(cwd);
+  for (const { name, code } of examples) writeFileSync(join(cwd, `${name}.mts`), code);
+  writeFileSync(join(cwd, "types.mts"), readFileSync(join(root, "test/types.mts")));
+  const compilerOptions = { strict: true, module: "nodenext", lib: ["es2023"], types: ["node"], skipLibCheck: true, outDir: "out" };
+  writeFileSync(join(cwd, "tsconfig.json"), JSON.stringify({ compilerOptions }));
+  await startProcess(t, [join(root, "node_modules/typescript/bin/tsc")], { cwd }).succeeds();
+
+  const workers = [];
+  const run = async ({ name, code, output }) => {
+    const file = `out/${name}.mjs`;
+    if (name.endsWith(".test")) return startProcess(t, ["node_modules/vitest/vitest.mjs", "run", file], { cwd }).succeeds();
+    const program = startProcess(t, [file], { cwd });
+    await program.prints(output);
+    if (code.includes(".work(")) workers.push(program);
+    else await program.succeeds();
+    t.expect(program.stdout).toBe(output);
+  };
+  await run(examples[0]); // the worker of the second one
+  await Promise.all(examples.slice(1).map(run));
+  for (const { child } of workers) child.kill("SIGTERM");
+  for (const worker of workers) await worker.succeeds();
+});

@@ -1,0 +1,11 @@
+export default {
+  test: {
+    globalSetup: "test/setup.mjs",
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    // Most tests wait for a node or a timer.
+    sequence: { concurrent: true },
+    maxWorkers: 2,
+    server: { deps: { external: [/\/dist\//] } },
+  },
+};
