@@ -28,7 +28,7 @@ const maxBatchEntries = 1000;
 /** Covers the type names that a node counts for the attributes of a message. */
 const spareBytes = 100;
 
-/** Sends any number of messages in their order. It throws only if the first request fails as a whole. */
+/** @internal Sends any number of messages in their order. It throws only if the first request fails as a whole. */
 export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
   const jobs: (JobHandle<Out> | FastQueueError)[] = [];
   for (const batch of batchesOf(entries)) {
@@ -66,7 +66,11 @@ async function sendBatch<Out>(source: JobSource, batch: Entry[]): Promise<(JobHa
   const call = { method: "POST", path: source.path, body, expect: "Successful", hasIdempotencyKey: true } as const;
   const response = await source.http.call<BatchResponse>(call);
   const jobs = new Array<JobHandle<Out> | FastQueueError>(batch.length);
-  for (const { Id, MessageId, Duplicate } of response.Successful) jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate);
+  for (const { Id, MessageId, Duplicate } of response.Successful) {
+    const { MessageDeduplicationId, MessageGroupId } = batch[Number(Id)] as Entry;
+    const key = MessageDeduplicationId === undefined ? undefined : { MessageDeduplicationId, MessageGroupId };
+    jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate, key);
+  }
   for (const { Id, Code, Message } of response.Failed ?? [])
     jobs[Number(Id)] = toError({ code: Code, detail: Message, status: statusOf(Code) });
   return jobs;

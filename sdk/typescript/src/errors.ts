@@ -88,7 +88,7 @@ const advice: Record<string, string> = {
   unauthenticated: "Set FASTQUEUE_API_KEY or the option apiKey to a key from `fastqueue auth api-key create`.",
   queue_not_found: "Create it with queue.create() or `fastqueue queue create`.",
   queue_full: "Send again later, or raise max_length of the queue.",
-  upgrade_unfinished: "This needs a cluster of level 2, so finish the upgrade of all nodes.",
+  upgrade_unfinished: "Upgrade all nodes, and wait until the cluster has level 2.",
   websocket_required: "Workers need a WebSocket, so let the proxy forward the header Upgrade.",
 };
 
@@ -104,6 +104,9 @@ export function invalid(detail: string, code = "invalid"): InvalidError {
 export function toError(failure: Failure): FastQueueError {
   const { code, status = 0 } = failure;
   if (code === "upgrade_unfinished") return new UpgradeError(failure);
+  // The library sends only fields that the current nodes know.
+  const field = status === 400 && /(\w+) is not a field of this request/.exec(failure.detail)?.[1];
+  if (field) return new UpgradeError({ ...failure, code: "upgrade_unfinished", detail: `The nodes are too old for ${field}.` });
   if (code === "queue_full") return new QueueFullError(failure);
   if (isWrongAddress(failure)) return new InvalidError(failure);
   if (isTemporary(failure)) return new UnavailableError(failure);
@@ -122,7 +125,6 @@ export function isWrongAddress({ code }: Failure): boolean {
   return code === "tls" || code === "bad_response";
 }
 
-/** Reports whether an error has a code because an earlier attempt of the same call may have succeeded. */
-export function isOwnEffect(error: unknown, code: string): boolean {
-  return error instanceof FastQueueError && error.code === code && error.outcome === "unknown";
+export function hasCode(error: unknown, code: string): error is FastQueueError {
+  return error instanceof FastQueueError && error.code === code;
 }

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import http from "node:http";
 import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Failure, isTemporary, isWrongAddress, toError } from "./errors.js";
+import { type Failure, hasCode, isTemporary, isWrongAddress, toError } from "./errors.js";
 import { backoff, networkFailure, notFastQueue, readObject, responseFailure } from "./response.js";
 import { Credential, type Settings } from "./settings.js";
 
@@ -70,6 +70,17 @@ export class Http {
       const left = Math.min(retryUntil, deadline - 100) - performance.now();
       if (left <= 0 || failures.every(isWrongAddress)) throw errorOf(failure);
       await sleep(Math.min(backoff(round, failure), left));
+    }
+  }
+
+  /** Makes a call that deletes something, and returns false if that was missing. After a lost response, this call may have deleted it. */
+  async delete(call: Call, codeIfMissing: string): Promise<boolean> {
+    try {
+      await this.call(call);
+      return true;
+    } catch (error) {
+      if (hasCode(error, codeIfMissing)) return error.outcome === "unknown";
+      throw error;
     }
   }
 

@@ -1,5 +1,5 @@
 import type { Codec } from "./codec.js";
-import { isOwnEffect, JobFailedError } from "./errors.js";
+import { hasCode, JobFailedError } from "./errors.js";
 import type { Http } from "./http.js";
 import { type WaitOptions, waitFor } from "./wait.js";
 
@@ -41,13 +41,15 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   readonly duplicate: boolean;
   readonly #source: JobSource;
   readonly #name: JobName;
+  readonly #key: JobName | undefined;
 
   /** @internal */
-  constructor(source: JobSource, name: JobName, duplicate = false) {
+  constructor(source: JobSource, name: JobName, duplicate = false, key?: JobName) {
     this.id = ("MessageId" in name ? name.MessageId : undefined) as Id;
     this.duplicate = duplicate;
     this.#source = source;
     this.#name = name;
+    this.#key = key;
   }
 
   /** Returns the current state. A finished job that is not kept gives NotFoundError. */
@@ -70,14 +72,22 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     return (done.Result ? this.#source.result.decode(done.Result) : undefined) as Out;
   }
 
-  /** Deletes the job, and tells its worker. By ID, this needs the right manage. By key, send is enough. */
-  async cancel(): Promise<void> {
-    const { http, path } = this.#source;
+  /** Deletes the job and tells its worker, or returns false if it is finished. This needs the right manage, or send while it has its key. */
+  async cancel(): Promise<boolean> {
     try {
-      await http.call({ method: "POST", path, body: { Action: "DeleteMessage", ...this.#name } });
+      return await this.#delete(this.#name);
     } catch (error) {
-      if (!isOwnEffect(error, "message_not_found")) throw error;
+      if (!this.#key || !hasCode(error, "forbidden")) throw error;
+      // The key may belong to a later job by now.
+      const holder = await this.#peek(this.#key, 0, Infinity).catch(() => undefined);
+      if (holder?.MessageId !== this.id) throw error;
+      return this.#delete(this.#key);
     }
+  }
+
+  #delete(name: JobName): Promise<boolean> {
+    const { http, path } = this.#source;
+    return http.delete({ method: "POST", path, body: { Action: "DeleteMessage", ...name } }, "message_not_found");
   }
 
   async #peek(name: JobName, wait: number, deadline: number): Promise<Peeked> {

@@ -1,5 +1,4 @@
 import { checkName, checkOptions } from "./check.js";
-import { isOwnEffect } from "./errors.js";
 import { camelCase, type Http, pathOf } from "./http.js";
 import { type WaitOptions, waitFor } from "./wait.js";
 
@@ -54,14 +53,10 @@ export class JobSet {
     });
   }
 
-  /** Deletes the set, which then never sends its job. With cancel, its open members are deleted, too. */
-  async delete(options: { cancel?: boolean } = {}): Promise<void> {
+  /** Deletes the set, and with cancel its open members. It returns false if there was no such set. */
+  async delete(options: { cancel?: boolean } = {}): Promise<boolean> {
     checkOptions(options, ["cancel"]);
-    try {
-      await this.#http.call({ method: "DELETE", path: this.#path + (options.cancel ? "?cancel=true" : "") });
-    } catch (error) {
-      if (!isOwnEffect(error, "set_not_found")) throw error;
-    }
+    return this.#http.delete({ method: "DELETE", path: this.#path + (options.cancel ? "?cancel=true" : "") }, "set_not_found");
   }
 
   async #look(wait: number, deadline: number): Promise<SetStatus> {

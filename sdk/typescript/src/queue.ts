@@ -1,7 +1,7 @@
 import { BatchError, sendEntries } from "./batch.js";
 import { checkName, checkOptions } from "./check.js";
 import { Codec, type Schema } from "./codec.js";
-import { FastQueueError, invalid, isOwnEffect } from "./errors.js";
+import { FastQueueError, hasCode, invalid } from "./errors.js";
 import { camelCase, type Http, pathOf, snakeCase } from "./http.js";
 import type { Job } from "./job.js";
 import { JobHandle, type JobSource } from "./job-handle.js";
@@ -53,7 +53,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     try {
       await this.#source.http.call({ method: "POST", path: "/queues", body: { ...snakeCase(settings), name: this.name }, expect: "name" });
     } catch (error) {
-      if (!(error instanceof FastQueueError && error.code === "queue_exists")) throw error;
+      if (!hasCode(error, "queue_exists")) throw error;
     }
     return this;
   }
@@ -62,9 +62,9 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return camelCase(await this.#source.http.call({ method: "GET", path: pathOf("queues", this.name), expect: "name", isRead: true }));
   }
 
-  /** Deletes the queue with its jobs. */
-  delete(): Promise<void> {
-    return this.#delete(pathOf("queues", this.name), "queue_not_found");
+  /** Deletes the queue with its jobs. It returns false if there was none. */
+  delete(): Promise<boolean> {
+    return this.#source.http.delete({ method: "DELETE", path: pathOf("queues", this.name) }, "queue_not_found");
   }
 
   /** Sends a job. It is stored once, also if the request is retried. */
@@ -121,13 +121,15 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     try {
       await this.#source.http.call({ method: "POST", path: "/schedules", body: { name, ...body }, expect: "name" });
     } catch (error) {
-      if (!(error instanceof FastQueueError && error.code === "schedule_exists")) throw error;
+      if (!hasCode(error, "schedule_exists")) throw error;
       await this.#update(path, body);
     }
   }
 
-  async unschedule(name: string): Promise<void> {
-    await this.#delete(pathOf("schedules", checkName("The name of a schedule", name)), "schedule_not_found");
+  /** Deletes a schedule. It returns false if there was none. */
+  async unschedule(name: string): Promise<boolean> {
+    const path = pathOf("schedules", checkName("The name of a schedule", name));
+    return this.#source.http.delete({ method: "DELETE", path }, "schedule_not_found");
   }
 
   /** Creates a set that sends data to this queue after its last member. Without data, it only counts. */
@@ -137,7 +139,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     try {
       await this.#source.http.call({ method: "POST", path: "/sets", body: { name, queue: this.name, message }, expect: "name" });
     } catch (error) {
-      if (!isOwnEffect(error, "set_exists")) throw error;
+      if (!hasCode(error, "set_exists") || error.outcome !== "unknown") throw error; // else an earlier attempt has created it
     }
     return set;
   }
@@ -168,16 +170,8 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
         await this.#source.http.call({ method: "PATCH", path, body, expect: "name" });
         return;
       } catch (error) {
-        if (left === 0 || !(error instanceof FastQueueError && error.code === "schedule_changed")) throw error;
+        if (left === 0 || !hasCode(error, "schedule_changed")) throw error;
       }
-    }
-  }
-
-  async #delete(path: string, codeIfMissing: string): Promise<void> {
-    try {
-      await this.#source.http.call({ method: "DELETE", path });
-    } catch (error) {
-      if (!isOwnEffect(error, codeIfMissing)) throw error;
     }
   }
 }

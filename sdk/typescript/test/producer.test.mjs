@@ -1,4 +1,6 @@
+import http from "node:http";
 import { createServer } from "node:net";
+import { json } from "node:stream/consumers";
 import { test } from "vitest";
 import { BatchError, ConflictError, InvalidError, JobHandle, NotFoundError, QueueFullError, WaitTimeoutError } from "../dist/index.js";
 import { client, failure, forward, listen, newClient, newQueue, node, request, startWorker } from "./helpers.mjs";
@@ -30,7 +32,7 @@ test("a queue is created once, and deleted", async ({ expect }) => {
   const queue = await newQueue({ maxAttempts: 4, tags: { team_name: "a" } });
   await queue.create({ maxAttempts: 9 });
   expect(await queue.details()).toMatchObject({ name: queue.name, maxAttempts: 4, messageCount: 0, tags: { team_name: "a" } });
-  await queue.delete();
+  expect([await queue.delete(), await queue.delete()]).toEqual([true, false]);
   expect(await failure(queue.details())).toBeInstanceOf(NotFoundError);
 });
 
@@ -109,10 +111,26 @@ test("a wait ends with its timeout, a cancel, or a job that is not kept", async 
   const job = await queue.send(1, { keep: 600, key: "k" });
   expect(await failure(job.result({ timeout: 0.2 }))).toBeInstanceOf(WaitTimeoutError);
   expect(await queue.job({ key: "k" }).status()).toMatchObject({ id: job.id, state: "ready", attempts: 0 });
-  await queue.job({ key: "k" }).cancel();
+  expect([await queue.job({ key: "k" }).cancel(), await job.cancel()]).toEqual([true, false]);
   expect(await failure(job.result())).toMatchObject({ name: "JobFailedError", state: "cancelled" });
   expect(await failure((await queue.send(2)).result())).toBeInstanceOf(InvalidError);
   expect(await failure(queue.job({ key: "other" }).result())).toBeInstanceOf(NotFoundError);
+});
+
+test("without the right manage, a handle cancels its job only while that has its key", async (t) => {
+  const { name } = await newQueue({ deduplicationWindow: 0 });
+  // The key of the test node has all rights, so this relay rejects what the right send does not allow.
+  const relay = http.createServer(async (incoming, response) => {
+    const body = await json(incoming);
+    if (body.Action === "DeleteMessage" && body.MessageId) response.writeHead(403).end('{"code":"forbidden","detail":"No right."}');
+    else response.end(JSON.stringify(await request("POST", `/queue/${name}`, body)));
+  });
+  const queue = newClient({ url: await listen(t, relay) }).queue(name);
+  const first = await queue.send(1, { key: "k", group: "g" });
+  t.expect(await first.cancel()).toBe(true);
+  const second = await queue.send(2, { key: "k", group: "g" });
+  t.expect(await failure(first.cancel())).toMatchObject({ name: "AuthError", code: "forbidden" });
+  t.expect([(await first.status()).state, (await second.status()).state]).toEqual(["cancelled", "ready"]);
 });
 
 test("a schedule is created, replaced and deleted", async ({ expect }) => {
@@ -122,8 +140,7 @@ test("a schedule is created, replaced and deleted", async ({ expect }) => {
   const schedule = await request("GET", `/schedules/${first.name}`);
   expect(schedule).toMatchObject({ cron: "0 2 1 1 *", time_zone: "UTC", queue: second.name });
   expect(schedule.message).toEqual({ MessageBody: "2" });
-  await second.unschedule(first.name);
-  expect(await failure(second.unschedule(first.name))).toBeInstanceOf(NotFoundError);
+  expect([await second.unschedule(first.name), await second.unschedule(first.name)]).toEqual([true, false]);
 });
 
 test("a set counts its members", async ({ expect }) => {
