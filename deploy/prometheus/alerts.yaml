@@ -234,8 +234,9 @@ groups:
           description: Consumers receive nothing from a paused queue. Perhaps someone forgot to resume it.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuepaused
 
+      # The results of Celery are meant to expire.
       - alert: FastQueueMessagesExpired
-        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total[15m])) > 0
+        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total{queue!~".*celery[.]results"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} messages in {{ $labels.queue }} expired within 15 minutes"

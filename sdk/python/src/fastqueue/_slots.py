@@ -37,6 +37,9 @@ class Runner(Protocol):
     def abandon(self) -> None:
         """Learns that a job hangs, and that another one has its slot."""
 
+    def close(self) -> None:
+        """Learns that the worker has ended. Its caller does not hold the lock."""
+
 
 class Lease:
     """A job with the times that its worker watches."""
@@ -94,7 +97,7 @@ class Slots:
         self._name = f'"QueueName":"{queue}"'
         self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{concurrency},"VisibilityTimeout":{visibility}'
         with gate.lock:
-            gate.on_open.append(self._resume)
+            gate.on_open.append(self.resume)
 
     def room(self) -> tuple[int, int]:
         with gate.lock:
@@ -112,7 +115,7 @@ class Slots:
             self._return_waiting(-math.inf if self.wants_jobs else math.inf)
             self._start_next()
 
-    def _resume(self) -> None:
+    def resume(self) -> None:
         self._start_next()
         self._stream.wake()
 
@@ -195,7 +198,7 @@ class Slots:
             self.held -= 1
             if lease in self._running:
                 self._free(lease)
-                self._resume()
+                self.resume()
 
     def check(self, now: float) -> None:
         """Does what is due. It replaces timers for each job."""
@@ -318,7 +321,7 @@ class Slots:
     def close(self) -> None:
         """Leaves the process to other workers."""
         with gate.lock:
-            gate.on_open.remove(self._resume)
+            gate.on_open.remove(self.resume)
             self._waiting.clear()
             self._confirmed.clear()
             for lease in list(self._running):

@@ -20,7 +20,7 @@ from ._operations import In, Out, QueueCalls
 from ._runners import TaskRunner, ThreadRunner
 from ._settings import Settings, check_names
 from ._signals import stop_signals
-from ._slots import STEP, Slots
+from ._slots import STEP, Runner, Slots
 from ._stream import Stream
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
@@ -41,9 +41,9 @@ class WorkOptions(TypedDict, total=False):
 
 
 @dataclass
-class _Assignment:
+class Assignment:
     queue: QueueCalls[Any, Any]
-    handler: Callable[[Job[Any]], Any]
+    runner: Callable[[Slots, asyncio.AbstractEventLoop | None], Runner]
     is_async: bool
     concurrency: int
     visibility: int
@@ -59,7 +59,7 @@ class Worker:
     """
 
     def __init__(self) -> None:
-        self._assignments: list[_Assignment] = []
+        self._assignments: list[Assignment] = []
         self._stopped = math.inf  # when
         self._hurried = math.inf
         self._error: FastQueueError | None = None
@@ -80,7 +80,11 @@ class Worker:
         is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
         time_limit = seconds("time_limit", limit) if limit else math.inf
         drain_time = seconds("drain_time", options.get("drain_time", 30))
-        self._assignments.append(_Assignment(queue, handler, is_async, concurrency, visibility, time_limit, drain_time))
+
+        def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
+            return TaskRunner(slots, queue, handler, loop) if is_async and loop else ThreadRunner(slots, queue, handler, loop)
+
+        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time))
         return self
 
     def run(self) -> None:
@@ -145,26 +149,21 @@ class Worker:
 
     async def _serve(self, loop: asyncio.AbstractEventLoop | None) -> None:
         streams: dict[Settings, Stream] = {}
-        all_slots, runners = [], []
+        all_slots = []
         for one in self._assignments:
             settings = one.queue._api.settings
             stream = streams[settings] = streams.get(settings) or Stream(settings)
             slots = Slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, self._fail, self._is_stopped)
-            slots.runner = runner = (
-                TaskRunner(slots, one.queue, one.handler, loop)
-                if one.is_async and loop
-                else ThreadRunner(slots, one.queue, one.handler, loop)
-            )
+            slots.runner = one.runner(slots, loop)
             stream.subscribers.append(slots)
             all_slots.append(slots)
-            runners.append(runner)
         tasks = [asyncio.create_task(self._connect(stream)) for stream in streams.values()]
         try:
             await self._watch(all_slots, streams, tasks)
         finally:
-            for slots, runner in zip(all_slots, runners, strict=True):
+            for slots in all_slots:
                 slots.close()
-                runner.close()
+                slots.runner.close()
         if self._error:
             raise self._error
 
@@ -186,7 +185,7 @@ class Worker:
             for stream in streams.values():
                 stream.check(now)
             for slots, one in zip(all_slots, self._assignments, strict=True):
-                if now >= self._stopped and slots.wants_jobs and (running := slots.stop()):
+                if now >= self._stopped and slots.wants_jobs and (running := slots.stop()) and one.drain_time < math.inf:
                     log.warning("Stopping: waiting up to %g s for %d jobs in %s", one.drain_time, running, slots.queue)
                 if now >= (drained := min(self._stopped + one.drain_time, self._hurried)):
                     slots.drain(drained + _DRAINED_HANG_TIME)

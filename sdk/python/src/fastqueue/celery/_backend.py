@@ -1,0 +1,183 @@
+"""The result backend. Each state is a message in one queue, whose key is the ID of its task.
+
+A final state has the key "task:ID", so the node can wait for it. Others, such as STARTED, have "state:ID". The retention of the queue
+deletes the messages. They are delayed until then, so that the console and alerts do not take them for a backlog.
+"""
+
+import base64
+import hashlib
+import math
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from celery import states
+from celery.backends.base import BaseBackend
+from celery.exceptions import TimeoutError as CeleryTimeoutError
+from celery.result import result_from_tuple
+from kombu.exceptions import EncodeError
+from kombu.utils.url import maybe_sanitize_url
+
+from .._calls import Call
+from .._client import Queue
+from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError, WaitTimeoutError, invalid, is_temporary
+from .._message import entry
+from .._operations import wait_for
+from .._queue_settings import QueueSettings
+from . import _cluster
+from ._envelope import LONGEST_DELAY
+
+Meta = dict[str, Any]
+
+
+def _key(kind: str, id: object) -> str:
+    if not id:
+        raise ValueError(f"The ID of a task or group must not be empty, but is {id!r}.")
+    text = id.decode() if isinstance(id, bytes) else str(id)
+    fits = text.isascii() and text.isprintable() and len(text) <= 100
+    return f"{kind}:{text}" if fits else f"{kind}#{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()}"
+
+
+class Backend(BaseBackend):
+    supports_autoexpire = True
+    supports_result_compression = True
+
+    def __init__(self, app: Any, url: str | None = None, **options: Any) -> None:
+        super().__init__(app=app, url=url, **options)
+        own = app.conf.result_backend_transport_options or {}
+        self._cluster = _cluster.Cluster((url or "fastqueue://").split(";"), own)
+        self._name = own.get("queue", "celery.results")
+        retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0
+        self._settings = QueueSettings(deduplication_window=0, retention=retention)
+        self._delay: int | None = None  # None: the queue is not checked
+
+    def __reduce__(self, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None) -> Any:
+        return super().__reduce__(args, {**(kwargs or {}), "url": self.url, "expires": self.expires})
+
+    def as_uri(self, include_password: bool = False) -> str:
+        return ";".join(url if include_password else maybe_sanitize_url(url) for url in (self.url or "").split(";"))
+
+    def exception_safe_to_retry(self, exc: BaseException) -> bool:
+        return isinstance(exc, FastQueueError) and is_temporary(exc)
+
+    @property
+    def _queue(self) -> Queue[str, str]:
+        return self._cluster.queue(self._name)
+
+    def _check_queue(self) -> int:
+        """Creates the queue before the first write, or makes sure that an existing one loses no results. Returns the delay."""
+        queue = self._queue
+        details = _cluster.details(queue, self._settings)
+        if details["deduplication_window"] != 0 or details["fifo"]:
+            advice = f'Run "fastqueue queue update {queue.name} --deduplication-window 0", and do not use a FIFO queue.'
+            raise invalid(f"The queue {queue.name} would forget the IDs of results. {advice}")
+        if details["retention"] != self._settings["retention"]:
+            with suppress(AuthError):  # then the operators choose it
+                queue._api.run(queue._api.request("PATCH", f"/v1/queues/{queue.name}", {"retention": self._settings["retention"]}))
+                details["retention"] = self._settings["retention"]
+        self._delay = int(details["retention"] or LONGEST_DELAY) - 1
+        return self._delay
+
+    def _action(self, action: str, key: str, effect: str, wait: int = 0, deadline: float = math.inf, **more: object) -> Call[Any]:
+        """Returns None if no message has the key."""
+        queue, fields = self._queue, {"Action": action, "MessageDeduplicationId": key, **more}
+        try:
+            return (yield from queue._api.request("POST", f"/v1/queue/{queue.name}", fields, effect=effect, wait=wait, deadline=deadline))
+        except NotFoundError:
+            return None
+
+    def _decoded(self, response: Any) -> Meta | None:
+        if response is None:
+            return None
+        message = response["Messages"][0]
+        meta: Meta = self.decode(base64.b64decode(message["Body"]) if "base64" in message["Attributes"] else message["Body"])
+        return meta
+
+    def _read(self, key: str) -> Meta | None:
+        return self._decoded(self._queue._api.run(self._action("PeekMessage", key, "none")))
+
+    def _delete(self, key: str) -> None:
+        self._queue._api.run(self._action("DeleteMessage", key, "repeatable"))
+
+    def _write(self, key: str, value: Meta, may_replace: Callable[[], bool] = lambda: True) -> None:
+        encoded = self.encode(value)
+        attributes = {} if isinstance(encoded, str) else {"base64": "true"}
+        body = encoded if isinstance(encoded, str) else base64.b64encode(encoded).decode()
+        try:
+            fields = entry(body, {"key": key, "attributes": attributes or None})
+        except FastQueueError as error:
+            raise EncodeError(f"The result cannot be stored. {error}") from None  # Celery then stores this failure instead
+        try:
+            self._put(key, fields | {"DelaySeconds": self._delay or self._check_queue()}, may_replace)
+        except InvalidError:  # the retention may have been shortened
+            self._put(key, fields | {"DelaySeconds": self._check_queue()}, may_replace)
+
+    def _put(self, key: str, fields: dict[str, Any], may_replace: Callable[[], bool]) -> None:
+        """An old value is replaced in one step, so readers never find none."""
+        queue = self._queue
+        while not _cluster.send(queue, fields, self._settings) and may_replace():
+            if queue._api.run(self._action("DeleteMessage", key, "keyed", Send=[{"Queue": queue.name, **fields}])):
+                return
+
+    def _store_result(self, task_id: str, result: Any, state: str, traceback: str | None = None, request: Any = None, **_: Any) -> Any:
+        meta = self._get_result_meta(result=result, state=state, traceback=traceback, request=request) | {"task_id": str(task_id)}
+        final = _key("task", task_id)
+        if state not in states.READY_STATES:
+            if (known := self._read(final)) is None or known["status"] != states.SUCCESS:  # as in Celery's backends, a success stays
+                self._write(_key("state", task_id), meta)
+                if known:
+                    self._delete(final)
+            return result
+        try:
+            self._write(final, meta, lambda: (self._read(final) or {}).get("status") != states.SUCCESS)
+        except EncodeError as error:
+            if state == states.SUCCESS:
+                raise
+            self._write(final, meta | {"result": self.prepare_exception(error), "traceback": (traceback or "")[-10_000:]})
+        return result
+
+    def _get_task_meta_for(self, task_id: str) -> Meta:
+        meta = self._read(_key("task", task_id)) or self._read(_key("state", task_id))
+        found: Meta = self.meta_from_decoded(meta) if meta else {"status": states.PENDING, "result": None}
+        return found
+
+    def wait_for(
+        self,
+        task_id: str,
+        timeout: float | None = None,
+        interval: float = 0.5,
+        no_ack: bool = True,
+        on_interval: Callable[[], None] | None = None,
+    ) -> Meta:
+        """The node responds as soon as the result is there. Celery looks for failures earlier in a chain with on_interval."""
+        self._ensure_not_eager()
+        key = _key("task", task_id)
+
+        def look(wait: int, deadline: float) -> Call[Meta | None]:
+            wait = min(wait, 1) if on_interval else wait
+            waiting = {"WaitFor": "key", "WaitTimeSeconds": wait} if wait else {}
+            meta = self._decoded((yield from self._action("PeekMessage", key, "none", wait, deadline, **waiting)))
+            if meta is None and on_interval:
+                on_interval()
+            return meta
+
+        try:
+            meta: Meta = self.meta_from_decoded(self._queue._api.run(wait_for(look, timeout and max(timeout, 0), "The task")))
+        except WaitTimeoutError:
+            raise CeleryTimeoutError("The operation timed out.") from None
+        return meta
+
+    def _forget(self, task_id: str) -> None:
+        self._delete(_key("state", task_id))
+        self._delete(_key("task", task_id))
+
+    def _save_group(self, group_id: str, result: Any) -> Any:
+        self._write(_key("group", group_id), {"result": result.as_tuple()})
+        return result
+
+    def _restore_group(self, group_id: str) -> Meta | None:
+        meta = self._read(_key("group", group_id))
+        return meta and meta | {"result": result_from_tuple(meta["result"], self.app)}
+
+    def _delete_group(self, group_id: str) -> None:
+        self._delete(_key("group", group_id))

@@ -1,0 +1,67 @@
+"""The application of test_celery.py. Its queues have the prefix in PREFIX."""
+
+import json
+import os
+import time
+
+from celery import Celery
+from celery.exceptions import Ignore, Reject
+
+import fastqueue.celery  # noqa: F401
+
+
+def make(prefix, **settings):
+    app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
+    app.conf.update(accept_content=["json", "pickle"], broker_transport_options={"lease_time": 2}, **settings)
+
+    @app.task(shared=False, name="add")
+    def add(a, b):
+        return a + b
+
+    @app.task(shared=False, name="total")
+    def total(numbers):
+        return sum(numbers)
+
+    @app.task(shared=False, name="now")
+    def now():
+        return time.time()
+
+    @app.task(shared=False, name="large")
+    def large(fails):
+        if fails:
+            raise ValueError("x" * (1 << 20))
+        return "x" * (1 << 20)
+
+    @app.task(shared=False, name="read")
+    def read(path):
+        with open(path) as file:
+            return file.read()
+
+    app.task(shared=False, name="read_late", acks_late=True)(read.run)
+    app.task(shared=False, name="read_expected", throws=(FileNotFoundError,))(read.run)
+
+    @app.task(shared=False, name="third_time", bind=True)
+    def third_time(self):
+        if self.request.retries < 2:
+            raise self.retry(countdown=0)
+        return self.request.retries
+
+    @app.task(shared=False, name="until", bind=True, acks_late=True)
+    def until(self, path):
+        with open(path + ".runs", "a") as runs:
+            runs.write("x")
+        for step in (1, 2):
+            self.update_state(state="PROGRESS", meta={"step": step})
+        while not os.path.exists(path):
+            time.sleep(0.02)
+
+    @app.task(shared=False, name="ends", acks_late=True)
+    def ends(how):
+        if how == "exit":
+            os._exit(1)
+        raise Ignore if how == "ignore" else Reject("not for me")
+
+    return app
+
+
+app = make(os.environ.get("PREFIX", ""), **json.loads(os.environ.get("SETTINGS", "{}")))

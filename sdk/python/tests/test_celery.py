@@ -1,0 +1,214 @@
+"""Celery with a real worker and one node. systemtest/libraries has the tests with failing nodes."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+from celery import chain, chord, group
+from celery.exceptions import TimeoutError as CeleryTimeoutError
+from celery_app import make
+from conftest import PATIENCE, eventually
+from kombu.exceptions import EncodeError, OperationalError
+
+from fastqueue import AuthError, InvalidError
+
+
+@contextlib.contextmanager
+def worker(node, prefix, *flags, **env):
+    command = [sys.executable, "-m", "celery", "--quiet", "--app", "celery_app", "worker", *flags]
+    env = {**os.environ, **node.env, "PREFIX": prefix, "C_FORCE_ROOT": "1", **env}
+    with subprocess.Popen(command, cwd=Path(__file__).parent, env=env, process_group=0) as process:
+        try:
+            yield process
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+
+
+@pytest.fixture(scope="module")
+def node(fastqueue_node):
+    with pytest.MonkeyPatch.context() as patch:
+        for name, value in fastqueue_node.env.items():
+            patch.setenv(name, value)
+        yield fastqueue_node
+
+
+@pytest.fixture(scope="module")
+def app(node):
+    with worker(node, "shop", "--concurrency", "2"), make("shop") as app:
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+        yield app
+
+
+def action(node, queue, **fields):
+    api = node.client()._api
+    return api.run(api.request("POST", f"/v1/queue/{queue}", fields))
+
+
+def dead_letters(node, text):
+    return action(node, "shop.celery", Action="PeekMessage", Filter={"State": "dead", "Text": text}, MaxNumberOfMessages=10)["Messages"]
+
+
+def dead_letter(node, text):
+    eventually(lambda: dead_letters(node, text))
+    (message,) = dead_letters(node, text)
+    return message, message["Failures"][-1]["Error"]
+
+
+def test_retries_chains_groups_and_chords(app):
+    add, total = app.tasks["add"], app.tasks["total"]
+    results = [
+        app.tasks["third_time"].delay(),
+        chain(add.s(1, 2), add.s(3), add.s(4)).delay(),
+        group(add.s(i, i) for i in range(3)).delay(),
+        chord((add.s(i, i) for i in range(10)), total.s()).delay(),
+    ]
+    assert [result.get(PATIENCE) for result in results] == [2, 10, [0, 2, 4], 90]
+    results[2].save()
+    assert app.GroupResult.restore(results[2].id).get(PATIENCE) == [0, 2, 4]
+    results[2].delete()
+    assert app.GroupResult.restore(results[2].id) is None
+    results[0].forget()
+    assert app.AsyncResult(results[0].id).state == "PENDING"
+    with pytest.raises(TypeError):
+        chain(add.s(1, "x"), add.s(3)).delay().get(PATIENCE)
+
+
+def test_countdown_waits_on_the_server(app, node):
+    sent, soon, later = time.time(), app.tasks["now"].apply_async(countdown=1.2), app.tasks["add"].apply_async((7, "ü"), countdown=3600)
+    (message,) = action(node, "shop.celery", Action="PeekMessage", Filter={"Attributes": {"id": later.id}})["Messages"]
+    assert message["State"] == "delayed"
+    assert list(json.loads(message["Body"]).items())[:2] == [("task", "add"), ("args", "(7, 'ü')")]
+    assert soon.get(PATIENCE) >= sent + 1.2
+    with pytest.raises(CeleryTimeoutError):
+        later.get(0.05)
+
+
+@pytest.mark.parametrize("name", ["read", "read_late"])
+def test_failed_task_is_a_dead_letter_that_can_be_retried(app, node, name, tmp_path):
+    result = app.tasks[name].delay(str(tmp_path / "file"))
+    with pytest.raises(FileNotFoundError):
+        result.get(PATIENCE)
+    for is_repaired in (False, True):
+        message, reason = dead_letter(node, result.id)
+        assert reason.startswith("FileNotFoundError: [Errno 2]")
+        assert "in read" in reason
+        if is_repaired:
+            (tmp_path / "file").write_text("found")
+        action(node, "shop.celery", Action="ReturnMessage", MessageId=message["MessageId"])
+    eventually(lambda: app.AsyncResult(result.id).state == "SUCCESS")
+    assert app.AsyncResult(result.id).get() == "found"
+    assert not dead_letters(node, result.id)
+
+
+def test_other_ends_of_a_task(app, node):
+    quiet = [app.tasks["read_expected"].delay("missing"), app.tasks["ends"].delay("ignore")]
+    assert dead_letter(node, app.tasks["ends"].delay("reject").id)[1].startswith("Reject: ")
+    assert dead_letter(node, app.send_task("unknown").id)[1] == "NotRegistered: the worker has no task 'unknown'"
+    for result in quiet:
+        eventually(lambda id=result.id: not action(node, "shop.celery", Action="PeekMessage", Filter={"Text": id})["Messages"])
+
+
+def test_long_task_keeps_its_lease_and_shows_its_state(app, node, tmp_path):
+    result = app.tasks["until"].delay(str(tmp_path / "go"))
+    eventually(lambda: app.AsyncResult(result.id).info == {"step": 2})
+    held = {"Action": "PeekMessage", "Filter": {"Text": result.id}}
+    first_end = action(node, "shop.celery", **held)["Messages"][0]["Until"]
+    eventually(lambda: action(node, "shop.celery", **held)["Messages"][0].get("Renewed", "") >= first_end)
+    (tmp_path / "go").touch()
+    result.get(PATIENCE)
+    assert (tmp_path / "go.runs").read_text() == "x"
+
+
+def test_serializers_that_produce_bytes(app):
+    assert app.tasks["total"].apply_async(({1, 2},), serializer="pickle", compression="zlib").get(PATIENCE) == 3
+    with make("pickled", result_serializer="pickle") as other:
+        other.backend.store_result("é" * 200, b"\xff", "SUCCESS")
+        other.backend.mark_as_failure("é" * 200, ValueError())
+        assert other.AsyncResult("é" * 200).get(PATIENCE) == b"\xff"
+
+
+def test_what_is_too_large_fails_clearly(app):
+    for fails in (False, True):
+        with pytest.raises(EncodeError, match="limit is 1048576"):
+            app.tasks["large"].delay(fails).get(PATIENCE)
+    with pytest.raises(InvalidError, match="Store the data elsewhere"):
+        app.tasks["add"].delay("x" * (1 << 20), "")
+
+
+def test_message_that_is_no_task_is_a_dead_letter(app, node):
+    later = app.tasks["add"].apply_async((1, 2), countdown=3600)
+    good = json.loads(action(node, "shop.celery", Action="PeekMessage", Filter={"Text": later.id})["Messages"][0]["Body"])
+    bodies = {
+        "plain text": "not from Celery",
+        '["a list"]': "not from Celery",
+        json.dumps(good | {"body": "{broken"}): "DecodeError",
+        json.dumps(good | {"content-type": "text/other"}): "ContentDisallowed",
+        json.dumps(good | {"headers": {"compression": "application/x-gzip"}}): "invalid_payload",
+        json.dumps({name: value for name, value in good.items() if name != "id"}): "invalid_payload: KeyError",
+        json.dumps({name: value for name, value in good.items() if name != "task"}): "",
+    }
+    for job, reason in zip(node.client().queue("shop.celery", text=True).send_many(bodies.keys()), bodies.values(), strict=True):
+        eventually(lambda job=job: job.status().state == "dead")
+        assert reason in job.status().errors[0]
+    assert app.tasks["add"].delay(2, 2).get(PATIENCE) == 4
+
+
+def test_priorities_and_a_graceful_stop(node, tmp_path):
+    with make("solo") as app, make("solo") as redis_like:
+        redis_like.conf.broker_transport_options = {"redis_priorities": True}
+        last = redis_like.tasks["now"].apply_async(priority=5)
+        results = [last, *(app.tasks["now"].apply_async(priority=priority) for priority in (None, 3, 200))]
+        with worker(node, "solo", "--concurrency", "1") as process:
+            times = [result.get(PATIENCE) for result in results]
+            assert times == sorted(times, reverse=True)
+            running, waiting = (app.tasks["until"].delay(str(tmp_path / name)) for name in ("first", "second"))
+            queue = node.client().queue("solo.celery")
+            eventually(lambda: running.state == "PROGRESS" and queue.details()["leased"] == 2)
+            process.send_signal(signal.SIGTERM)
+            (tmp_path / "second").touch()
+            (tmp_path / "first").touch()
+            assert process.wait(PATIENCE) == 0
+        assert running.state == "SUCCESS"
+        assert (queue.details()["leased"], queue.details()["ready"]) == (0, int(waiting.state != "SUCCESS"))
+
+
+def test_keys_and_rights(node, key_with, no_node):
+    def send(key):
+        with make("rights") as app:
+            app.conf.broker_url = ";".join(url.replace("http://", f"fastqueue://:{key}@") + "/rights" for url in (no_node, node.url))
+            assert key not in app.connection_for_write().as_uri()
+            return app.tasks["add"].delay(1, 2)
+
+    with pytest.raises(AuthError, match="401"):
+        send("fqk_wrong")
+    with pytest.raises(AuthError, match=r"fastqueue queue create rights\.celery --max-length"):
+        send(key_with("send rights.*"))
+    queue = node.client().queue("rights.celery").create()
+    send(key_with("send rights.*"))
+    assert queue.details()["ready"] == 1
+
+
+def test_results_need_keys_that_stay(node):
+    node.client().queue("window.celery.results").create()
+    with make("window") as app, pytest.raises(InvalidError, match="--deduplication-window 0"):
+        app.backend.mark_as_done("id", 1)
+
+
+def test_what_cannot_work_says_so(node, no_node):
+    with make("other") as app:
+        with pytest.raises(NotImplementedError, match="remote control"):
+            app.control.revoke("id")
+        with pytest.raises(InvalidError, match="routing key"):
+            app.tasks["now"].apply_async(exchange="nowhere", routing_key="x", exchange_type="topic")
+        app.tasks["now"].delay()
+        assert app.control.purge() == 1
+    with make("other") as app, pytest.raises(OperationalError, match="No response"):
+        app.conf.update(broker_url=no_node.replace("http", "fastqueue"), broker_transport_options={"retry_timeout": 0})
+        app.tasks["now"].delay()
