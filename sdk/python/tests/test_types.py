@@ -106,3 +106,29 @@ def test_producer_checks_its_payload(fastqueue_client):
     assert queue.details()["message_count"] == 0
     with pytest.raises(InvalidError, match="cannot have the type"):
         fastqueue_client.queue("points", payload=bytes)
+
+
+@dataclass
+class Email:
+    to: str
+
+
+@dataclass
+class Sms:
+    to: str
+    sender: str = "shop"
+
+
+class Postponed(TypedDict):
+    a: "int"
+    b: "NotRequired[int]"
+
+
+def test_union_gives_the_class_with_the_same_fields():
+    for kind in (Email | Sms, Sms | Email):
+        codec = Codec("payload", kind)
+        assert [codec.decode(codec.encode(value)) for value in (Email("a"), Sms("1"))] == [Email("a"), Sms("1")]
+
+
+def test_postponed_annotations_can_be_optional():
+    assert Codec("payload", Postponed).decode('{"a": 1}') == {"a": 1}

@@ -8,7 +8,7 @@ import threading
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import AsyncClient, Client, GiveUp, InvalidError, JobFailedError, RetryAfter, Worker
+from fastqueue import AsyncClient, Client, GiveUp, InvalidError, JobFailedError, NotFoundError, RetryAfter, Worker
 from fastqueue.testing import working
 
 
@@ -142,12 +142,22 @@ def test_concurrency_is_used_and_never_exceeded(queue):
         assert max(job.result(PATIENCE) for job in jobs) == 5
 
 
-def test_wrapped_async_function_is_awaited(queue):
-    async def double(number):
-        return 2 * number
+def test_wrapped_async_function_is_awaited_and_cancelled(queue):
+    with working(queue, lambda job: asyncio.sleep(job.data, "slept")):
+        assert queue.send(0).result(PATIENCE) == "slept"
+    with working(queue, lambda job: asyncio.sleep(job.data), time_limit=0.1):
+        assert "time limit: CancelledError" in reason_of(queue.send(1000))
 
-    with working(queue, lambda job: double(job.data)):
-        assert queue.send(21).result(PATIENCE) == 42
+
+def test_signal_that_reaches_another_thread_stops_the_worker(queue):
+    queue.send(1)
+    queue.work(lambda job: signal.pthread_kill(threading.get_ident(), signal.SIGTERM))
+    assert queue.details()["finished"] == 1
+
+
+def test_worker_in_the_background_logs_why_it_ends(fastqueue_client, caplog):
+    with pytest.raises(NotFoundError), working(fastqueue_client.queue("missing"), print):
+        eventually(lambda: "queue_not_found" in caplog.text)
 
 
 def test_cancelling_the_task_is_a_graceful_stop(queue):
@@ -162,8 +172,9 @@ def test_cancelling_the_task_is_a_graceful_stop(queue):
         first = await jobs.send(1)
         working = asyncio.create_task(jobs.work(handle))
         await began.wait()
-        working.cancel()
-        await asyncio.sleep(0)
+        for _ in range(2):  # as anyio does
+            working.cancel()
+            await asyncio.sleep(0)
         second = await jobs.send(2)
         release.set()
         with pytest.raises(asyncio.CancelledError):

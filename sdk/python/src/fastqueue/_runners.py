@@ -26,7 +26,19 @@ def _decode(queue: QueueCalls[Any, Any], job: Job[Any]) -> Job[Any]:
     return job
 
 
-async def _await(value: Awaitable[Any]) -> Any:
+def _cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
+    def interrupt() -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            task.get_loop().call_soon_threadsafe(task.cancel, job._cause)
+
+    job._interrupt = interrupt
+    if job.cancelled:
+        interrupt()
+
+
+async def _await(job: Job[Any], value: Awaitable[Any]) -> Any:
+    if task := asyncio.current_task():
+        _cancel_when_told(job, task)
     return await value
 
 
@@ -83,9 +95,8 @@ class ThreadRunner:
             with _tracing.processing(job.queue, job._message):
                 value = self._handler(_decode(self._queue, job))
                 if value is not None and inspect.isawaitable(value):  # from a lambda or a decorator around an async function
-                    value = (
-                        asyncio.run_coroutine_threadsafe(_await(value), self._loop).result() if self._loop else asyncio.run(_await(value))
-                    )
+                    awaiting = _await(job, value)
+                    value = asyncio.run_coroutine_threadsafe(awaiting, self._loop).result() if self._loop else asyncio.run(awaiting)
                 return after_return(job, value, self._queue._results)
         except BaseException as error:
             return after_error(job, error)
@@ -110,17 +121,14 @@ class TaskRunner:
         if asyncio._get_running_loop() is self._loop:
             self._start(times)
         else:
-            self._in_loop(self._start, times)
+            with suppress(RuntimeError):  # the loop is closed
+                self._loop.call_soon_threadsafe(self._start, times)
 
     def abandon(self) -> None:
         pass
 
     def close(self) -> None:
         pass
-
-    def _in_loop(self, function: Callable[..., object], *arguments: object) -> None:
-        with suppress(RuntimeError):  # the loop is closed
-            self._loop.call_soon_threadsafe(function, *arguments)
 
     def _start(self, times: int) -> None:
         for _ in range(times):
@@ -135,7 +143,7 @@ class TaskRunner:
         self._tasks.discard(task)
 
     async def _run(self, job: Job[Any], task: asyncio.Task[None]) -> Outcome | None:
-        job._interrupt = lambda: self._in_loop(task.cancel, job._cause)
+        _cancel_when_told(job, task)
         try:
             with _tracing.processing(job.queue, job._message):
                 return after_return(job, await self._handler(_decode(self._queue, job)), self._queue._results)

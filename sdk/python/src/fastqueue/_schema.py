@@ -52,7 +52,7 @@ def reader_for(hint: Any, records: dict[Any, Reader]) -> Reader:
     if dataclasses.is_dataclass(hint) or typing.is_typeddict(hint):
         return records.get(hint) or _record(hint, records)
     if origin in (typing.Union, types.UnionType):
-        return _any_of([reader_for(argument, records) for argument in arguments])
+        return _any_of([(reader_for(argument, records), _field_names(argument)) for argument in arguments])
     if origin is tuple and arguments and arguments[-1] is not ...:
         return _tuple([reader_for(argument, records) for argument in arguments])
     if origin in (list, tuple, set, frozenset, Sequence):
@@ -78,10 +78,16 @@ def _model(model: Any) -> Reader:
     return lambda value, path: model.model_validate_json(json.dumps(value))  # strict models accept times only in JSON
 
 
-def _any_of(readers: list[Reader]) -> Reader:
+def _field_names(hint: Any) -> set[str]:
+    return set(getattr(hint, "__dataclass_fields__", None) or getattr(hint, "model_fields", None) or getattr(hint, "__annotations__", ()))
+
+
+def _any_of(choices: list[tuple[Reader, set[str]]]) -> Reader:
+    """Classes ignore unknown fields, so the one whose fields match best comes first."""
+
     def read(value: Any, path: str) -> Any:
-        reasons = []
-        for reader in readers:
+        reasons, given = [], set(value) if isinstance(value, dict) else None
+        for reader, _ in choices if given is None else sorted(choices, key=lambda c: (len(given - c[1]), len(c[1] - given))):
             try:
                 return reader(value, path)
             except ValueError as error:
@@ -115,7 +121,13 @@ def _record(kind: Any, records: dict[Any, Reader]) -> Reader:
         hints = {field.name: hints[field.name] for field in own}
         required = {field.name for field in own if field.default is field.default_factory is dataclasses.MISSING}
     else:
-        required = set(kind.__required_keys__)
+        # With postponed annotations, __required_keys__ misses these marks.
+        marks = {name: typing.get_origin(hint) for name, hint in typing.get_type_hints(kind, None, {kind.__name__: kind}, True).items()}
+        required = {
+            name
+            for name in marks
+            if marks[name] is typing.Required or (name in kind.__required_keys__ and marks[name] is not typing.NotRequired)
+        }
     fields = {name: reader_for(hint, records) for name, hint in hints.items()}
     return read
 

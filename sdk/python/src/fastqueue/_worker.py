@@ -7,7 +7,7 @@ import math
 import threading
 import time
 from collections.abc import Awaitable, Callable
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Self, TypeAlias, TypedDict, Unpack
@@ -99,7 +99,10 @@ class Worker:
             asyncio.run(self.run_async())
         else:
             with stop_signals(self._stop):
-                self._start(None).result()
+                ended = self._start(None)
+                while not wait([ended], STEP).done:  # a signal that reaches another thread does not end a wait of this one
+                    pass
+            ended.result()
 
     async def run_async(self) -> None:
         """Like run, with async handlers in the current event loop. Cancelling its task is a graceful stop."""
@@ -107,9 +110,9 @@ class Worker:
             ended, cancelled = asyncio.wrap_future(self._start(asyncio.get_running_loop())), None
             while not ended.done():
                 try:
-                    await asyncio.wait([ended])
+                    await asyncio.wait([ended], timeout=STEP)
                 except asyncio.CancelledError as error:
-                    self._stop(hurry=cancelled is not None)
+                    self.stop()
                     cancelled = error
         ended.result()
         if cancelled:
@@ -128,7 +131,9 @@ class Worker:
         return self._stopped < math.inf
 
     def _fail(self, error: FastQueueError) -> None:
-        self._error = self._error or error
+        if self._error is None:  # nobody may be waiting for a worker in the background
+            log.error("The worker stops: %s", error)
+            self._error = error
         self.stop()
 
     def _start(self, loop: asyncio.AbstractEventLoop | None) -> Future[None]:
