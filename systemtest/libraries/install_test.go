@@ -121,11 +121,12 @@ func TestSystemPackagesHaveTypes(t *testing.T) {
 	run(t, app, "venv/bin/mypy", "--strict", "typed.py", "web.py", "traced.py", "old_cluster.py")
 	project := tarballProject(t)
 	run(t, project, "cp", app+"/typed.mts", ".")
-	compileTypeScript(t, project, "typed.mts")
+	checkTypeScript(t, project, "typed.mts")
 }
 
-// compileTypeScript checks a file and the declarations that it imports, and writes the JavaScript next to it.
-func compileTypeScript(t *testing.T, project, file string) {
+// checkTypeScript checks a file and the declarations that it imports.
+func checkTypeScript(t *testing.T, project string, args ...string) {
 	t.Helper()
-	run(t, project, application(t)+"/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022", file)
+	tsc := application(t) + "/node_modules/.bin/tsc"
+	run(t, project, append([]string{tsc, "--noEmit", "--strict", "--module", "nodenext", "--target", "es2022"}, args...)...)
 }

@@ -70,12 +70,14 @@ func startCluster(t *testing.T, binary string, size int, queues ...string) *clus
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
 	must(t, c.Open(t.Context()))
+	var rights []string
 	for _, queue := range queues {
+		rights = append(rights, "send "+queue, "receive "+queue)
 		must(t, c.CreateQueue(t.Context(), queue, client.QueueSettings{}))
 	}
 	admin, err := c.NewClient(client.Config{URLs: c.URLs(0), Token: c.Token(), RetryTimeout: nodes.Timeout, Protocol: client.OnlyHTTP})
 	must(t, err)
-	key, err := admin.CreateAPIKey(t.Context(), "application", []string{"send *", "receive *"}, 0)
+	key, err := admin.CreateAPIKey(t.Context(), "application", rights, 0)
 	must(t, err)
 	return &cluster{c, admin, key.Key}
 }
