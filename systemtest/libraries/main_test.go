@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -82,8 +83,8 @@ func startCluster(t *testing.T, binary string, size int, queues ...string) *clus
 	return &cluster{c, admin, key.Key}
 }
 
-// killLeader makes a node the leader, and kills it.
-func (c *cluster) killLeader(t *testing.T, n *nodes.Node) {
+// lead makes a node the leader.
+func (c *cluster) lead(t *testing.T, n *nodes.Node) {
 	t.Helper()
 	must(t, nodes.Until(t.Context(), nodes.CatchUpTimeout, n.Name+" leads", func() error {
 		leader, err := c.WaitLeader(t.Context())
@@ -93,7 +94,19 @@ func (c *cluster) killLeader(t *testing.T, n *nodes.Node) {
 		_, err = c.admin.TransferLeadership(t.Context(), n.Name)
 		return fmt.Errorf("%s led, and the transfer returned %v", leader.Name, err)
 	}))
-	must(t, n.Kill())
+}
+
+// killLeader kills the leader while writes wait for its followers. These store them afterwards, but the leader confirms none.
+func (c *cluster) killLeader(t *testing.T, leader *nodes.Node) {
+	t.Helper()
+	for _, n := range c.Others(leader) {
+		must(t, n.Pause())
+	}
+	nodes.Pause(t.Context(), 200*time.Millisecond)
+	must(t, leader.Kill())
+	for _, n := range c.Others(leader) {
+		must(t, n.Resume())
+	}
 }
 
 // restart starts a killed node again.

@@ -69,6 +69,7 @@ func TestSystemTracesCrossLanguages(t *testing.T) {
 			want = append(want, wantTrace(route))
 		}
 		if victim != nil {
+			c.lead(t, victim)
 			c.killLeader(t, victim)
 		}
 		must(t, os.WriteFile(gate, nil, 0o600))

@@ -41,6 +41,7 @@ func TestSystemWebServersOutliveLeaders(t *testing.T) {
 
 			v := startVisitors(t, address)
 			for _, n := range c.Nodes {
+				c.lead(t, n)
 				v.waitForOrders(t)
 				c.killLeader(t, n)
 				v.waitForOrders(t)
@@ -89,7 +90,9 @@ type visitors struct {
 }
 
 func startVisitors(t *testing.T, address string) *visitors {
-	v := &visitors{confirmed: map[string]string{}, processes: map[string]bool{}}
+	id, _, err := order(address, "0") // alone, so that web.py can tell whose connection it has used
+	must(t, err)
+	v := &visitors{confirmed: map[string]string{"0": id}, processes: map[string]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	var numbers atomic.Int64
