@@ -169,6 +169,7 @@ step_python() {
 
 step_typescript() {
   need_node
+  need openssl # for the certificates of the tests
   sdk/typescript/check.sh
   PATH=$PWD/sdk/typescript/node_modules/.bin:$PATH
   for folder in "${library_users[@]}"; do
