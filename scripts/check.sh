@@ -156,10 +156,11 @@ step_race_slow() {
 }
 
 # The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
-library_users=(systemtest/libraries/testdata)
+library_users=(systemtest/libraries/testdata scripts/compare/libraries)
 
 step_python() {
   need_python
+  need openssl # for the certificates of the tests
   sdk/python/check.sh
   export PATH=$PWD/sdk/python/.venv/bin:$PATH MYPY_CACHE_DIR=$PWD/sdk/python/.mypy_cache
   for folder in "${library_users[@]}"; do
@@ -169,7 +170,7 @@ step_python() {
 
 step_typescript() {
   need_node
-  need openssl # for the certificates of the tests
+  need openssl
   sdk/typescript/check.sh
   PATH=$PWD/sdk/typescript/node_modules/.bin:$PATH
   for folder in "${library_users[@]}"; do
