@@ -5,8 +5,11 @@ import (
 	"math/rand/v2"
 )
 
-// bodyBytes is the size of each message body.
-const bodyBytes = 256
+// Sizes of message bodies in bytes.
+const (
+	smallBody = 256
+	largeBody = 16 << 10
+)
 
 // Bodies are parts of a random text, because equal bodies would favor systems that compress their
 // files. The text needs no escaping in JSON.
@@ -24,7 +27,7 @@ func randomText(n int) string {
 }
 
 // randomBody returns a random part of bodyText or bodyData, without a copy.
-func randomBody[T string | []byte](of T) T {
-	start := rand.N(len(of) - bodyBytes)
-	return of[start : start+bodyBytes]
+func randomBody[T string | []byte](of T, size int) T {
+	start := rand.N(len(of) - size)
+	return of[start : start+size]
 }

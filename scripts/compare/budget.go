@@ -17,8 +17,7 @@ import (
 // layer is a part of FastQueue that uses CPU time for a send.
 type layer struct {
 	name     string
-	goal     time.Duration // CPU time on all three nodes for one send with 256 connections
-	packages []string      // prefixes of package paths
+	packages []string // prefixes of package paths
 }
 
 // restLayer contains all other samples, for example those of the garbage collector.
@@ -28,10 +27,10 @@ const restLayer = "garbage collection, scheduling"
 func layers() []layer {
 	const ours = "github.com/fastqueue/fastqueue/"
 	return []layer{
-		{"HTTP", 50 * time.Microsecond, []string{ours + "httpd", "net/http", "github.com/gin-gonic/"}},
-		{"forwarding", 10 * time.Microsecond, []string{ours + "cluster/transport", "google.golang.org/grpc"}},
-		{"raft and log", 30 * time.Microsecond, []string{ours + "cluster", "github.com/hashicorp/", "go.etcd.io/bbolt"}},
-		{"applying", 15 * time.Microsecond, []string{ours + "fsm", "github.com/cockroachdb/pebble"}},
+		{"HTTP", []string{ours + "httpd", "net/http", "github.com/gin-gonic/"}},
+		{"forwarding", []string{ours + "cluster/transport", "google.golang.org/grpc"}},
+		{"raft and log", []string{ours + "cluster", "github.com/hashicorp/", "go.etcd.io/bbolt"}},
+		{"applying", []string{ours + "fsm", "github.com/cockroachdb/pebble"}},
 	}
 }
 

@@ -7,8 +7,9 @@
 // message and waits for its confirmation before it sends the next one. A job is a message that a caller sends and that the
 // worker function of the library receives and acknowledges. The work itself takes no time.
 //
-// All systems use one queue with three replicas on disk and messages of 256 bytes, and confirm a send after a majority has it.
-// The clients are spread over all nodes. A single client uses a node that does not lead the queue.
+// All systems use one queue with three replicas on disk and messages of 256 bytes, unless the title of a load says otherwise.
+// They confirm a send after a majority has it. The clients are spread over all nodes. A single client uses a node that
+// does not lead the queue.
 //
 // Some differences remain:
 //   - NATS syncs only every two minutes by default, so a power loss can lose confirmed messages. "With fsync" means

@@ -29,7 +29,7 @@ type fastQueue struct {
 	running []*process
 	admin   *client.Client
 	key     string // API key for all connections
-	queue   string
+	queues  []string
 }
 
 func (f *fastQueue) processes() []*process { return f.running }
@@ -40,7 +40,7 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	f.dir, f.urls, f.cluster, f.queue = dir, nil, nil, ""
+	f.dir, f.urls, f.cluster, f.queues = dir, nil, nil, nil
 	for i := range nodes {
 		f.urls = append(f.urls, "http://"+loopback(found[2*i]))
 		f.cluster = append(f.cluster, loopback(found[2*i+1]))
@@ -111,16 +111,23 @@ func (f *fastQueue) profileOf(node int) string {
 	return filepath.Join(f.dir, strconv.Itoa(node), "cpu-profile")
 }
 
-func (f *fastQueue) newQueue(ctx context.Context) (leader int, err error) {
-	if f.queue != "" {
-		if err := f.admin.DeleteQueue(ctx, f.queue); err != nil {
+func (f *fastQueue) newQueue(ctx context.Context, s shape) (leader int, err error) {
+	for _, queue := range f.queues {
+		if err := f.admin.DeleteQueue(ctx, queue); err != nil {
 			return 0, err
 		}
 	}
-	f.queue = rand.Text()
-	if _, err := f.admin.CreateQueue(ctx, f.queue, client.QueueSettings{MaxLength: 100_000_000}); err != nil {
-		return 0, err
+	f.queues = make([]string, max(1, s.queues))
+	for i := range f.queues {
+		f.queues[i] = rand.Text()
+		if _, err := f.admin.CreateQueue(ctx, f.queues[i], client.QueueSettings{MaxLength: 100_000_000}); err != nil {
+			return 0, err
+		}
 	}
+	return f.leader(ctx)
+}
+
+func (f *fastQueue) leader(ctx context.Context) (node int, err error) {
 	c, err := f.admin.ClusterNow(ctx)
 	if err != nil {
 		return 0, err
@@ -128,7 +135,7 @@ func (f *fastQueue) newQueue(ctx context.Context) (leader int, err error) {
 	return strconv.Atoi(strings.TrimPrefix(c.Leader, "node"))
 }
 
-func (f *fastQueue) connect(ctx context.Context, node int) (connection, error) {
+func (f *fastQueue) connect(ctx context.Context, node int, s shape, number int) (connection, error) {
 	c, err := client.New(client.Config{URLs: []string{f.urls[node]}, APIKey: f.key})
 	if err != nil {
 		return nil, err
@@ -137,8 +144,17 @@ func (f *fastQueue) connect(ctx context.Context, node int) (connection, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = c.Queue(ctx, f.queue) // the client connects with its first request
-	return &fastQueueConnection{client: c, plain: plain, queue: f.queue}, err
+	_, err = c.Queue(ctx, f.queues[0]) // the client connects with its first request
+	return &fastQueueConnection{client: c, plain: plain, shape: s, queues: f.queues, served: shareOf(f.queues, number, s.clients)}, err
+}
+
+// shareOf returns the queues that one of several clients works on. Each client gets at least one
+// queue, and each queue at least one client.
+func shareOf(queues []string, number, clients int) (share []string) {
+	for i := number % len(queues); i < len(queues); i += clients {
+		share = append(share, queues[i])
+	}
+	return share
 }
 
 // buildFastQueue builds FastQueue and returns its version.

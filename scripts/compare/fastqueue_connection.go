@@ -3,6 +3,10 @@ package main
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
+	"strconv"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -11,18 +15,38 @@ import (
 type fastQueueConnection struct {
 	client *client.Client
 	plain  *client.Client // never opens a stream
-	queue  string
+	shape  shape
+	queues []string // all queues of the shape
+	served []string // the queues of this client's workers
+}
+
+// queue returns the queue for the next send.
+func (c *fastQueueConnection) queue() string { return c.queues[rand.N(len(c.queues))] }
+
+// message returns a new message of the shape.
+func (c *fastQueueConnection) message() client.Message {
+	m := client.Message{Body: randomBody(bodyText, c.shape.bodyBytes())}
+	if c.shape.groups > 0 {
+		m.Group = "customer-" + strconv.Itoa(rand.N(c.shape.groups))
+	}
+	if c.shape.priorities > 0 {
+		m.Priority = rand.N(c.shape.priorities)
+	}
+	if c.shape.keys {
+		m.Key = "order-" + strconv.FormatUint(rand.Uint64(), 16)
+	}
+	return m
 }
 
 func (c *fastQueueConnection) send(ctx context.Context) error {
-	_, err := c.client.Send(ctx, c.queue, client.Message{Body: randomBody(bodyText)})
+	_, err := c.client.Send(ctx, c.queue(), c.message())
 	return err
 }
 
 // sendRequest sends one message with an HTTP request and an idempotency key.
 func sendRequest(c connection, ctx context.Context) error {
 	ours := c.(*fastQueueConnection)
-	_, err := ours.plain.Send(ctx, ours.queue, client.Message{Body: randomBody(bodyText)})
+	_, err := ours.plain.Send(ctx, ours.queue(), ours.message())
 	return err
 }
 
@@ -31,21 +55,28 @@ func (c *fastQueueConnection) sendTen(ctx context.Context) error { return c.send
 func (c *fastQueueConnection) sendBatch(ctx context.Context, n int) error {
 	messages := make([]client.Message, n)
 	for i := range messages {
-		messages[i].Body = randomBody(bodyText)
+		messages[i] = c.message()
 	}
-	results, err := c.client.SendBatch(ctx, c.queue, messages)
+	results, err := c.client.SendBatch(ctx, c.queue(), messages)
 	for _, r := range results {
 		err = errors.Join(err, r.Err)
 	}
 	return err
 }
 
+// work runs one worker for each served queue.
 func (c *fastQueueConnection) work(ctx context.Context, n int, finished func(error)) error {
 	o := client.WorkerOptions{Concurrency: n, OnError: finished}
-	return c.client.Work(ctx, c.queue, o, func(context.Context, client.Delivery) error {
-		finished(nil)
-		return nil
-	})
+	workers, ctx := errgroup.WithContext(ctx)
+	for _, queue := range c.served {
+		workers.Go(func() error {
+			return c.client.Work(ctx, queue, o, func(context.Context, client.Delivery) error {
+				finished(nil)
+				return nil
+			})
+		})
+	}
+	return workers.Wait()
 }
 
 func (c *fastQueueConnection) close() {

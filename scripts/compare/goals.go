@@ -11,33 +11,33 @@ type goal struct {
 }
 
 func goals() []goal {
-	all := []goal{
-		rateGoal("jobs, 512 at a time", jobs512, natsAlways, 2.5),
-		rateGoal("single sends, 256 clients", sends256, natsAlways, 1.1),
-		rateGoal("sends, 1,600 callers", sends1600, natsAlways, 1.4),
-		{text: "sends by HTTP, 256 clients / base", limit: 1.25, value: rateOfBase(requests256)},
+	return []goal{
+		rateGoal("jobs, 512 at a time", jobs512, natsAlways, 3.5),
+		rateGoal("jobs, 512 at a time", jobs512, natsDefault, 1.5),
+		rateGoal("sends, 1,600 callers", sends1600, natsAlways, 2),
+		rateGoal("sends, 1,600 callers", sends1600, natsDefault, 1.25),
+		rateGoal("sends, 256 clients", sends256, natsAlways, 1.5),
+		rateGoal("sends, 256 clients", sends256, natsDefault, 1),
+		{text: "send p50, 1 caller / " + natsAlways, limit: 1, atMost: true, value: oneCallerRatio},
+		rateGoal("jobs of 16 KiB", jobsLarge, natsAlways, 1.5),
+		{text: "jobs with 10,000,000 ready messages, time / with none", limit: 1.2, atMost: true, value: waitingCost(true)},
+		{text: "the same right after the messages were sent", limit: 1.2, atMost: true, value: waitingCost(false)},
+		{text: "jobs with 10,000,000 ready messages, p99 / with none", limit: 2, atMost: true, value: waitingP99(true)},
+		{text: "the same right after the messages were sent", limit: 2, atMost: true, value: waitingP99(false)},
+		{text: "RssAnon with 10,000,000 ready messages, MB", limit: 300, atMost: true, value: waitingMemory},
+		{text: "restart with 10,000,000 ready messages, s", limit: 3, atMost: true, value: waitingRestart},
+		{text: "jobs in 100 queues / in one", limit: 2.0 / 3, value: queuesRatio},
+		{text: "jobs with groups / base", limit: 1, value: rateOfBase(jobsGroups)},
+		{text: "jobs with priorities / base", limit: 1, value: rateOfBase(jobsPriorities)},
+		{text: "jobs with keys / base", limit: 1, value: rateOfBase(jobsKeys)},
 		{text: "send p50, 1 caller / base", limit: 1, atMost: true, value: timeOfBase(sendsOne)},
 		{text: "job p50, 1 at a time / base", limit: 1, atMost: true, value: timeOfBase(jobsOne)},
-		{text: "sends spread over the nodes / to the leader alone", limit: 0.9, value: spreadRatio},
-		{text: "burst of 1,000 sends after a pause, p99 / p50", limit: 3, atMost: true, value: burstRatio},
-		{text: "jobs with 10,000,000 ready messages, time / with none", limit: 1.25, atMost: true, value: waitingCost(true)},
-		{text: "the same right after the messages were sent", limit: 1.25, atMost: true, value: waitingCost(false)},
-		{text: "RssAnon with 10,000,000 ready messages, MB", limit: 512, atMost: true, value: waitingMemory},
-		{text: "restart with 10,000,000 ready messages, s", limit: 5, atMost: true, value: waitingRestart},
 	}
-	for _, l := range layers() {
-		all = append(all, layerGoal(l))
-	}
-	return all
 }
 
-// layerGoal limits the CPU time that a layer uses for a send.
-func layerGoal(l layer) goal {
-	return goal{text: "µs of CPU time for a send: " + l.name, limit: float64(l.goal.Microseconds()), atMost: true,
-		value: func(r *results, ours string) (float64, bool) {
-			b, measured := r.budgets[ours]
-			return float64(b[l.name].Microseconds()), measured
-		}}
+// goalShapes returns the names of the shapes that the goals need.
+func goalShapes() []string {
+	return []string{jobs512, sends1600, sends256, sendsOne, jobsOne, jobsLarge, jobsQueues, jobsGroups, jobsPriorities, jobsKeys}
 }
 
 // rateGoal compares the message rate of FastQueue with another system.
@@ -57,24 +57,26 @@ func rateOfBase(shape string) func(*results, string) (float64, bool) {
 	return func(r *results, ours string) (float64, bool) { return r.rateRatio(shape, ours, ours+baseSuffix) }
 }
 
+// timeRatio returns the median time of a call in one system divided by that in another.
+func (r *results) timeRatio(shape, ours, peer string) (float64, bool) {
+	a, ok := r.figure(shape, ours)
+	b, measured := r.figure(shape, peer)
+	return ratio(float64(a.P50), float64(b.P50), ok && measured)
+}
+
 // timeOfBase compares the median time of a call with that of another commit of FastQueue.
 func timeOfBase(shape string) func(*results, string) (float64, bool) {
-	return func(r *results, ours string) (float64, bool) {
-		a, ok := r.figure(shape, ours)
-		b, measured := r.figure(shape, ours+baseSuffix)
-		return ratio(float64(a.P50), float64(b.P50), ok && measured)
-	}
+	return func(r *results, ours string) (float64, bool) { return r.timeRatio(shape, ours, ours+baseSuffix) }
 }
 
-func spreadRatio(r *results, ours string) (float64, bool) {
-	spread, ok := r.figure(sends256, ours)
-	leader, measured := r.figure(leader256, ours)
-	return ratio(spread.Rate, leader.Rate, ok && measured)
+func oneCallerRatio(r *results, ours string) (float64, bool) {
+	return r.timeRatio(sendsOne, ours, natsAlways)
 }
 
-func burstRatio(r *results, ours string) (float64, bool) {
-	f, ok := r.figure(burst1000, ours)
-	return ratio(float64(f.P99), float64(f.P50), ok)
+func queuesRatio(r *results, ours string) (float64, bool) {
+	many, ok := r.figure(jobsQueues, ours)
+	one, measured := r.figure(jobs512, ours)
+	return ratio(many.Rate, one.Rate, ok && measured)
 }
 
 func waitingCost(rested bool) func(*results, string) (float64, bool) {
@@ -85,9 +87,19 @@ func waitingCost(rested bool) func(*results, string) (float64, bool) {
 	}
 }
 
+func waitingP99(rested bool) func(*results, string) (float64, bool) {
+	return func(r *results, ours string) (float64, bool) {
+		empty, ok := r.behind(ours, 0, false)
+		full, measured := r.behind(ours, tenMillion, rested)
+		return ratio(float64(full.P99), float64(empty.P99), ok && measured)
+	}
+}
+
+// waitingMemory returns the highest value during the sends and both measurements of jobs.
 func waitingMemory(r *results, ours string) (float64, bool) {
+	first, _ := r.behind(ours, tenMillion, false)
 	w, ok := r.behind(ours, tenMillion, true)
-	return float64(max(w.filling, w.Anonymous)) / 1e6, ok
+	return float64(max(w.filling, first.Anonymous, w.Anonymous)) / 1e6, ok
 }
 
 func waitingRestart(r *results, ours string) (float64, bool) {
@@ -131,7 +143,7 @@ func (g goal) judge(value float64) string {
 // want describes the goal.
 func (g goal) want() string {
 	if g.atMost {
-		return fmt.Sprintf("at most %g", g.limit)
+		return fmt.Sprintf("at most %.3g", g.limit)
 	}
-	return fmt.Sprintf("at least %g", g.limit)
+	return fmt.Sprintf("at least %.3g", g.limit)
 }

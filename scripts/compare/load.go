@@ -74,7 +74,7 @@ func (l *load) connect(ctx context.Context) ([]connection, error) {
 			node = l.leader
 		}
 		g.Go(func() (err error) {
-			connections[i], err = l.system.connect(ctx, node)
+			connections[i], err = l.system.connect(ctx, node, l.shape, i)
 			return err
 		})
 	}

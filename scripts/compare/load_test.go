@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,9 +18,9 @@ type fakeSystem struct {
 	broken   error // result of all workers
 }
 
-func (s *fakeSystem) connect(context.Context, int) (connection, error) { return s, nil }
-func (s *fakeSystem) sendTen(context.Context) error                    { return errTest }
-func (s *fakeSystem) close()                                           {}
+func (s *fakeSystem) connect(context.Context, int, shape, int) (connection, error) { return s, nil }
+func (s *fakeSystem) sendTen(context.Context) error                                { return errTest }
+func (s *fakeSystem) close()                                                       {}
 
 func (s *fakeSystem) send(context.Context) error {
 	s.messages <- struct{}{}
@@ -65,4 +66,16 @@ func TestAFailedWorkerEndsTheLoad(t *testing.T) {
 			t.Errorf("error %v, want %v", err, errTest)
 		}
 	})
+}
+
+func TestEachQueueAndEachClientGetsAWorker(t *testing.T) {
+	for queues, want := range map[string]string{"a": "a a a", "abcdefg": "adg be cf"} {
+		var shares []string
+		for number := range 3 {
+			shares = append(shares, strings.Join(shareOf(strings.Split(queues, ""), number, 3), ""))
+		}
+		if got := strings.Join(shares, " "); got != want {
+			t.Errorf("three clients serve %q, want %q", got, want)
+		}
+	}
 }

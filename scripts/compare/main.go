@@ -57,6 +57,9 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (err error
 	if measured == nil && o.rounds > 0 {
 		measured = r.measureBudget(ctx, o, work, progress)
 	}
+	if measured == nil && o.profiles != "" {
+		measured = r.profileShapes(ctx, o, work, progress)
+	}
 	if measured == nil {
 		measured = r.measureWaiting(ctx, o, work, progress)
 	}

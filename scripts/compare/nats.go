@@ -147,7 +147,7 @@ func natsInfo(ctx context.Context, monitor string) (info natsServerInfo, err err
 	return info, json.NewDecoder(answer.Body).Decode(&info)
 }
 
-func (n *natsCluster) newQueue(ctx context.Context) (leader int, err error) {
+func (n *natsCluster) newQueue(ctx context.Context, _ shape) (leader int, err error) {
 	js, err := jetstream.New(n.control)
 	if err != nil {
 		return 0, err
@@ -208,13 +208,13 @@ func natsComplete(c *jetstream.ClusterInfo) error {
 	return nil
 }
 
-func (n *natsCluster) connect(_ context.Context, node int) (connection, error) {
+func (n *natsCluster) connect(_ context.Context, node int, s shape, _ int) (connection, error) {
 	conn, err := nats.Connect(n.addresses[node])
 	if err != nil {
 		return nil, err
 	}
 	js, err := jetstream.New(conn)
-	return &natsConnection{conn: conn, js: js, stream: n.stream()}, err
+	return &natsConnection{conn: conn, js: js, stream: n.stream(), bodyBytes: s.bodyBytes()}, err
 }
 
 // buildNATS builds the server and returns its version.

@@ -9,9 +9,10 @@ import (
 
 // natsConnection uses the jetstream package of nats.go.
 type natsConnection struct {
-	conn   *nats.Conn
-	js     jetstream.JetStream
-	stream string // also the subject
+	conn      *nats.Conn
+	js        jetstream.JetStream
+	stream    string // also the subject
+	bodyBytes int
 }
 
 func (c *natsConnection) send(ctx context.Context) error    { return c.publish(ctx, 1) }
@@ -23,7 +24,7 @@ func (c *natsConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]jetstream.PubAckFuture
 	for i := range n {
 		var err error
-		if sent[i], err = c.js.PublishAsync(c.stream, randomBody(bodyData)); err != nil {
+		if sent[i], err = c.js.PublishAsync(c.stream, randomBody(bodyData, c.bodyBytes)); err != nil {
 			return err
 		}
 	}

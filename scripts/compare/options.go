@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +19,9 @@ type options struct {
 	systems  []string
 	shapes   []string
 	waiting  []int
+	singles  bool   // fill the queue with single sends
+	groups   int    // of the messages that wait
+	profiles string // directory, or empty
 	write    bool
 	json     bool
 	dir      string
@@ -39,11 +44,14 @@ func parseOptions(args []string) (*options, error) {
 	var o options
 	var systems, chosen, waiting string
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
-	f.IntVar(&o.rounds, "rounds", 5, "number of rounds; 0 measures only --waiting")
+	f.IntVar(&o.rounds, "rounds", 5, "number of rounds; 0 runs only --waiting and --profiles")
 	f.DurationVar(&o.duration, "duration", 8*time.Second, "duration of each measurement, without its warm-up")
 	f.StringVar(&systems, "systems", strings.Join([]string{fastQueueWAL, natsAlways, natsDefault, rabbitQuorum}, ","), "systems to measure: some of "+strings.Join(systemNames(), ","))
-	f.StringVar(&chosen, "shapes", mainShapes, "loads to measure: all, or some of "+strings.Join(shapeNames(), ","))
+	f.StringVar(&chosen, "shapes", mainShapes, "loads to measure: all, goals, or some of "+strings.Join(shapeNames(), ","))
 	f.StringVar(&waiting, "waiting", "", "also measure jobs of FastQueue with this many ready messages, for example 1000000,10000000; needs tens of GB of disk space")
+	f.BoolVar(&o.singles, "waiting-singles", false, "send the messages of --waiting one by one from 1,600 callers, and not in batches")
+	f.IntVar(&o.groups, "waiting-groups", 0, "spread the messages and jobs of --waiting over this many groups, for example 1000")
+	f.StringVar(&o.profiles, "profiles", "", "absolute path of a directory for CPU profiles of FastQueue's nodes and client, from an extra run of each of --shapes and --waiting")
 	f.BoolVar(&o.write, "write", false, "write the results to README.md and docs/benchmarks.md")
 	f.BoolVar(&o.json, "json", false, "print the results as JSON")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "directory for the servers' files; must be on a disk")
@@ -53,8 +61,11 @@ func parseOptions(args []string) (*options, error) {
 		return nil, err
 	}
 	o.systems, o.shapes = list(systems), list(chosen)
-	if chosen == "all" {
+	switch chosen {
+	case "all":
 		o.shapes = shapeNames()
+	case "goals":
+		o.shapes = goalShapes()
 	}
 	for _, n := range list(waiting) {
 		messages, err := strconv.Atoi(n)
@@ -70,8 +81,14 @@ func (o *options) validate(rest []string) error {
 	switch {
 	case len(rest) > 0:
 		return fmt.Errorf("unknown argument %q", rest[0])
-	case o.rounds < 0 || o.rounds == 0 && len(o.waiting) == 0:
-		return fmt.Errorf("--rounds %d: want at least 1, or 0 with --waiting", o.rounds)
+	case o.rounds < 0 || o.rounds == 0 && len(o.waiting) == 0 && o.profiles == "":
+		return fmt.Errorf("--rounds %d: want at least 1, or 0 with --waiting or --profiles", o.rounds)
+	case o.groups < 0:
+		return fmt.Errorf("--waiting-groups %d: want 0 or more", o.groups)
+	case (o.singles || o.groups > 0) && len(o.waiting) == 0:
+		return errors.New("--waiting-singles and --waiting-groups need --waiting")
+	case o.profiles != "" && !filepath.IsAbs(o.profiles): // run.sh changes the directory
+		return fmt.Errorf("--profiles %s: want an absolute path", o.profiles)
 	case o.duration <= 0:
 		return fmt.Errorf("--duration %s: want more than 0", o.duration)
 	}

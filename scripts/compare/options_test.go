@@ -8,6 +8,7 @@ import (
 func TestOptionsRefuseWhatDoesNotExist(t *testing.T) {
 	for _, args := range [][]string{
 		{"--systems", "kafka"}, {"--shapes", "sends-2"}, {"--rounds", "0"}, {"--duration", "0s"}, {"--waiting", "10,5"}, {"--waiting", "x"}, {"rest"},
+		{"--waiting-singles"}, {"--waiting", "10", "--waiting-groups", "-1"}, {"--profiles", "here"},
 	} {
 		if o, err := parseOptions(args); err == nil {
 			t.Errorf("%q was accepted: %+v", args, o)

@@ -118,7 +118,7 @@ func (r *rabbitMQ) ctl(ctx context.Context, args ...string) (string, error) {
 	return printed(c)
 }
 
-func (r *rabbitMQ) newQueue(ctx context.Context) (leader int, err error) {
+func (r *rabbitMQ) newQueue(ctx context.Context, _ shape) (leader int, err error) {
 	ch, err := r.control.Channel()
 	if err != nil {
 		return 0, fmt.Errorf("RabbitMQ: open channel: %w", err)
@@ -168,12 +168,12 @@ func rabbitLeader(text string) (int, error) {
 	return 0, fmt.Errorf("the queue has no leader: %s", text)
 }
 
-func (r *rabbitMQ) connect(_ context.Context, node int) (connection, error) {
+func (r *rabbitMQ) connect(_ context.Context, node int, s shape, _ int) (connection, error) {
 	conn, err := r.dial(node)
 	if err != nil {
 		return nil, err
 	}
-	return newRabbitConnection(conn, r.queue())
+	return newRabbitConnection(conn, r.queue(), s.bodyBytes())
 }
 
 // findRabbitMQ returns the directory of the installed server, and its version.

@@ -14,12 +14,13 @@ const rabbitPrefetch = 300
 
 // rabbitConnection uses amqp091-go with publisher confirms.
 type rabbitConnection struct {
-	conn    *amqp.Connection
-	channel *amqp.Channel
-	queue   string
+	conn      *amqp.Connection
+	channel   *amqp.Channel
+	queue     string
+	bodyBytes int
 }
 
-func newRabbitConnection(conn *amqp.Connection, queue string) (*rabbitConnection, error) {
+func newRabbitConnection(conn *amqp.Connection, queue string, bodyBytes int) (*rabbitConnection, error) {
 	channel, err := conn.Channel()
 	if err == nil {
 		err = channel.Confirm(false)
@@ -27,7 +28,7 @@ func newRabbitConnection(conn *amqp.Connection, queue string) (*rabbitConnection
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return &rabbitConnection{conn: conn, channel: channel, queue: queue}, nil
+	return &rabbitConnection{conn: conn, channel: channel, queue: queue, bodyBytes: bodyBytes}, nil
 }
 
 func (c *rabbitConnection) send(ctx context.Context) error    { return c.publish(ctx, 1) }
@@ -37,7 +38,7 @@ func (c *rabbitConnection) sendTen(ctx context.Context) error { return c.publish
 func (c *rabbitConnection) publish(ctx context.Context, n int) error {
 	var sent [ten]*amqp.DeferredConfirmation
 	for i := range n {
-		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: randomBody(bodyData)}
+		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: randomBody(bodyData, c.bodyBytes)}
 		var err error
 		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue, false, false, message); err != nil {
 			return err

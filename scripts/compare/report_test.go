@@ -20,7 +20,7 @@ func sample() *results {
 			natsAlways:                {sends1600: {{Rate: 10000}}},
 		},
 		waiting: map[string][]waitingFigure{fastQueueWAL: {
-			{figure: figure{Rate: 1500}}, {figure: figure{Rate: 500}, waiting: tenMillion, filling: 3e8},
+			{figure: figure{Rate: 1500, P99: time.Second}}, {figure: figure{Rate: 500, P99: 5 * time.Second}, waiting: tenMillion, filling: 3e8},
 			{figure: figure{Rate: 1000, Anonymous: 2e8}, waiting: tenMillion, rested: 30 * time.Second, filling: 3e8, restart: 2 * time.Second},
 		}},
 		budgets: map[string]budget{fastQueueWAL: {"HTTP": 75 * time.Microsecond}},
@@ -33,12 +33,12 @@ func TestTheReportJudgesTheGoals(t *testing.T) {
 	r.figures[fastQueueWAL][sends256], r.figures[natsAlways][sends256] = []figure{{Rate: 11000}}, []figure{{Rate: 20000}}
 	text := report(r, circumstances{options: &options{rounds: 3, duration: time.Second}})
 	for _, want := range []string{
-		"1.40, met", "at least 1.4", // 14,000 / 10,000
-		"0.55, **missed**: 50 % of the goal", // 11,000 / 20,000
+		"1.40, **missed**: 70 % of the goal", "at least 1.5", // 14,000 / 10,000
+		"0.55, **missed**: 37 % of the goal", // 11,000 / 20,000
 		"2.00, **missed** by 100 %",          // p50 of one caller, compared with the base
-		"1.50, **missed** by 20 %",           // time of a job with ten million ready messages
-		"3.00, **missed** by 140 %",          // the same right after they were sent
-		"75.00, **missed** by 50 %",          // CPU time of HTTP
+		"1.50, **missed** by 25 %",           // time of a job with ten million ready messages
+		"3.00, **missed** by 150 %",          // the same right after they were sent
+		"5.00, **missed** by 150 %",          // their p99
 		"300.00, met",                        // MB while they were sent
 		"2.00 ms / 9.00 ms", "12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
 	} {

@@ -64,7 +64,7 @@ func (r *results) add(system, shape string, f figure) {
 
 // measureOnce measures one shape with a new queue.
 func (r *results) measureOnce(ctx context.Context, o *options, c contender, s shape, when string, progress io.Writer) (figure, error) {
-	leader, err := c.system.newQueue(ctx)
+	leader, err := c.system.newQueue(ctx, s)
 	if err != nil {
 		return figure{}, err
 	}

@@ -15,19 +15,36 @@ type shape struct {
 	oursOnly   bool // only FastQueue is measured
 	leaderOnly bool // all connections use the node that leads the queue
 	burst      bool // all callers send one message at the same time after each pause
+	large      bool // bodies have 16 KiB
+
+	// Only FastQueue has these.
+	queues     int  // each message goes to a random one of this many queues; 0 means 1
+	groups     int  // each message has a random one of this many groups
+	priorities int  // each message has a random one of this many priorities
+	keys       bool // each message has its own key
 }
 
-// Names of shapes that goals use.
+func (s shape) bodyBytes() int {
+	if s.large {
+		return largeBody
+	}
+	return smallBody
+}
+
+// Names of shapes that other code uses.
 const (
-	sendsOne    = "sends-1"
-	sends256    = "sends-256"
-	sends1600   = "sends-1600"
-	requests256 = "requests-256"
-	leader256   = "leader-256"
-	jobsOne     = "jobs-1"
-	jobs512     = "jobs-512"
-	burst1000   = "burst-1000"
-	mainShapes  = sends1600 + "," + jobs512 + "," + sendsOne + "," + sends256 + "," + requests256
+	sendsOne       = "sends-1"
+	sends256       = "sends-256"
+	sends1600      = "sends-1600"
+	requests256    = "requests-256"
+	jobsOne        = "jobs-1"
+	jobs512        = "jobs-512"
+	jobsLarge      = "jobs-16k"
+	jobsQueues     = "jobs-queues"
+	jobsGroups     = "jobs-groups"
+	jobsPriorities = "jobs-priorities"
+	jobsKeys       = "jobs-keys"
+	mainShapes     = sends1600 + "," + jobs512 + "," + sendsOne + "," + sends256 + "," + requests256
 )
 
 // shapes returns all shapes in the order of the measurement.
@@ -35,15 +52,20 @@ func shapes() []shape {
 	return []shape{
 		{name: sends1600, title: "sends, 1,600 callers in 16 clients", clients: 16, callers: 100, messages: 1, call: connection.send},
 		jobsOf512(),
+		{name: jobsLarge, title: "jobs of 16 KiB, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, large: true},
 		{name: sendsOne, title: "sends, 1 caller", clients: 1, callers: 1, messages: 1, call: connection.send},
 		{name: jobsOne, title: "jobs, 1 at a time", clients: 1, callers: 1, messages: 1, call: connection.send, jobs: true},
 		{name: "sends-64", title: "sends, 64 clients", clients: 64, callers: 1, messages: 1, call: connection.send},
 		{name: sends256, title: "sends, 256 clients", clients: 256, callers: 1, messages: 1, call: connection.send},
 		{name: requests256, title: "sends by HTTP, 256 clients", clients: 256, callers: 1, messages: 1, call: sendRequest, oursOnly: true},
-		{name: leader256, title: "sends, 256 clients of the leader", clients: 256, callers: 1, messages: 1, call: connection.send, oursOnly: true, leaderOnly: true},
+		{name: "leader-256", title: "sends, 256 clients of the leader", clients: 256, callers: 1, messages: 1, call: connection.send, oursOnly: true, leaderOnly: true},
 		{name: "sends-1024", title: "sends, 1,024 clients", clients: 1024, callers: 1, messages: 1, call: connection.send},
 		{name: "tens-16", title: "sends in tens, 16 clients", clients: 16, callers: 1, messages: ten, call: connection.sendTen},
-		{name: burst1000, title: "bursts of 1,000 sends after a pause", clients: 1000, callers: 1, messages: 1, call: connection.send, oursOnly: true, burst: true},
+		{name: "burst-1000", title: "bursts of 1,000 sends after a pause", clients: 1000, callers: 1, messages: 1, call: connection.send, oursOnly: true, burst: true},
+		{name: jobsQueues, title: "jobs in 100 queues, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, queues: 100},
+		{name: jobsGroups, title: "jobs in 1,000 groups, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, groups: 1000},
+		{name: jobsPriorities, title: "jobs with 3 priorities, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, priorities: 3},
+		{name: jobsKeys, title: "jobs with keys, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true},
 	}
 }
 

@@ -17,10 +17,11 @@ type system interface {
 	// processes returns the processes of the three nodes.
 	processes() []*process
 	// newQueue replaces the queue by an empty one with three replicas, and returns the node that
-	// leads it.
-	newQueue(ctx context.Context) (leader int, err error)
-	// connect opens a connection to a node with the system's own client library.
-	connect(ctx context.Context, node int) (connection, error)
+	// leads it. Only FastQueue can create several queues for a shape.
+	newQueue(ctx context.Context, s shape) (leader int, err error)
+	// connect opens a connection to a node with the system's own client library. number is its
+	// position among the clients of the shape, from 0.
+	connect(ctx context.Context, node int, s shape, number int) (connection, error)
 }
 
 // connection is a client of a system. Many goroutines can use it at the same time.

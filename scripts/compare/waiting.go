@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	fillers = 6 // concurrent requests that fill the queue
+	fillers       = 6    // concurrent batches that fill the queue
+	singleFillers = 1600 // concurrent sends that fill it with --waiting-singles
 
 	restLimit  = 3 * time.Minute // maximum time for background work after the messages were sent
 	restWindow = 5 * time.Second // interval in which idle servers use less than a fifth of a CPU
@@ -48,7 +49,9 @@ func (r *results) measureWaiting(ctx context.Context, o *options, work string, p
 
 func (r *results) measureBehind(ctx context.Context, o *options, c contender, progress io.Writer) error {
 	f := c.system.(*fastQueue)
-	leader, err := f.newQueue(ctx)
+	s := jobsOf512()
+	s.groups = o.groups
+	leader, err := f.newQueue(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -56,7 +59,7 @@ func (r *results) measureBehind(ctx context.Context, o *options, c contender, pr
 	for _, n := range append([]int{0}, o.waiting...) {
 		w := waitingFigure{waiting: n}
 		jobs := func() error {
-			l := &load{system: c.system, disk: r.disk, leader: leader, shape: jobsOf512(), warmUp: o.warmUp(), duration: o.duration}
+			l := &load{system: c.system, disk: r.disk, leader: leader, shape: s, warmUp: o.warmUp(), duration: o.duration}
 			if w.figure, err = l.measure(ctx); err != nil {
 				return err
 			}
@@ -66,7 +69,7 @@ func (r *results) measureBehind(ctx context.Context, o *options, c contender, pr
 		}
 		if n > there {
 			began := time.Now()
-			if w.filling, err = f.fill(ctx, n-there); err != nil {
+			if w.filling, err = f.fill(ctx, s, n-there, o.singles); err != nil {
 				return fmt.Errorf("fill: %w", err)
 			}
 			fmt.Fprintf(progress, "%s: %d messages sent in %.0f s\n", c.title, n, time.Since(began).Seconds())
@@ -87,30 +90,51 @@ func (r *results) measureBehind(ctx context.Context, o *options, c contender, pr
 				return fmt.Errorf("restart: %w", err)
 			}
 			r.waiting[c.name][len(r.waiting[c.name])-1].restart = time.Since(began)
+			if o.profiles != "" {
+				if err := r.profileWaiting(ctx, o, c, s, n, progress); err != nil {
+					return err
+				}
+			}
+			if leader, err = f.leader(ctx); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
 // fill sends n messages as fast as possible. It returns the highest RssAnon of the nodes.
-func (f *fastQueue) fill(ctx context.Context, n int) (peak int64, err error) {
+func (f *fastQueue) fill(ctx context.Context, of shape, n int, singles bool) (peak int64, err error) {
 	m, err := newMeter(f.running)
 	if err != nil {
 		return 0, err
 	}
-	c := &fastQueueConnection{client: f.admin, queue: f.queue}
+	leader, err := f.leader(ctx)
+	if err != nil {
+		return 0, err
+	}
+	connections, err := (&load{system: f, leader: leader, shape: of}).connect(ctx)
+	defer closeAll(connections)
+	if err != nil {
+		return 0, err
+	}
+	callers, batch := fillers, client.MaxBatch
+	if singles {
+		callers, batch = singleFillers, 1
+	}
 	var sending errgroup.Group
 	var taken atomic.Int64
 	var failed error
 	s, err := m.observe(func() {
-		for range fillers {
+		for i := range callers {
+			c := connections[i%len(connections)].(*fastQueueConnection)
 			sending.Go(func() error {
 				for {
-					left := n - int(taken.Add(client.MaxBatch)-client.MaxBatch)
+					left := n - int(taken.Add(int64(batch))) + batch
 					if left <= 0 {
 						return nil
 					}
-					if err := c.sendBatch(ctx, min(left, client.MaxBatch)); err != nil {
+					if err := c.sendSome(ctx, min(left, batch)); err != nil {
 						return err // the queue must contain exactly n messages
 					}
 				}
@@ -119,6 +143,14 @@ func (f *fastQueue) fill(ctx context.Context, n int) (peak int64, err error) {
 		failed = sending.Wait()
 	})
 	return s.anonymous, errors.Join(err, failed)
+}
+
+// sendSome sends a single message, or a batch if n is more than 1.
+func (c *fastQueueConnection) sendSome(ctx context.Context, n int) error {
+	if n == 1 {
+		return c.send(ctx)
+	}
+	return c.sendBatch(ctx, n)
 }
 
 // rest waits until the servers are idle and returns how long that took.
