@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import socket
 import time
 import weakref
@@ -17,6 +18,8 @@ from ._settings import Address, Settings
 _MAX_IDLE = 64  # connections to one node
 _IDLE_SECONDS = 30  # a NAT forgets connections without a word, and so does a function that was frozen
 _READ_BYTES = 65536
+_TARGET = re.compile("[!-~]+")
+_ANY_REQUEST = h11.Request(method="POST", target="/", headers=[("Host", "node")])  # h11 expects a response only after a request
 
 
 class Request(NamedTuple):
@@ -35,21 +38,29 @@ class Response(NamedTuple):
 
 
 class _Exchange:
-    """The bytes of one request and its response."""
+    """The bytes of one request and its response. h11 would double the CPU time of a call, so it reads only unusual responses."""
 
     def __init__(self, request: Request) -> None:
         self._address = address = request.address
-        self._protocol = h11.Connection(h11.CLIENT)
+        self._protocol: h11.Connection | None = None
         self._head: h11.Response | None = None
         self._body = bytearray()
-        headers = [("Host", address.authority), ("Content-Length", str(len(request.body))), *request.headers]
-        head = h11.Request(method=request.method, target=address.path + request.path, headers=headers)
-        self.bytes = b"".join(self._protocol.send(event) or b"" for event in (head, h11.Data(request.body), h11.EndOfMessage()))
+        target = address.path + request.path
+        if not _TARGET.fullmatch(target):
+            raise invalid(f"{target!r} is not the path of a URL. Check FASTQUEUE_URL.")
+        lines = "".join([f"{name}: {value}\r\n" for name, value in request.headers])  # Settings has checked the key
+        head = f"{request.method} {target} HTTP/1.1\r\nHost: {address.authority}\r\nContent-Length: {len(request.body)}\r\n{lines}\r\n"
+        self.bytes = head.encode() + request.body
 
     def feed(self, data: bytes) -> Response | None:
         """Returns the response when it is complete. No data means the end of the connection."""
         if not data and self._head is None:
             raise ConnectionError("the connection was closed")
+        if self._protocol is None:
+            if response := _usual_response(data):
+                return response
+            self._protocol = h11.Connection(h11.CLIENT)
+            self._protocol.send(_ANY_REQUEST)
         self._protocol.receive_data(data)
         try:
             while (event := self._protocol.next_event()) is not h11.NEED_DATA:
@@ -67,7 +78,15 @@ class _Exchange:
         return None
 
     def keeps_connection(self) -> bool:
-        return self._protocol.their_state is h11.DONE
+        return self._protocol is None or self._protocol.their_state is h11.DONE
+
+
+def _usual_response(data: bytes) -> Response | None:
+    """Reads a success that has arrived in one piece, states its length and leaves the connection open."""
+    head, end, body = data.partition(b"\r\n\r\n")
+    head = head.lower() + b"\r\n"
+    is_plain = end and head.startswith(b"http/1.1 200 ") and b"close" not in head and b"transfer-encoding" not in head
+    return Response(200, None, body) if is_plain and b"\r\ncontent-length: %d\r\n" % len(body) in head else None
 
 
 def _close_all(idle: dict[Address, deque[tuple[socket.socket, float]]]) -> None:
