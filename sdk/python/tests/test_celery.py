@@ -7,6 +7,8 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -90,6 +92,43 @@ def test_countdown_waits_on_the_server(app, node):
         later.get(0.05)
 
 
+def test_eta_without_a_time_zone_is_utc(node):
+    eta = datetime.now(UTC).replace(tzinfo=None) + timedelta(hours=1)
+    with pytest.MonkeyPatch.context() as patch, make("zone") as app:
+        patch.setenv("TZ", "WEST+8")
+        time.tzset()
+        app.tasks["now"].apply_async(eta=eta)
+    time.tzset()
+    (message,) = action(node, "zone.celery", Action="PeekMessage", Filter={"State": "delayed"})["Messages"]
+    assert abs(datetime.fromisoformat(message["Until"]) - eta.replace(tzinfo=UTC)) < timedelta(minutes=10)
+
+
+def test_threads_share_the_backend(app):
+    with ThreadPoolExecutor() as threads:
+        assert threads.submit(lambda: app.backend).result() is app.backend
+
+
+def test_consumer_without_room_gets_a_turn_to_acknowledge(node):
+    with make("full") as app, app.connection_for_read() as connection:
+        app.tasks["now"].delay()
+        received = []
+        with app.amqp.TaskConsumer(connection, on_message=received.append, prefetch_count=1):
+            for _ in range(2):
+                connection.drain_events(timeout=PATIENCE)
+        assert len(received) == 1
+
+
+def test_task_that_fails_after_its_message_has_returned_gets_no_copy(node):
+    with make("returned") as app:
+        app.tasks["now"].delay()
+        with app.connection_for_read() as connection:
+            received = []
+            with app.amqp.TaskConsumer(connection, on_message=received.append):
+                connection.drain_events(timeout=PATIENCE)
+        received[0].consumer.note_failure(received[0], "ValueError: late", is_expected=False)
+    assert node.client().queue("returned.celery").details()["message_count"] == 1
+
+
 @pytest.mark.parametrize("name", ["read", "read_late"])
 def test_failed_task_is_a_dead_letter_that_can_be_retried(app, node, name, tmp_path):
     result = app.tasks[name].delay(str(tmp_path / "file"))
@@ -105,6 +144,25 @@ def test_failed_task_is_a_dead_letter_that_can_be_retried(app, node, name, tmp_p
     eventually(lambda: app.AsyncResult(result.id).state == "SUCCESS")
     assert app.AsyncResult(result.id).get() == "found"
     assert not dead_letters(node, result.id)
+
+
+def test_dead_letter_that_is_edited_and_sent_again_runs(app, node):
+    result = app.tasks["add"].delay(20, "oops")
+    body = dead_letter(node, result.id)[0]["Body"]
+    node.client().queue("shop.celery", text=True).send(body.replace(r"\"oops\"", "1"))
+    eventually(lambda: app.AsyncResult(result.id).result == 21)
+
+
+def test_dead_letter_in_another_queue_can_be_retried(app, node, tmp_path):
+    api, dead = node.client()._api, node.client().queue("shop.dead").create()
+    api.run(api.request("PATCH", "/v1/queues/shop.celery", {"dead_letter_queue": dead.name}))
+    result = app.tasks["read"].delay(str(tmp_path / "file"))
+    eventually(lambda: dead.details()["message_count"])
+    api.run(api.request("PATCH", "/v1/queues/shop.celery", {"dead_letter_queue": ""}))
+    (tmp_path / "file").write_text("found")
+    (message,) = action(node, dead.name, Action="PeekMessage", Filter={"Text": result.id})["Messages"]
+    action(node, dead.name, Action="ReturnMessage", MessageId=message["MessageId"], Queue="shop.celery")
+    eventually(lambda: app.AsyncResult(result.id).result == "found")
 
 
 def test_other_ends_of_a_task(app, node):

@@ -1,7 +1,7 @@
 """The result backend. Each state is a message in one queue, whose key is the ID of its task.
 
 A final state has the key "task:ID", so the node can wait for it. Others, such as STARTED, have "state:ID". The retention of the queue
-deletes the messages. They are delayed until then, so that the console and alerts do not take them for a backlog.
+deletes the messages. They are delayed until their last second, so that they do not count as ready jobs.
 """
 
 import base64
@@ -29,6 +29,8 @@ from ._envelope import LONGEST_DELAY
 
 Meta = dict[str, Any]
 
+_QUEUE = "celery.results"  # the console and the alerts know this end of a name
+
 
 def _key(kind: str, id: object) -> str:
     if not id:
@@ -46,7 +48,7 @@ class Backend(BaseBackend):
         super().__init__(app=app, url=url, **options)
         own = app.conf.result_backend_transport_options or {}
         self._cluster = _cluster.Cluster((url or "fastqueue://").split(";"), own)
-        self._name = own.get("queue", "celery.results")
+        self.thread_safe = True  # or else each thread and greenlet would connect and check the queue again
         retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0
         self._settings = QueueSettings(deduplication_window=0, retention=retention)
         self._delay: int | None = None  # None: the queue is not checked
@@ -62,7 +64,7 @@ class Backend(BaseBackend):
 
     @property
     def _queue(self) -> Queue[str, str]:
-        return self._cluster.queue(self._name)
+        return self._cluster.queue(_QUEUE)
 
     def _check_queue(self) -> int:
         """Creates the queue before the first write, or makes sure that an existing one loses no results. Returns the delay."""

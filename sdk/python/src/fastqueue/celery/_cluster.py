@@ -1,5 +1,6 @@
 """The cluster that the URL of a broker or backend names."""
 
+import math
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, cast
@@ -68,10 +69,11 @@ def create(queue: Queue[str, str], settings: QueueSettings) -> None:
         raise
 
 
-def details(queue: Queue[str, str], settings: QueueSettings) -> dict[str, Any]:
+def details(queue: Queue[str, str], settings: QueueSettings, deadline: float = math.inf) -> dict[str, Any]:
     """Returns the details of a queue, and creates it if it is missing."""
     try:
-        return queue.details()
+        found: dict[str, Any] = queue._api.run(queue._api.request("GET", f"/v1/queues/{queue.name}", effect="none", deadline=deadline))
+        return found
     except FastQueueError as error:
         if error.code != "queue_not_found":
             raise

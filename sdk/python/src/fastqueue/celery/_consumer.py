@@ -3,8 +3,10 @@
 import asyncio
 import math
 import sys
+import threading
 import weakref
 from collections.abc import Callable
+from concurrent.futures import Future
 from typing import Any
 
 from billiard.exceptions import Terminated, WorkerLostError
@@ -22,6 +24,7 @@ from .._worker import Assignment, Worker
 from . import _cluster, _envelope
 
 _MAX_PREFETCH = 1000  # for Celery's "no limit"
+_COPY_KEY = "failed:"  # marks the copy of a failed task. A body that an operator sends again has no key, so it runs
 
 
 class TaskMessage(Message):
@@ -35,6 +38,8 @@ class TaskMessage(Message):
         self.delivery_info["redelivered"] = lease.job.attempt > 1
         self.reason = f"invalid_payload: {describe(self.errors[0][1])}" if self.errors else None
         """Why the task has failed."""
+        self._is_deleted = False
+        self._lock = threading.Lock()  # in the pool "threads", a task can fail while the main thread acknowledges it
 
     def decode(self) -> Any:
         try:
@@ -43,8 +48,16 @@ class TaskMessage(Message):
             self.reason = f"invalid_payload: {describe(error)}"
             raise
 
+    def fail(self, reason: str) -> bool:
+        """Returns False if it is too late, because the message is deleted."""
+        with self._lock:
+            self.reason = reason
+            return not self._is_deleted
+
     def after_ack(self) -> Outcome:
-        return failure(self.reason, Dead=True) if self.reason else DELETE
+        with self._lock:
+            self._is_deleted = not self.reason
+            return failure(self.reason, Dead=True) if self.reason else DELETE
 
     def after_reject(self, requeue: bool) -> Outcome:
         if requeue:  # it counts as an attempt, so a task that is always rejected slows down
@@ -84,6 +97,23 @@ def _is_handled(request: Any, error: BaseException) -> bool:
     return isinstance(error, Retry | Ignore | Terminated) or (isinstance(error, Reject) and error.requeue)
 
 
+def _start(worker: Worker) -> Future[None]:
+    """With gevent, the stream needs a real thread. Tasks would see the event loop of a greenlet, and Django's ORM would then fail."""
+    monkey = sys.modules.get("gevent.monkey")
+    if not (monkey and monkey.is_module_patched("threading")):
+        return worker._start(None)
+    ended: Future[None] = Future()
+
+    def run() -> None:
+        try:
+            ended.set_result(worker._start(None).result())
+        except BaseException as error:
+            ended.set_exception(error)
+
+    monkey.get_original("_thread", "start_new_thread")(run, ())
+    return ended
+
+
 class Consumer:
     """A worker whose runner is Celery's event loop. `wake_loop` makes that loop call `next_message`."""
 
@@ -98,7 +128,7 @@ class Consumer:
         self._slots: Slots | None = None
         self._worker = Worker()
         self._worker._assignments.append(Assignment(queue, self._attach, False, self._prefetch, visibility, math.inf, math.inf))
-        self.ended = self._worker._start(None)
+        self.ended = _start(self._worker)
         self.ended.add_done_callback(lambda _: wake_loop())
 
     def _attach(self, slots: Slots, loop: asyncio.AbstractEventLoop | None) -> "Consumer":
@@ -137,7 +167,7 @@ class Consumer:
             log.error("Message %s in %s is dead, because it is not from Celery", lease.job.id, self._queue.name)
             self.finish(lease, failure(f"invalid_payload: The message is not from Celery ({type(error).__name__}: {error})", Dead=True))
             return None
-        if reason and (outcome := self._bury(lease, reason)):
+        if reason and (lease.job.key or "").startswith(_COPY_KEY) and (outcome := self._bury(lease, reason)):
             self.finish(lease, outcome)
             return None
         return message
@@ -148,13 +178,11 @@ class Consumer:
 
     def note_failure(self, message: TaskMessage, reason: str, is_expected: bool) -> None:
         """Makes a failed task a dead letter. By default, Celery has deleted its message before the run, so a copy takes its place."""
-        if is_expected or not self._keeps_failed:
-            return
-        if not message.lease.is_over:
-            message.reason = reason
+        if is_expected or not self._keeps_failed or message.fail(reason):
             return
         try:
-            _cluster.send(self._queue, _envelope.to_entry(message.envelope | {"failure": reason}, _envelope.HIGHEST_PRIORITY, None), {})
+            copy = _envelope.to_entry(message.envelope | {"failure": reason}, _envelope.HIGHEST_PRIORITY, None)
+            _cluster.send(self._queue, copy | {"MessageDeduplicationId": _COPY_KEY + message.lease.job.id}, {})
         except FastQueueError as error:
             log.error("The failed task %s will not be among the dead letters: %s", message.headers.get("id"), error)
 

@@ -3,9 +3,9 @@
 import base64
 import time
 from collections.abc import Mapping
-from datetime import datetime
 from typing import Any
 
+from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
 from .._message import entry
@@ -50,5 +50,5 @@ def to_entry(envelope: Mapping[str, Any], priority: int, delay: int | None) -> d
 def delay_of(envelope: Mapping[str, Any]) -> int | None:
     """Returns the whole seconds until the ETA. The worker waits for the rest of a second itself."""
     eta = envelope["headers"].get("eta")
-    seconds = datetime.fromisoformat(eta).timestamp() - time.time() if eta else 0
+    seconds = maybe_make_aware(maybe_iso8601(eta)).timestamp() - time.time() if eta else 0  # as in the worker, no time zone means UTC
     return min(int(seconds), LONGEST_DELAY) if seconds >= 1 else None

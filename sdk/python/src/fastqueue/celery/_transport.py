@@ -19,7 +19,9 @@ from .._outcome import UNUSED, describe, failure
 from . import _cluster, _envelope
 from ._consumer import Consumer, TaskMessage
 
+_CONNECT_SECONDS = 3  # then Celery logs the error, looks for a signal to stop, and tries again
 _CLOSE_SECONDS = 10  # for the last acknowledgements
+_FULL_SECONDS = 0.01
 _MESSAGES_AT_ONCE = 100  # then the event loop gets a turn
 
 
@@ -86,7 +88,7 @@ class Channel(virtual.Channel):
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callable[[TaskMessage], None], consumer_tag: str, **_: Any) -> None:
         own = self._cluster.queue(queue)
-        _cluster.details(own, {})
+        _cluster.details(own, {}, time.monotonic() + _CONNECT_SECONDS)
         visibility = min(max(math.ceil(seconds("lease_time", self._options.get("lease_time", 30))), 2), 43_200)
         self.connection.listen()
         consumer = Consumer(own, self._prefetch, visibility, self._options.get("keep_failed", True), self.connection.wake)
@@ -103,13 +105,17 @@ class Channel(virtual.Channel):
     def message_to_python(self, message: TaskMessage) -> TaskMessage:
         return message
 
+    @property
+    def is_full(self) -> bool:
+        return 0 < self._prefetch <= len(self._held)
+
     def deliver_some(self) -> bool:
         """Gives Celery one message of each queue, while it has room. Returns False if there is nothing more to do."""
         has_tried = False
         for tag, (consumer, callback, no_ack) in list(self._subscribed.items()):
             if consumer.ended.done():
                 consumer.ended.result()
-            if not consumer.is_woken or 0 < self._prefetch <= len(self._held) or tag not in self._subscribed:
+            if not consumer.is_woken or self.is_full or tag not in self._subscribed:
                 continue
             has_tried = True
             self._subscribed[tag] = self._subscribed.pop(tag)  # the other queues come first next time
@@ -226,6 +232,9 @@ class Transport(virtual.Transport):
                     return
                 if (left := deadline - time.monotonic()) <= 0:
                     raise TimeoutError
+                if any(channel.is_full for channel in self.channels):  # with gevent, Celery acknowledges only between two calls
+                    selector.select(min(left, _FULL_SECONDS))
+                    return
                 selector.select(min(left, 60))
 
     def close_connection(self, connection: object) -> None:
