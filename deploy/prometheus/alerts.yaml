@@ -171,8 +171,9 @@ groups:
 
   - name: fastqueue-queues
     rules:
+      # Nobody receives the results of Celery. They become ready just before they expire.
       - alert: FastQueueQueueOldestMessage
-        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds) > 3600
+        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds{queue!~".*celery[.]results"}) > 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -194,7 +195,7 @@ groups:
       # If all workers are busy, the queue has leased messages and no long polls. A subscription with a free slot counts as a long poll.
       - alert: FastQueueNoConsumers
         expr: |
-          max by (job, queue) (fastqueue_queue_messages{state="ready"}) > 0
+          max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.]results"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_messages{state="leased"}) == 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_long_polls) == 0
         for: 10m

@@ -299,6 +299,17 @@ tests:
           - {labels: '{alertname="FastQueueMessagesExpired",queue="forgotten",severity="warning"}', value: 1}
           - {labels: '{alertname="FastQueueQueuePaused",queue="forgotten",severity="warning"}', value: 1}
 
+  - name: results of Celery that expire all the time
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_messages{job="fastqueue",instance="n1",queue="shop.celery.results",state="ready"}', values: '7x30'}
+      - {series: 'fastqueue_queue_messages{job="fastqueue",instance="n1",queue="shop.celery.results",state="leased"}', values: '0x30'}
+      - {series: 'fastqueue_queue_long_polls{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '0x30'}
+      - {series: 'fastqueue_queue_oldest_message_age_seconds{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '86399x30'}
+      - {series: 'fastqueue_queue_expired_messages_total{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '0+420x30'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 20m, exp_samples: []}
+
   - name: a task without progress, one that waits for its turn, and one that is paused
     interval: 1m
     input_series:

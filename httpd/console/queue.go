@@ -70,7 +70,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	q.In, q.Out = in/seconds, out/seconds
 	q.Failed, _ = recent.lastMinute(failed)
 	q.Died, _ = recent.lastMinute(died)
-	if q.OldestMs != 0 {
+	// Nobody receives the results of Celery. They become ready just before they expire.
+	if q.OldestMs != 0 && !strings.HasSuffix(q.Name, "celery.results") {
 		q.Wait = p.Since(q.OldestMs)
 	}
 	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
