@@ -5,6 +5,7 @@ import re
 import shlex
 import signal
 import sys
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -23,6 +24,12 @@ def on_fastqueue(title: str, jobs: int, *program: str) -> list[Row]:
     return [Row(f"{title}, {name}", partial(fastqueue_server, nodes), program, jobs) for nodes, name in ((1, "1 node"), (3, "3 nodes"))]
 
 
+def celery_on_both(jobs: int, *, measures_producer: bool) -> list[Row]:
+    program = "python", f"{HERE}/with_celery_defaults.py"
+    rows = [*on_redis("Celery", jobs, *program), *on_fastqueue("Celery on FastQueue", jobs, *program)]
+    return [replace(row, measures_producer=measures_producer) for row in rows]
+
+
 TABLES = {
     "TypeScript, concurrency 100": [
         *on_redis("BullMQ", 15_000, "node", f"{HERE}/with_bullmq.mjs"),
@@ -33,6 +40,8 @@ TABLES = {
         *on_fastqueue("FastQueue with 2 threads", 40_000, "python", f"{HERE}/with_fastqueue.py", "plain"),
         *on_fastqueue("FastQueue with 100 async jobs", 25_000, "python", f"{HERE}/with_fastqueue.py", "async"),
     ],
+    "Celery with its defaults, one producer": celery_on_both(1_200, measures_producer=True),
+    "Celery with its defaults, one worker that stores results": celery_on_both(800, measures_producer=False),
 }
 
 

@@ -2,7 +2,7 @@
 
 A contender is a program that runs in an empty directory, with the variables of the server and the number of jobs in JOBS:
 
-- With the argument "fill", it sends the jobs {"number": 0} and so on, and exits.
+- With the argument "fill", it sends the jobs {"number": 0} and so on, and exits. With KEEP_RUNNING set, it waits for a signal instead.
 - With "work", it runs jobs until SIGTERM. Each job sets the byte with its number in the file "ran" to 1.
 """
 
@@ -25,6 +25,7 @@ class Row:
     server: Callable[[Path], AbstractContextManager[Server]]
     program: Sequence[str]
     jobs: int  # enough for about two seconds
+    measures_producer: bool = False
 
 
 @dataclass(frozen=True)
@@ -35,27 +36,31 @@ class Result:
 
 
 def measure(row: Row, jobs: int, parent: Path) -> Result:
-    """Starts a new server, fills its queue, and measures how a worker empties it."""
+    """Starts a new server, fills its queue, and measures how a worker empties it, or how the producer fills it."""
     with tempfile.TemporaryDirectory(prefix="fastqueue-compare-", dir=parent) as name:
         directory = Path(name)
         (directory / "log").touch()
         try:
             with row.server(directory) as server:
-                return fill_and_empty(row.program, jobs, server, directory)
+                return fill_and_empty(row, jobs, server, directory)
         except Exception as error:
             log = (directory / "log").read_text(errors="replace")
             raise Failure(f"{log[-4000:]}\n{row.title}: {error}") from error
 
 
-def fill_and_empty(program: Sequence[str], jobs: int, server: Server, directory: Path) -> Result:
+def fill_and_empty(row: Row, jobs: int, server: Server, directory: Path) -> Result:
     variables = {**server.variables, "JOBS": str(jobs)}
+    if row.measures_producer:
+        variables["KEEP_RUNNING"] = "1"  # a process that has ended has no CPU time to read
     ran = directory / "ran"
     ran.write_bytes(bytes(jobs))
-    with started([*program, "fill"], directory, variables) as producer:
+    with started([*row.program, "fill"], directory, variables) as producer:
+        if row.measures_producer:
+            return watch(server.jobs_left, jobs, producer, server)
         wait_for_success(producer)
     wait_until(f"the server has {jobs} jobs", lambda: server.jobs_left() == jobs, server.processes)
 
-    with started([*program, "work"], directory, variables) as worker:
+    with started([*row.program, "work"], directory, variables) as worker:
         result = watch(lambda: jobs - server.jobs_left(), jobs, worker, server)
         worker.terminate()
         wait_for_success(worker)

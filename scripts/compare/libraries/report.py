@@ -19,7 +19,7 @@ BEGIN, END = "<!-- libraries: begin -->", "<!-- libraries: end -->"
 
 def table(title: str, rows: Mapping[str, Sequence[Result]]) -> str:
     """Returns the medians of each row. Ratios compare with the first row."""
-    lines = [f"| {title} | jobs per second | ratio | lowest-highest | CPU µs/job: worker | server |", "|---|--:|--:|--:|--:|--:|"]
+    lines = [f"| {title} | jobs per second | ratio | lowest-highest | CPU µs/job: client | server |", "|---|--:|--:|--:|--:|--:|"]
     first = median(result.jobs_per_second for result in next(iter(rows.values())))
     for name, results in rows.items():
         rates = [result.jobs_per_second for result in results]

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Compares the libraries for TypeScript and Python with BullMQ and Celery on this machine. See --help for all flags.
 #
-#   scripts/compare/libraries/run.sh                          all rows, about 4 minutes
+#   scripts/compare/libraries/run.sh                          all rows, about 6 minutes
 #   scripts/compare/libraries/run.sh --rounds 1 --scale 0.1   a quick test
 #   scripts/compare/libraries/run.sh --only 'always|1 node'   some rows
 #   scripts/compare/libraries/run.sh --write                  also write the results to docs/benchmarks.md
