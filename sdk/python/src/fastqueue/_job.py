@@ -49,7 +49,7 @@ class JobCancelled(BaseException):
 class Job(Generic[In]):
     """The argument of a handler. `data` is the payload."""
 
-    __slots__ = ("_cause", "_follow_ups", "_interrupt", "_message", "_progress", "_told", "data", "queue")
+    __slots__ = ("_cause", "_follow_ups", "_interrupt", "_is_final", "_message", "_progress", "_told", "data", "queue")
 
     data: In
 
@@ -59,6 +59,7 @@ class Job(Generic[In]):
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
         self._interrupt: Callable[[], object] | None = None
+        self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._progress: str | None = None
         self._follow_ups: list[dict[str, Any]] = []
 

@@ -22,6 +22,10 @@ class Outcome(NamedTuple):
     has_follow_ups: bool = False
 
 
+class Failed(Exception):
+    """Fails an attempt, with its text as the whole reason. It is for frameworks that describe errors in their own way."""
+
+
 DELETE = Outcome("DeleteMessage")
 UNUSED = Outcome("ReturnMessage")  # the attempt does not count
 
@@ -77,5 +81,8 @@ def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
             return Outcome("ReturnMessage", _json({"DelaySeconds": math.ceil(error.delay)}))
         log.warning("Job %s in %s has failed: %s", job.id, job.queue, error.reason)
         return failure(describe(error.reason), DelaySeconds=math.ceil(error.delay))
+    if isinstance(error, Failed):
+        log.error("Job %s in %s has failed in attempt %d: %s", job.id, job.queue, job.attempt, error)
+        return failure(str(error))
     log.error("Job %s in %s has failed in attempt %d", job.id, job.queue, job.attempt, exc_info=error)
     return failure(f"{TIME_LIMIT}: {describe(error)}" if job._cause == TIME_LIMIT else describe(error))

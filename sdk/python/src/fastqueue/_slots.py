@@ -229,7 +229,8 @@ class Slots:
                 self._return_unbegun(lease)
         elif now > lease.give_up_at:
             self.runner.abandon()
-            self._settle(lease, {TIME_LIMIT: failure(f"{TIME_LIMIT}, and has not returned"), DRAINED: UNUSED}.get(job._cause or ""))
+            hung = failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
+            self._settle(lease, {TIME_LIMIT: hung, DRAINED: UNUSED}.get(job._cause or ""))
         else:
             if now - lease.began >= self._time_limit:
                 self._end(lease, TIME_LIMIT, now + _LIMIT_HANG_TIME)
