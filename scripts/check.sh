@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
-slow_steps=(release console seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
+slow_steps=(release django console seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -166,6 +166,33 @@ step_python() {
   for folder in "${library_users[@]}"; do
     (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py)
   done
+}
+
+# Prints a Python for Django 6. Debian 12 has none, so it can come from conda-forge.
+python_for_django() {
+  local python prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/python3.12
+  for python in python3 python3.12 python3.13 python3.14 "$prefix/bin/python"; do
+    if "$python" -c 'import ensurepip, sys; sys.exit(sys.version_info < (3, 12))' 2>/dev/null; then
+      echo "$python"
+      return 0
+    fi
+  done
+  command -v micromamba >/dev/null || { echo "install Python 3.12 or newer, or micromamba, which then installs it" >&2; return 1; }
+  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge python=3.12 >&2 && echo "$prefix/bin/python"
+}
+
+# Runs the project of docs/django.md with three nodes. The library is installed as users install it.
+step_django() {
+  local python venv
+  python=$(python_for_django)
+  venv=$(mktemp -d)
+  # shellcheck disable=SC2064 # the variable is local
+  trap "rm -rf '$venv'" EXIT # of the subshell of this step
+  "$python" -m venv "$venv"
+  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint sdk/python/requirements-dev.txt \
+    --requirement sdk/python/django_tests/requirements.txt './sdk/python[django]' pytest
+  go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
+  PATH=$venv/bin:$PATH pytest --quiet sdk/python/django_tests
 }
 
 step_typescript() {

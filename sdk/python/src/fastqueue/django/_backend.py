@@ -1,0 +1,132 @@
+"""Enqueues tasks, and reads their results."""
+
+import json
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property, partial
+from typing import Any
+
+from django.apps import apps
+from django.core import checks
+from django.db import connections
+from django.tasks import Task, TaskResult
+from django.tasks.backends.base import BaseTaskBackend
+from django.tasks.exceptions import InvalidTask, TaskResultDoesNotExist
+from django.tasks.signals import task_enqueued
+from django.utils import timezone
+
+from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError
+from .._message import SendOptions
+from ._cluster import Cluster
+from ._history import fill, update
+from ._message import LONGEST_NAME, ResultId, body_of, ready_result, result_of
+
+_MAX_PRIORITY = 9
+
+
+class Backend(BaseTaskBackend):
+    """aenqueue and aget_result are those of Django. They use the thread of the database connections, and so see its transaction."""
+
+    supports_defer = True
+    supports_async_task = True
+    supports_get_result = True
+    supports_priority = True
+
+    @cached_property
+    def cluster(self) -> Cluster:
+        return Cluster(self.options)
+
+    def enqueue(self, task: Task, args: object, kwargs: object) -> TaskResult:
+        """Stores the task, or inside a transaction only checks it, and stores it after the commit."""
+        self.validate_task(task)
+        queue, id = self.cluster.queue(task.queue_name), ResultId.new(task.queue_name)
+        result = ready_result(task, str(id), args, kwargs)
+        body = body_of(result, id.token)
+        transactions = [database for database in connections.all(initialized_only=True) if database.in_atomic_block]
+        options = SendOptions(
+            priority=max(-_MAX_PRIORITY, min(int(task.priority), _MAX_PRIORITY)),
+            at=timezone.make_aware(task.run_after) if task.run_after and timezone.is_naive(task.run_after) else task.run_after,
+            keep=self.cluster.keep,
+            key=id.token if transactions else None,
+            attributes={"task": task.module_path},
+        )
+
+        def send() -> None:
+            now = timezone.now()
+            job = self.cluster.creating(queue, partial(queue.send, body, **options))
+            update(result, id=str(id if transactions else id._replace(message=job.id)), enqueued_at=now)
+            task_enqueued.send_robust(type(self), task_result=result)
+
+        if transactions:
+            queue._entry(body, options)  # a task that is too large must fail while the transaction can still roll back
+            _after_commits(transactions, send)
+        else:
+            send()
+        return result
+
+    def get_result(self, result_id: str) -> TaskResult:
+        id = ResultId.parse(result_id)
+        peeked = self.peek(id)
+        body = None
+        with suppress(ValueError):
+            body = json.loads(peeked.get("Body", ""))
+        if not isinstance(body, dict) or body.get("id") != id.token:
+            raise TaskResultDoesNotExist(
+                f"There is no result {id}. It is no longer kept, or the transaction that has enqueued its task is not committed."
+            )
+        try:
+            result = result_of(body, id, self.alias)
+        except InvalidTask as error:
+            raise TaskResultDoesNotExist(f"The result {id} cannot be read: {error}") from error
+        fill(result, peeked)
+        return result
+
+    def peek(self, id: ResultId) -> Mapping[str, Any]:
+        """Returns the fields of a task's message, which are empty if there is none."""
+        if self.queues and id.queue not in self.queues:
+            return {}
+        cluster = self.cluster
+        try:
+            queue = cluster.queue(id.queue)
+        except InvalidError:  # an ID often comes from a URL, and can have any text
+            return {}
+        try:
+            return queue._api.run(queue.job(id.message, key=id.token)._peek())
+        except NotFoundError:
+            return {}
+        except InvalidError as error:
+            if (error.status, error.code) != (400, "invalid"):
+                raise
+            return {}
+        except AuthError as error:
+            if error.code == "forbidden":
+                error.detail += " To read a result, use the API key that has enqueued the task, or one with the right receive."
+            raise
+
+    def check(self, **kwargs: object) -> Iterator[checks.CheckMessage]:
+        """Makes no request, because Django runs the checks before most commands."""
+        where = f"TASKS[{self.alias!r}]"
+        try:
+            for name in sorted(self.queues or ["default"]):
+                self.cluster.queue(name)
+                if len(name) > LONGEST_NAME:
+                    text = f"The result IDs of the queue {name} can have more than 64 characters."
+                    yield checks.Warning(text, hint=f"Use at most {LONGEST_NAME} characters in its name.", obj=where, id="fastqueue.W002")
+        except (FastQueueError, TypeError) as error:
+            yield checks.Error(str(error), obj=where, id="fastqueue.E001")
+        if not apps.is_installed("fastqueue.django"):
+            hint = 'Add "fastqueue.django" to INSTALLED_APPS.'
+            yield checks.Warning("The command fastqueue_worker is missing.", hint=hint, obj=where, id="fastqueue.W001")
+
+
+def _after_commits(databases: list[Any], call: Callable[[], None]) -> None:
+    """Calls a function when the transactions of all these databases are committed."""
+    waiting = {database.alias for database in databases}
+
+    def committed(alias: str) -> None:
+        waiting.discard(alias)
+        if not waiting:
+            call()
+
+    for database in databases:
+        database.on_commit(partial(committed, database.alias))

@@ -1,0 +1,113 @@
+"""Runs the task of a message in a thread of a worker."""
+
+import os
+import socket
+from contextlib import suppress
+from inspect import iscoroutinefunction
+from typing import Any
+
+from asgiref.sync import async_to_sync
+from django.db import close_old_connections, reset_queries
+from django.tasks import TaskContext, TaskResult, TaskResultStatus
+from django.tasks.exceptions import InvalidTask
+from django.tasks.signals import task_finished, task_started
+from django.utils import timezone
+from django.utils.json import normalize_json
+
+from .._codec import Codec
+from .._errors import FastQueueError
+from .._job import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, Job, RetryAfter
+from .._outcome import Failed, after_return
+from .._runners import _await
+from ._backend import Backend
+from ._cluster import CRASHES
+from ._history import error_of, fill, moment, reason_of, update
+from ._message import ResultId, result_of
+
+_NO_TOKEN = "0" * 20  # for a message that Django has not sent, such as that of a schedule
+
+
+def handle(backend: Backend, queue_name: str, job: Job[Any]) -> object:
+    """Treats the database connections of the thread as Django does for a request."""
+    reset_queries()
+    close_old_connections()
+    try:
+        return _run(backend, _begin(backend, queue_name, job), job)
+    finally:
+        close_old_connections()
+
+
+def _begin(backend: Backend, queue_name: str, job: Job[Any]) -> TaskResult:
+    token = str(job.data.get("id", _NO_TOKEN)) if isinstance(job.data, dict) else _NO_TOKEN
+    id = ResultId(queue_name, token, "" if job.key == token else job.id)
+    try:
+        result = result_of(job.data, id, backend.alias)
+    except InvalidTask as error:
+        raise GiveUp(reason_of(error)) from None
+    if job.attempt > backend.cluster.max_attempts + CRASHES:  # the queue may have no limit
+        raise GiveUp(f"The task was not begun again, because it has not ended in {job.attempt - 1} attempts.")
+    if job.attempt > 1:
+        with suppress(FastQueueError):  # the task can run without its earlier errors
+            if peeked := backend.peek(id._replace(message=job.id)):
+                fill(result, peeked)
+    workers = [""] * job.attempt + result.worker_ids[:-1] + [f"{socket.gethostname()}/{os.getpid()}"]
+    now = timezone.now()
+    update(result, status=TaskResultStatus.RUNNING, worker_ids=workers[-job.attempt :], enqueued_at=moment(job.sent))
+    update(result, started_at=result.started_at or now, last_attempted_at=now)
+    return result
+
+
+def _run(backend: Backend, result: TaskResult, job: Job[Any]) -> object:
+    job._is_final = job.attempt >= backend.cluster.max_attempts or "Confirm" in job._message
+    task_started.send_robust(type(backend), task_result=result)
+    try:
+        value = _storable(job, _call(result, job))
+    except BaseException as error:
+        if job._cause in (LEASE_LOST, DRAINED) or (isinstance(error, RetryAfter) and error.reason is None):
+            raise
+        reason = reason_of(_cause(job, error))
+        if not (job._is_final or isinstance(error, GiveUp)):
+            raise RetryAfter(error.delay, reason) if isinstance(error, RetryAfter) else Failed(reason) from None
+        result.errors.append(error_of(reason))
+        _finish(backend, result, TaskResultStatus.FAILED)  # Django's receiver logs the current exception
+        raise GiveUp(reason) from None
+    update(result, _return_value=value)
+    _finish(backend, result, TaskResultStatus.SUCCESSFUL)
+    return value
+
+
+def _call(result: TaskResult, job: Job[Any]) -> object:
+    task = result.task
+    args = [TaskContext(task_result=result), *result.args] if task.takes_context else result.args
+    if iscoroutinefunction(task.func):
+        return async_to_sync(_await)(job, task.acall(*args, **result.kwargs))  # unlike task.call, this can be cancelled
+    return task.call(*args, **result.kwargs)
+
+
+def _storable(job: Job[Any], value: object) -> object:
+    """Raises GiveUp for a value that cannot be stored, because another attempt would do the work again for nothing."""
+    try:
+        value = normalize_json(value)
+    except (TypeError, ValueError, RecursionError) as error:
+        raise GiveUp(TypeError(f"The return value cannot be JSON: {error}")) from None
+    try:
+        after_return(job, value, Codec("result"))
+    except GiveUp as error:
+        raise GiveUp(ValueError(error.reason)) from None
+    return value
+
+
+def _cause(job: Job[Any], error: BaseException) -> BaseException:
+    """Returns the exception that the result shows."""
+    if isinstance(error, GiveUp | RetryAfter) and isinstance(error.reason, BaseException):
+        return error.reason
+    if job._cause == TIME_LIMIT:
+        timeout = TimeoutError(TIME_LIMIT)
+        timeout.__cause__ = error
+        return timeout
+    return error
+
+
+def _finish(backend: Backend, result: TaskResult, status: TaskResultStatus) -> None:
+    update(result, status=status, finished_at=timezone.now())
+    task_finished.send_robust(type(backend), task_result=result)
