@@ -35,6 +35,11 @@ def echo(value=None, notes=None):
     return value
 
 
+@task
+def clock():
+    return time.time()
+
+
 @task(takes_context=True)
 async def count_users(context, name):
     return [await User.objects.filter(username=name).acount(), context.task_result.id, context.attempt]

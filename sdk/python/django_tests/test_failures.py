@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from conftest import PATIENCE, ended, eventually, notes
 from django.core import checks
+from django.db import transaction
 from django.tasks import task
 from django.tasks.exceptions import InvalidTask
 from django.test import modify_settings, override_settings
@@ -38,6 +39,7 @@ def test_max_attempts(site, cases):
     site.worker(max_attempts=3)
     healed, failed, busy = cases.flaky.enqueue(2), cases.flaky.enqueue(3), cases.misbehave.enqueue("retry")
     assert (ended(healed).return_value, healed.attempts) == (["builtins.KeyError"] * 2, 3)
+    assert len(set(healed.worker_ids)) == 1
     assert (ended(failed).status, [error.exception_class for error in failed.errors]) == ("FAILED", [KeyError] * 3)
     assert sorted(notes(failed.id)) == ["task_enqueued READY", "task_finished FAILED"] + ["task_started RUNNING"] * 3
     assert (ended(busy).status, busy.attempts) == ("FAILED", 3)
@@ -76,7 +78,7 @@ def test_task_that_kills_its_worker_ends(site, cases, has_limit):
         assert site.worker("--visibility-timeout", "2").wait(PATIENCE) == 9
     site.worker()
     assert (ended(result).status, result.errors[0].exception_class) == ("FAILED", JobFailedError)
-    assert "lease" in result.errors[0].traceback and notes(result.id).count("task_started RUNNING") == 3
+    assert "lease_expired" in result.errors[0].traceback and notes(result.id).count("task_started RUNNING") == 3
 
 
 def test_cancelled_task(site, cases):
@@ -149,3 +151,9 @@ def test_wrong_settings_and_flags(site, cases):
     assert "and not other" in site.failure_of("fastqueue_worker", "other")
     assert "concurrency must be" in site.failure_of("fastqueue_worker", "--concurrency", "0")
     assert "'other' doesn't exist" in site.failure_of("fastqueue_worker", "--backend", "other")
+
+
+def test_failed_send_after_a_commit_raises(site, cases):
+    with site.using(api_key="wrong"), pytest.raises(AuthError), transaction.atomic():
+        result = cases.welcome.enqueue(cases.User.objects.create_user("committed").pk)
+    assert cases.User.objects.filter(username="committed").exists() and notes(result.id) == []

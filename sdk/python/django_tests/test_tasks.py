@@ -17,14 +17,14 @@ from fastqueue import Client, InvalidError
 from fastqueue.testing import _free_address
 
 
-def test_guide(site):
+def test_guide(site, cases):
     _, work, create = COMMANDS
     subprocess.run(["bash", "-ec", create], check=True)
     worker = site.start("bash", "-c", "exec " + work, stderr=subprocess.PIPE)
     shell = site.start("bash", "-c", "exec " + re.search(r"`(python manage.py shell .*?)`", GUIDE)[1], stdout=subprocess.PIPE)
     assert shell.communicate(timeout=PATIENCE)[0] == re.search(r"```text\n(.*?)```", GUIDE, re.DOTALL)[1]
     scheduled = Client().queue("mail", text=True).send(re.search(r'`(\{"task".*?)`', GUIDE)[1], keep=60)
-    assert scheduled.result(timeout=PATIENCE) == '"Welcome, ada"'
+    assert scheduled.result(timeout=PATIENCE) == f'"Welcome, {cases.User.objects.get(pk=1).username}"'
     worker.send_signal(signal.SIGTERM)
     assert "deduplication-window" not in worker.communicate(timeout=PATIENCE)[1]
     assert worker.returncode == 0
@@ -82,7 +82,7 @@ def test_priority_and_run_after(site, cases):
     waiting = cases.echo.get_result(tomorrow.id)
     assert (waiting.status, waiting.attempts, waiting.started_at, waiting.task) == ("READY", 0, None, tomorrow.task)
     soon = timezone.now() + timedelta(seconds=1)
-    assert ended(cases.echo.using(run_after=soon).enqueue()).started_at >= soon - timedelta(milliseconds=1)
+    assert ended(cases.clock.using(run_after=soon).enqueue()).return_value >= soon.timestamp() - 0.001
     assert ended(cases.echo.using(run_after=soon - timedelta(days=1)).enqueue()).return_value is None
 
 

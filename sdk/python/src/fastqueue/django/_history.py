@@ -15,7 +15,6 @@ from django.utils import timezone
 from .._outcome import _MAX_REASON_BYTES, describe
 
 _NO_EXCEPTION = "fastqueue.JobFailedError"  # the class for failures such as a dead worker
-_EXPIRED = "The lease has expired, because the worker has died or lost its connection."
 _STATUS = {"ready": "READY", "delayed": "READY", "leased": "RUNNING", "done": "SUCCESSFUL"}
 
 
@@ -54,9 +53,11 @@ def fill(result: TaskResult, peeked: Mapping[str, Any]) -> None:
     status = TaskResultStatus(_STATUS.get(state, "FAILED"))
     attempts = [(failure["Received"], failure["Worker"]) for failure in failures]
     latest = (peeked["Since"] if state == "leased" else peeked.get("Received"), peeked.get("Worker", ""))
-    if all(latest) and latest not in attempts:
+    # Times are whole seconds, so two attempts can look alike. One whose lease has expired can go on, but one that has raised cannot.
+    is_new = state in ("leased", "done") and failures and failures[-1]["Error"] != "lease_expired"
+    if all(latest) and (is_new or latest not in attempts):
         attempts.append(latest)
-    errors = [error_of(failure["Error"] or _EXPIRED) for failure in failures]
+    errors = [error_of(failure["Error"]) for failure in failures]
     if status == TaskResultStatus.FAILED and not (state == "dead" and errors):
         errors.append(error_of(f"The task is {state}."))
     update(
