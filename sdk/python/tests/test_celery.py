@@ -63,7 +63,7 @@ def dead_letter(node, text):
     return message, message["Failures"][-1]["Error"]
 
 
-def test_retries_chains_groups_and_chords(app):
+def test_retries_chains_groups_and_chords(app, node):
     add, total = app.tasks["add"], app.tasks["total"]
     results = [
         app.tasks["third_time"].delay(),
@@ -72,6 +72,7 @@ def test_retries_chains_groups_and_chords(app):
         chord((add.s(i, i) for i in range(10)), total.s()).delay(),
     ]
     assert [result.get(PATIENCE) for result in results] == [2, 10, [0, 2, 4], 90]
+    eventually(lambda: not action(node, "shop.celery", Action="PeekMessage", Filter={"Text": results[0].id})["Messages"])  # no dead letter
     results[2].save()
     assert app.GroupResult.restore(results[2].id).get(PATIENCE) == [0, 2, 4]
     results[2].delete()

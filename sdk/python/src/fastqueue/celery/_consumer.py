@@ -9,6 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any
 
+from billiard.einfo import ExceptionWithTraceback
 from billiard.exceptions import Terminated, WorkerLostError
 from celery.exceptions import Ignore, Reject, Retry
 from kombu import Message
@@ -78,7 +79,7 @@ def watch_failures(request: Any, **_: object) -> None:
     def on_failure(info: Any, *args: Any, **options: Any) -> Any:
         own = weak()
         assert own is not None
-        error = getattr(info.exception, "exc", info.exception)
+        error = info.exception.exc if isinstance(info.exception, ExceptionWithTraceback) else info.exception
         if not _is_handled(own, error):
             message.consumer.note_failure(message, describe_failure(error, info.traceback), is_expected=isinstance(error, own.task.throws))
         return type(own).on_failure(own, info, *args, **options)
