@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -111,7 +112,9 @@ type worker struct {
 	requests  context.Context         // for deleting and returning messages; ends later
 	stop      context.CancelCauseFunc // ends receiving
 
-	changed chan struct{} // holds a token after a slot has become free or held has fallen
+	changed   chan struct{} // holds a token after a slot has become free or held has fallen
+	stopped   chan struct{} // closed when the context of Work has ended
+	stoppedAt time.Time     // set before that
 
 	mu       sync.Mutex
 	waiting  []*job
@@ -121,6 +124,9 @@ type worker struct {
 	left     int           // messages until the limit of the worker
 	jobTime  time.Duration // moving average; 0: unknown
 	source   *subscription // nil: none
+
+	checked   time.Time     // when the worker was last seen to run
+	suspended time.Duration // for how long the process has not run since the latest receive over HTTP began
 }
 
 // Work receives messages and calls job for each one, in up to Concurrency goroutines. If job
@@ -141,11 +147,12 @@ type worker struct {
 // job runs in the process, so a job that crashes it dies alone. See docs/workers.md#the-worker-contract.
 //
 // When ctx ends, Work receives no more messages, gives jobs the drain time to finish, and returns
-// nil. It returns an error if the queue does not exist or the credentials are rejected.
+// nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal
+// can reach all processes. Work returns an error if the queue does not exist or the credentials are rejected.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
 	w := &worker{
 		c: c, queue: queue, name: workerName(), o: o.withDefaults(), job: job,
-		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt,
+		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, checked: time.Now(), stopped: make(chan struct{}),
 	}
 	if o.Limit > 0 {
 		w.left = o.Limit
@@ -160,12 +167,15 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job fu
 	helpers.Go(func() {
 		select {
 		case <-ctx.Done():
+			w.stoppedAt = time.Now()
+			close(w.stopped)
 		case <-w.requests.Done():
+			return
 		}
-		if sleep(w.requests, w.o.DrainTime) {
-			endRetries()
-			w.drain()
+		defer time.AfterFunc(w.o.DrainTime, endRetries).Stop()
+		for w.runsJobs() && sleep(w.retries, watchStep) {
 		}
+		w.drain()
 		if sleep(w.requests, c.timeout) {
 			endRequests()
 		}
@@ -187,6 +197,12 @@ func (w *worker) awaitSettled() {
 	for w.heldMessages() > 0 {
 		<-w.changed
 	}
+}
+
+func (w *worker) runsJobs() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.running, func(j *job) bool { return !j.over })
 }
 
 func (w *worker) heldMessages() int {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"runtime/debug"
 	"time"
 )
@@ -28,18 +29,21 @@ type job struct {
 	cancel   context.CancelCauseFunc
 }
 
+// signalDelay is how much later than its child a process can notice a signal for both.
+const signalDelay = 300 * time.Millisecond
+
 // errNotBegun ends the wait of a job for its start.
 var errNotBegun = errors.New("the job has waited too long")
 
-// add takes received messages. u is nil if they come from a request.
-func (w *worker) add(u *subscription, messages []pushedJob) {
+// add takes received messages whose leases have an age. u is nil if they come from a request.
+func (w *worker) add(u *subscription, messages []pushedJob, age time.Duration) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i := range messages {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
-		j.arrived, j.leased, j.renewAt = now, now, now.Add(w.o.VisibilityTimeout/2)
+		j.arrived, j.leased, j.renewAt = now, now.Add(-age), now.Add(w.o.VisibilityTimeout/2-age)
 		w.waiting = append(w.waiting, j)
 	}
 	w.held += len(messages)
@@ -231,10 +235,30 @@ func (w *worker) failed(j *job, err, cause error) {
 	if o.Error != "" {
 		w.o.OnError(fmt.Errorf("job of message %s: %w", j.MessageID, err))
 	}
-	if cause == ErrDrained && !o.Dead {
+	if !o.Dead && (cause == ErrDrained || cause == nil && w.isSharedStop(err)) {
 		o = ReturnOptions{} // the worker has stopped the job
 	}
 	w.returnMessage(j, o)
+}
+
+// isSharedStop reports whether a child process of a job has failed because the signal that stops the worker has also reached it.
+func (w *worker) isSharedStop(err error) bool {
+	child, ok := errors.AsType[*exec.ExitError](err)
+	if !ok {
+		return false
+	}
+	if code := child.ExitCode(); code == -1 || code > 128 { // a signal, which this process may not have noticed yet
+		sleep(w.receiving, signalDelay)
+	}
+	if w.receiving.Err() == nil {
+		return false
+	}
+	select {
+	case <-w.stopped:
+		return time.Since(w.stoppedAt) <= time.Second
+	case <-time.After(watchStep): // an error has ended receiving
+		return false
+	}
 }
 
 // settled records that a message is deleted, returned or lost.

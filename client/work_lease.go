@@ -54,6 +54,7 @@ func (w *worker) watch() {
 func (w *worker) checkJobs(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.noteSuspension()
 	late := slices.IndexFunc(w.waiting, func(j *job) bool { return now.Sub(j.arrived) < longestAhead })
 	if late < 0 {
 		late = len(w.waiting)
@@ -63,6 +64,15 @@ func (w *worker) checkJobs(now time.Time) {
 		w.check(w.running[i], now)
 	}
 	w.startNext()
+}
+
+// noteSuspension adds the time since its last call to suspended, if that is long. The caller holds the mutex.
+func (w *worker) noteSuspension() {
+	now := time.Now()
+	if gap := now.Sub(w.checked); gap > 5*watchStep {
+		w.suspended += gap
+	}
+	w.checked = now
 }
 
 // returnWaiting returns the first n jobs that wait. The caller holds the mutex.
