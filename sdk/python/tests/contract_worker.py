@@ -4,6 +4,7 @@ import asyncio
 import itertools
 import os
 import signal
+import subprocess
 import sys
 import time
 
@@ -30,6 +31,11 @@ def steps(job, name, action, argument):
             os.kill(os.getpid(), signal.SIGKILL)
         case "sleep":
             yield int(argument)
+        case "spawn":
+            child = subprocess.Popen(["sleep", argument])
+            say(f"child {name} {child.pid}")
+            if child.wait():
+                raise RuntimeError("the child has failed")
         case "wait":
             while not os.path.exists(argument):
                 yield 0.05

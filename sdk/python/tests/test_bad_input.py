@@ -163,3 +163,27 @@ def test_node_that_cannot_keep_jobs(serve):
     url = serve(responding(http(400, json.dumps({"code": "invalid", "detail": detail, "request_id": "1"}))))
     with pytest.raises(UpgradeError, match="Upgrade all nodes"):
         Client(url, api_key="key").queue("jobs").send(1, keep=60)
+
+
+def test_worker_waits_once_a_proxy_has_responded(serve):
+    responses = [http(502, ""), b"", b"", http(401, json.dumps({"code": "unauthenticated", "detail": "No.", "request_id": "1"}))]
+
+    def respond(connection):
+        connection.recv(1 << 16)
+        connection.sendall(responses.pop(0))
+
+    with pytest.raises(AuthError):
+        Client(serve(respond), api_key="key", retry_timeout=0).queue("jobs").work(print)
+
+
+def test_url_can_end_with_v1(queue, fastqueue_node):
+    same = Client(fastqueue_node.url + "/v1/").queue("jobs")
+    with working(same, lambda job: job.data):
+        assert same.send(1).result(PATIENCE) == 1
+
+
+def test_duplicate_of_a_job_that_is_gone(fastqueue_client):
+    queue = fastqueue_client.queue("jobs").create()
+    queue.send(1, key="a").cancel()
+    with pytest.raises(NotFoundError, match="deduplication_window"):
+        queue.send(1, key="a").status()

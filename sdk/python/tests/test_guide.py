@@ -20,7 +20,7 @@ def test_programs_of_the_guide(fastqueue_client, tmp_path):
 
     workers = []
     try:
-        for _, name, output in programs:
+        for _, name, output in programs + [program for program in programs if program[1] == "many.py"]:  # readers run it again
             if name.endswith("worker.py"):
                 workers.append(start(name))
                 continue

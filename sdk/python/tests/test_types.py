@@ -8,6 +8,7 @@ from uuid import UUID, uuid4
 
 import pydantic
 import pytest
+import typing_extensions
 from conftest import PATIENCE
 
 from fastqueue import InvalidError, JobFailedError
@@ -132,3 +133,51 @@ def test_union_gives_the_class_with_the_same_fields():
 
 def test_postponed_annotations_can_be_optional():
     assert Codec("payload", Postponed).decode('{"a": 1}') == {"a": 1}
+
+
+class Renamed(pydantic.BaseModel):
+    count: int = pydantic.Field(0, serialization_alias="n")
+
+
+class Login(pydantic.BaseModel):
+    password: pydantic.SecretStr
+
+
+@dataclass
+class Letter:
+    to: str
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "reason"),
+    [
+        (Renamed, Renamed(count=7), "payload.count would arrive as its default"),
+        (dict[str, list[Login]], {"a": [Login(password="secret")]}, "payload.a[0].password would arrive as asterisks"),
+        (Email | Letter, Letter("a"), "payload would arrive as Email"),
+    ],
+)
+def test_value_that_would_arrive_changed_is_rejected(kind, value, reason):
+    with pytest.raises(InvalidError, match=re.escape(reason)):
+        Codec("payload", kind).encode(value)
+
+
+def test_typed_dict_of_typing_extensions():
+    class Extended(typing_extensions.TypedDict):
+        a: int
+        b: NotRequired[int]
+
+    assert Codec("payload", Extended).decode('{"a": 1}') == {"a": 1}
+    with pytest.raises(InvalidError, match="a is missing"):
+        Codec("payload", Extended).decode("{}")
+
+
+def test_annotation_that_cannot_be_resolved():
+    class Local(TypedDict):
+        a: int
+
+    @dataclass
+    class Outer:
+        inner: "Local"
+
+    with pytest.raises(InvalidError, match=r"Outer.*Local.*TYPE_CHECKING"):
+        Codec("payload", Outer)

@@ -250,3 +250,27 @@ assert signal.getsignal(signal.SIGTERM) is own
         finally:
             worker.kill()
     assert job.status().attempts == 0
+
+
+def test_long_progress_is_cut(queue):
+    seen = threading.Event()
+    with working(queue, lambda job: job.progress("x" + "ü" * 1000) or seen.wait(PATIENCE)):
+        job = queue.send(1)
+        eventually(lambda: job.status().progress or job.status().has_ended)
+        progress = job.status().progress
+        seen.set()
+    assert progress == "x" + "ü" * 511
+
+
+@pytest.mark.parametrize(("by_signal", "state"), [(True, "ready"), (False, "dead")])
+def test_error_just_after_a_stop_signal_uses_no_attempt(queue, styled, by_signal, state, monkeypatch):
+    monkeypatch.setattr("fastqueue._signals._NEAR", PATIENCE)
+    worker, job = Worker(), queue.send(1)
+
+    def fail(job):
+        signal.raise_signal(signal.SIGTERM) if by_signal else worker.stop()
+        eventually(worker._is_stopped)
+        raise RuntimeError("the child has failed")
+
+    worker.add(queue, styled(fail)).run()
+    assert job.status().state == state

@@ -4,7 +4,7 @@ import json
 from typing import Any
 
 from ._errors import invalid
-from ._schema import plain, reader_for
+from ._schema import check_arrival, plain, reader_for
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=plain).encode
 
@@ -38,7 +38,11 @@ class Codec:
         except (TypeError, ValueError, RecursionError) as error:
             raise invalid(f"The {self._what} cannot be JSON: {error}", f"invalid_{self._what}") from None
         if self._read:
-            self.decode(text)
+            read = self.decode(text)
+            try:
+                check_arrival(value, read, self._what)
+            except ValueError as error:
+                raise invalid(str(error), f"invalid_{self._what}") from None
         return text
 
     def decode(self, text: str) -> Any:

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, TypeVar, Unpack
 
 from . import _tracing
-from ._codec import Codec, utf8_size
+from ._codec import Codec
 from ._errors import invalid
 from ._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size
 from ._operations import QueueCalls, checked_name
@@ -121,10 +121,8 @@ class Job(Generic[In]):
         self.check()
 
     def progress(self, text: str) -> None:
-        """Shows a text of up to 1 KiB in the status of the job. It does not block, so call it as often as you like."""
-        if not isinstance(text, str) or utf8_size(text, "progress") > _MAX_PROGRESS_BYTES:
-            raise invalid(f"Progress must be a str of at most {_MAX_PROGRESS_BYTES} bytes.")
-        self._progress = text
+        """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
+        self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
 
     def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns."""

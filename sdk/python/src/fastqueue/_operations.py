@@ -239,7 +239,9 @@ class JobCalls(Generic[Out]):
         try:
             peeked: dict[str, Any] = (yield from self._request("PeekMessage", "none", wait, deadline))["Messages"][0]
         except FastQueueError as error:
-            if error.code == "message_not_found" or (error.code == "invalid" and "kept" in error.detail):
+            if error.code == "message_not_found" and self.duplicate:
+                error.detail += " The send was a duplicate of a job that is gone. Its key is taken for the queue's deduplication_window."
+            elif error.code == "message_not_found" or (error.code == "invalid" and "kept" in error.detail):
                 error.detail += " A job stays after its end only if it is sent with keep=SECONDS."
             raise
         self.id = peeked["MessageId"]  # the key can be free when the job has ended

@@ -20,6 +20,7 @@ class Outcome(NamedTuple):
     action: str
     fields: str = ""
     has_follow_ups: bool = False
+    is_unexpected: bool = False  # an error that a stop signal can have caused, by ending a child process
 
 
 class Failed(Exception):
@@ -85,4 +86,6 @@ def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
         log.error("Job %s in %s has failed in attempt %d: %s", job.id, job.queue, job.attempt, error)
         return failure(str(error))
     log.error("Job %s in %s has failed in attempt %d", job.id, job.queue, job.attempt, exc_info=error)
-    return failure(f"{TIME_LIMIT}: {describe(error)}" if job._cause == TIME_LIMIT else describe(error))
+    if job._cause == TIME_LIMIT:
+        return failure(f"{TIME_LIMIT}: {describe(error)}")
+    return failure(describe(error))._replace(is_unexpected=True)

@@ -49,7 +49,7 @@ def reader_for(hint: Any, records: dict[Any, Reader]) -> Reader:
         return _converted(hint, f"a value of {hint.__name__}")
     if hint in _FROM_TEXT:
         return _converted(lambda value: _FROM_TEXT[hint](_expect(value, str, "")), f"a {hint.__name__} as a string")
-    if dataclasses.is_dataclass(hint) or typing.is_typeddict(hint):
+    if dataclasses.is_dataclass(hint) or hasattr(hint, "__required_keys__"):  # is_typeddict misses those of typing_extensions
         return records.get(hint) or _record(hint, records)
     if origin in (typing.Union, types.UnionType):
         return _any_of([(reader_for(argument, records), _field_names(argument)) for argument in arguments])
@@ -115,7 +115,11 @@ def _record(kind: Any, records: dict[Any, Reader]) -> Reader:
         return kind(**{name: reader(value[name], f"{path}.{name}") for name, reader in fields.items() if name in value})
 
     records[kind] = read
-    hints = typing.get_type_hints(kind, localns={kind.__name__: kind})
+    try:
+        hints = typing.get_type_hints(kind, localns={kind.__name__: kind})
+    except NameError as error:
+        advice = "Define or import it at the top level of the module, and not under TYPE_CHECKING."
+        raise invalid(f"Cannot read the annotations of {kind.__name__}: {error}. {advice}") from None
     if dataclasses.is_dataclass(kind):
         own = [field for field in dataclasses.fields(kind) if field.init]
         hints = {field.name: hints[field.name] for field in own}
@@ -130,6 +134,35 @@ def _record(kind: Any, records: dict[Any, Reader]) -> Reader:
         }
     fields = {name: reader_for(hint, records) for name, hint in hints.items()}
     return read
+
+
+def check_arrival(sent: Any, read: Any, path: str) -> None:
+    """Raises ValueError if the JSON of a value is valid, but its reader gets something else."""
+    if type(read) in (str, int, float, bool):
+        return
+    if isinstance(sent, list | tuple) and isinstance(read, list | tuple):
+        for i, (before, after) in enumerate(zip(sent, read, strict=False)):
+            check_arrival(before, after, f"{path}[{i}]")
+    elif isinstance(sent, dict) and isinstance(read, dict):
+        for name in sent.keys() & read.keys():
+            check_arrival(sent[name], read[name], f"{path}.{name}")
+    elif hasattr(sent, "get_secret_value") and sent != read:
+        raise ValueError(f"{path} would arrive as asterisks. Give the field a serializer, or use str.")
+    elif _declared(sent) is not None and (fields := _declared(read)) is not None:
+        if not isinstance(sent, type(read)):
+            raise ValueError(f"{path} would arrive as {type(read).__name__}. In a union, give each class a Literal field with its name.")
+        given = getattr(read, "model_fields_set", fields)
+        for name, field in fields.items():
+            before, after = getattr(sent, name, None), getattr(read, name, None)
+            if name in given:
+                check_arrival(before, after, f"{path}.{name}")
+            elif not field.exclude and before != after:
+                raise ValueError(f"{path}.{name} would arrive as its default. Use the same alias for serialization and validation.")
+
+
+def _declared(value: Any) -> dict[str, Any] | None:
+    """Returns the fields of a dataclass or model."""
+    return getattr(type(value), "__dataclass_fields__", getattr(type(value), "model_fields", None))
 
 
 def plain(value: Any) -> Any:

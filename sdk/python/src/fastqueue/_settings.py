@@ -79,7 +79,8 @@ class Settings:
         check_names(options, ClientOptions)
         env = os.environ
         url = url or env.get("FASTQUEUE_URL") or "http://127.0.0.1:9080"
-        self.addresses = [Address.parse(one.strip().rstrip("/")) for one in (url.split(",") if isinstance(url, str) else url)]
+        urls = url.split(",") if isinstance(url, str) else url
+        self.addresses = [Address.parse(one.strip().rstrip("/").removesuffix("/v1")) for one in urls]
         self.timeout = options.get("timeout", 10)
         self.retry_timeout = options.get("retry_timeout", 10)
         if not (self.timeout > 0 and self.retry_timeout >= 0):

@@ -9,7 +9,8 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any
 
-_ONE_STOP = 0.3  # seconds within which two signals are one, as when a wrapper passes on what its process group got
+ONE_STOP = 0.3  # seconds within which two signals are one, as when a wrapper passes on what its process group got
+_NEAR = 1  # seconds around the signal in which the error of a job uses no attempt
 
 _listeners: list[Callable[[bool], None]] = []
 _previous: dict[int, Any] = {}
@@ -19,11 +20,16 @@ _first: list[float] = []
 def _handle(number: int, frame: FrameType | None) -> None:
     _first[:] = _first or [time.monotonic()]
     for listener in list(_listeners):
-        listener(time.monotonic() - _first[0] > _ONE_STOP)
+        listener(time.monotonic() - _first[0] > ONE_STOP)
     # A program without a handler for SIGTERM has none of its own for SIGINT either, but only that of Python or asyncio.run.
     previous = _previous.get(number)
     if callable(_previous.get(signal.SIGTERM)) and callable(previous) and previous is not signal.default_int_handler:
         previous(number, frame)
+
+
+def is_near_signal(moment: float) -> bool:
+    """Reports whether the first stop signal has come within a second of a moment."""
+    return any(abs(moment - first) <= _NEAR for first in _first)
 
 
 def _restore() -> None:

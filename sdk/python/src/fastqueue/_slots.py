@@ -15,6 +15,7 @@ from ._errors import FastQueueError, from_fields
 from ._gate import gate
 from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, Job
 from ._outcome import UNUSED, Outcome, failure
+from ._signals import ONE_STOP, is_near_signal
 from ._stream import Stream, Write
 
 STEP = 0.1  # seconds between two calls of check, and the time for which a worker fetches jobs ahead
@@ -46,12 +47,12 @@ class Lease:
 
     __slots__ = ("began", "give_up_at", "is_alone", "is_last", "is_over", "job", "leased", "renew_at", "reported", "shown", "since")
 
-    def __init__(self, job: Job[Any], now: float, renew_at: float) -> None:
+    def __init__(self, job: Job[Any], now: float, leased: float, renew_at: float) -> None:
         self.job = job
         self.is_last = "Confirm" in job._message
         self.is_alone = "Alone" in job._message
         self.since = now  # when it began to wait for a runner
-        self.leased = now  # the latest start of its lease; inf: the lease is lost
+        self.leased = leased  # the latest start of its lease; inf: the lease is lost
         self.renew_at = renew_at  # inf: a renewal is under way
         self.began = 0.0
         self.give_up_at = math.inf
@@ -88,6 +89,7 @@ class Slots:
         self._waiting: deque[Lease] = deque()
         self._confirmed: deque[Lease] = deque()  # last attempts that have a slot and can begin
         self._running: set[Lease] = set()  # all that have a slot
+        self._failed: deque[tuple[float, Lease, Outcome]] = deque()  # they wait for a signal that would explain their errors
         self._starting = 0  # calls of take that the runner is about to make
         self._is_stalled = False  # the runner has left jobs waiting although slots were free
         self._begun = 0  # in this step
@@ -106,14 +108,15 @@ class Slots:
                 return min(free, 0), 0
             return free, min(max(self._begun - self.concurrency, self._begun_before - self.concurrency, 0), _MAX_BATCH)
 
-    def deliver(self, messages: list[dict[str, Any]]) -> None:
-        now = time.monotonic()
-        leases = [Lease(Job(self.queue, message), now, now + self._visibility / 2) for message in messages]
+    def deliver(self, messages: list[dict[str, Any]], leased: float) -> bool:
+        now, renew_at = time.monotonic(), leased + self._visibility / 2
+        leases = [Lease(Job(self.queue, message), now, leased, renew_at) for message in messages]
         with gate.lock:
             self.held += len(leases)
             self._waiting += leases
             self._return_waiting(-math.inf if self.wants_jobs else math.inf)
             self._start_next()
+        return now <= renew_at
 
     def resume(self) -> None:
         self._start_next()
@@ -164,7 +167,13 @@ class Slots:
         with gate.lock:
             if lease.is_over:
                 return False
-            self._settle(lease, outcome)
+            if outcome and outcome.is_unexpected:
+                lease.is_over = True
+                self._failed.append((time.monotonic(), lease, outcome))
+                if not lease.is_alone:
+                    self._free(lease)
+            else:
+                self._settle(lease, outcome)
             if not takes_next:
                 self._start_next()
             return True
@@ -209,12 +218,26 @@ class Slots:
             if self._waiting and self._waiting[0].since < now - _LONGEST_AHEAD:
                 self._is_stalled = self._starting > 0
                 self._return_waiting(now - _LONGEST_AHEAD)
+            spared = self._settle_failed(now)
             expired = [lease for lease in list(self._running) if not lease.is_over and not self._check(lease, now)]
             self._start_next()
             watched = [lease for lease in self._running if lease.began and not lease.is_over and lease.leased < math.inf]
+        for lease in spared:
+            log.warning("Job %s in %s uses no attempt, because it has failed with the stop signal", lease.job.id, self.queue)
         for lease in expired:
             log.warning("Job %s in %s must end, because no node has renewed its lease in time", lease.job.id, self.queue)
         self._heartbeat([lease for lease in watched if now - lease.began >= 0.5], now)
+
+    def _settle_failed(self, now: float) -> list[Lease]:
+        """Returns the jobs that use no attempt. A signal for all processes can end a child before this process notices it."""
+        spared = []
+        while self._failed and self._failed[0][0] + ONE_STOP <= now:
+            failed, lease, outcome = self._failed.popleft()
+            if is_near_signal(failed):
+                spared.append(lease)
+                outcome = UNUSED
+            self._settle(lease, outcome)
+        return spared
 
     def _return_waiting(self, before: float) -> None:
         while self._waiting and self._waiting[0].since < before:
@@ -311,6 +334,10 @@ class Slots:
                 self._return_unbegun(lease)
             self._stream.wake()
             return sum(not lease.is_over for lease in self._running)
+
+    def runs_jobs(self) -> bool:
+        with gate.lock:
+            return any(not lease.is_over for lease in self._running)
 
     def drain(self, give_up_at: float) -> None:
         """Tells the running jobs to end."""

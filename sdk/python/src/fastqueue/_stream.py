@@ -35,7 +35,8 @@ class Subscriber(Protocol):
     def room(self) -> tuple[int, int]:
         """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
 
-    def deliver(self, messages: list[dict[str, Any]]) -> None: ...
+    def deliver(self, messages: list[dict[str, Any]], leased: float) -> bool:
+        """Takes jobs whose leases have begun at a time of time.monotonic. Returns False if they are too old to begin."""
 
     def fail(self, error: FastQueueError) -> None: ...
 
@@ -54,11 +55,13 @@ class Write:
 
 
 class _Subscription:
-    def __init__(self, subscriber: Subscriber, number: int) -> None:
+    def __init__(self, subscriber: Subscriber, number: int, lag: float) -> None:
         self.subscriber = subscriber
         self.number = number
         self.brought = 0
         self.credit = (0, 0)  # as the node knows it
+        self.least_lag = lag  # a frame with more has waited for the difference, such as for a suspended process
+        self.is_stale = False  # it has brought old jobs. The next one measures again, in case a clock has jumped
         self.is_ending = False
 
 
@@ -69,16 +72,25 @@ class _Link:
         self.socket = socket
         self.address = address
         self.time = 0
+        self.lag = 0.0  # time.monotonic minus the cluster's time, when the latest frame was read
         self.heard = time.monotonic()  # or when the node began to owe a result
         self.sent: set[int] = set()  # numbers of the writes without a result
         self.repeats: deque[int] = deque()
         self.heartbeats: deque[tuple[str, Callable[[dict[str, Any]], None]]] = deque()
         self.beating: dict[int, Callable[[dict[str, Any]], None]] = {}
         self.subscriptions: dict[int, _Subscription] = {}
-        self.dropped: FastQueueError | None = None
+        self.leaving: FastQueueError | None = None  # why it takes no more operations
+
+    def hear(self, frame: dict[str, Any]) -> None:
+        self.time, self.heard = frame["Time"], time.monotonic()
+        self.lag = self.heard - self.time / 1000
+
+    def leave(self, why: FastQueueError) -> None:
+        """Ends it after its results. Closing at once could drop jobs on their way, which would then wait for their leases to expire."""
+        self.leaving = self.leaving or why
 
     def drop(self, why: FastQueueError) -> None:
-        self.dropped = self.dropped or why
+        self.leave(why)
         self.socket.transport.abort()
 
 
@@ -88,6 +100,7 @@ class Stream:
     def __init__(self, settings: Settings) -> None:
         self.subscribers: list[Subscriber] = []
         self.has_connected = False
+        self._has_response = False  # of a node or a proxy
         self._settings = settings
         self._session = os.urandom(16).hex()
         self._loop = asyncio.get_running_loop()
@@ -123,7 +136,7 @@ class Stream:
 
     def check(self, now: float) -> None:
         """Does what is due. It replaces a timer for each write."""
-        if (link := self._link) and (link.sent or link.beating) and now - link.heard > self._settings.timeout:
+        if (link := self._link) and (link.sent or link.beating or link.leaving) and now - link.heard > self._settings.timeout:
             link.drop(link.address.failure(TimeoutError("the node is silent"), was_sent=True))
         for paused in [paused for paused in self._paused if paused[0] <= now]:
             self._paused.remove(paused)
@@ -145,7 +158,7 @@ class Stream:
                 link = await self._connect()
             except FastQueueError as caught:
                 error = caught
-                never_responded = error.status == 0 and time.monotonic() - began >= self._settings.retry_timeout
+                never_responded = not self._has_response and time.monotonic() - began >= self._settings.retry_timeout
                 if isinstance(error, AuthError) or (not self.has_connected and (never_responded or not is_temporary(error))):
                     self._refusal = error
                     raise
@@ -175,6 +188,7 @@ class Stream:
                 return await self._connect()
             except FastQueueError as error:
                 errors.append(error)
+                self._has_response |= error.status > 0
         raise max(errors, key=lambda error: (is_temporary(error), error.status))
 
     async def _serve(self, link: _Link) -> FastQueueError:
@@ -182,7 +196,7 @@ class Stream:
         writer = None
         try:
             async with asyncio.timeout(self._settings.timeout):
-                link.time = json.loads(await link.socket.recv(decode=False))["Time"]
+                link.hear(json.loads(await link.socket.recv(decode=False)))
             link.repeats.extend(self._open)
             self._link, self.has_connected = link, True
             writer = asyncio.create_task(self._write_frames(link))
@@ -199,7 +213,7 @@ class Stream:
                 writer.cancel()
         for number in link.sent & self._open.keys():
             self._open[number].in_doubt |= error.outcome == "unknown"
-        return link.dropped or error
+        return link.leaving or error
 
     async def _write_frames(self, link: _Link) -> None:
         with suppress(ConnectionClosed):  # the reader finds the reason, after the results that have arrived
@@ -215,13 +229,13 @@ class Stream:
         return self._next_number - 1
 
     def _next_frame(self, link: _Link) -> str:
-        if not link.sent and not link.beating:
+        if not (link.sent or link.beating or link.leaving):
             link.heard = time.monotonic()
         lists: dict[str, list[str]] = defaultdict(list)
         self._add_subscriptions(link, lists)
         count, size = sum(map(len, lists.values())), 0
         lowest = next(iter(self._open), self._next_number)
-        while count < _FRAME_OPERATIONS and size < _FRAME_BYTES:
+        while count < _FRAME_OPERATIONS and size < _FRAME_BYTES and not link.leaving:
             if link.repeats:
                 if not (write := self._open.get(number := link.repeats.popleft())):
                     continue
@@ -251,13 +265,13 @@ class Stream:
         known = {id(subscription.subscriber): subscription for subscription in link.subscriptions.values()}
         for subscriber in self.subscribers:
             own, action, fields = known.get(id(subscriber)), "SetCredit", ""
-            if not subscriber.wants_jobs:
+            if not subscriber.wants_jobs or link.leaving or (own and own.is_stale):
                 if own and not own.is_ending:
                     own.is_ending = True
                     lists["Unsubscribe"].append(f'{{"Number":{own.number}}}')
                 continue
             if own is None:
-                own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
+                own, action, fields = _Subscription(subscriber, self._number(), link.lag), "Subscribe", "," + subscriber.subscription
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):
@@ -265,26 +279,33 @@ class Stream:
                 lists[action].append(f'{{"Number":{own.number},"Credit":{own.credit[0]},"Ahead":{ahead}{fields}}}')
 
     def _read(self, link: _Link, frame: dict[str, Any]) -> None:
-        link.time, link.heard = frame["Time"], time.monotonic()
+        link.hear(frame)
         if subscription := link.subscriptions.get(frame.get("Subscription", 0)):
             subscription.brought += len(frame["Messages"])
-            subscription.subscriber.deliver(frame["Messages"])
+            subscription.least_lag = min(subscription.least_lag, link.lag)
+            if not subscription.subscriber.deliver(frame["Messages"], link.time / 1000 + subscription.least_lag):
+                subscription.is_stale = True
+                self.wake()
         for result in frame.get("Results", ()):
             number = result["Number"]
             error = from_fields(result["Error"]["status"], result["Error"]) if "Error" in result else None
             if error and (error.outcome == "unknown" or error.status == 401 or (error.status == 503 and error.code != "overloaded")):
-                link.drop(error)
+                link.leave(error)
             link.sent.discard(number)
             if write := self._open.get(number):
                 self._finish(number, write, error)
             elif done := link.beating.pop(number, None):
                 done(result)
-            elif (subscription := link.subscriptions.pop(number, None)) and error:
-                if error.status in (400, 403, 404):
+            elif subscription := link.subscriptions.pop(number, None):
+                if not error:
+                    self.wake()
+                elif error.status in (400, 403, 404):
                     subscription.subscriber.fail(error)
                 else:
-                    link.drop(error)
-        if self._queued:  # they may have waited for numbers
+                    link.leave(error)
+        if link.leaving and not (link.subscriptions or link.sent or link.beating):
+            link.drop(link.leaving)
+        elif link.leaving or self._queued:  # writes may have waited for numbers
             self.wake()
 
     def _finish(self, number: int, write: Write, error: FastQueueError | None) -> None:

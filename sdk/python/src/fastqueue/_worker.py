@@ -181,6 +181,7 @@ class Worker:
     async def _watch(self, all_slots: list[Slots], streams: dict[Settings, Stream], tasks: list[asyncio.Task[None]]) -> None:
         """Returns when the worker has stopped, and all messages are settled or no node has responded in time."""
         patience = max(_DRAINED_HANG_TIME + 1, *(settings.timeout for settings in streams))
+        idle = math.inf  # when the last job has ended after the stop
         while True:
             await asyncio.sleep(STEP)
             now, last_drain = time.monotonic(), 0.0
@@ -202,6 +203,8 @@ class Worker:
             held = sum(slots.held for slots in all_slots)
             if not is_receiving and not held:
                 return
-            if now > last_drain + patience:
+            if now >= self._stopped and not any(slots.runs_jobs() for slots in all_slots):
+                idle = min(idle, now)
+            if now > min(idle, last_drain) + patience:
                 log.warning("No node has confirmed the end of %d jobs. They can run again when their leases expire", held)
                 return
