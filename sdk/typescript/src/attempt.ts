@@ -114,6 +114,10 @@ export class Attempt implements Job {
     this.#followUps.push(followUp);
   }
 
+  get hasReturned(): boolean {
+    return this.#hasReturned;
+  }
+
   /** Aborts the signal. The first cause counts. */
   tell(cause: Cause): void {
     this.#told ??= new FastQueueError({ code: cause, detail: explanations[cause] });
@@ -142,7 +146,8 @@ export class Attempt implements Job {
       this.#hasReturned = true;
       const fields = this.#returnFields(error);
       if (fields.Error) trace?.fail(error);
-      return { action: "ReturnMessage", fields };
+      const isUnexpected = !(this.#told || error instanceof GiveUp || error instanceof RetryAfter);
+      return { action: "ReturnMessage", fields, isUnexpected };
     } finally {
       trace?.end();
     }

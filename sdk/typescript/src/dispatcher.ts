@@ -15,6 +15,9 @@ import {
 
 /** Jobs that never wait give the event loop a turn after this time, for the application's timers, sockets and signals. */
 const longestRunMs = 4;
+/** The microtasks that a job gets before the next one begins: for its handler, and for its result and follow-up jobs. */
+const handlerMicrotasks = 10;
+const endingMicrotasks = 200;
 
 /** One call of work, in the application's thread. */
 export class Runner {
@@ -44,6 +47,7 @@ interface Offer extends Cell {
   /** After a suspension of the process, this thread can see an old job before the other one has returned it. */
   readonly beginBy: number;
   isActive: boolean;
+  /** Only while it runs. */
   attempt: Attempt | undefined;
   timer: NodeJS.Timeout | undefined;
 }
@@ -80,8 +84,8 @@ export class Dispatcher {
     }
   }
 
-  offer(runner: Runner, { frame, firstId, states, arrived }: Notice & { type: "jobs" }): void {
-    const beginBy = performance.now() + arrived + runner.plan.leaseMs / 2 - Date.now();
+  offer(runner: Runner, { frame, firstId, states, leased }: Notice & { type: "jobs" }): void {
+    const beginBy = performance.now() + leased + runner.plan.leaseMs / 2 - Date.now();
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
     (JSON.parse(frame).Messages as Pushed[]).forEach((message, index) => {
@@ -127,10 +131,9 @@ export class Dispatcher {
       }
       const offer = this.#take(now);
       if (!offer) break;
-      this.#begin(offer, now);
-      // A handler that does not wait ends during these two microtasks, so the next one cannot hide its end by blocking.
-      await undefined;
-      await undefined;
+      const attempt = this.#begin(offer, now);
+      // A job that does not wait ends here, so the next one cannot hide its end by blocking.
+      for (let i = 0; offer.attempt && i < (attempt.hasReturned ? endingMicrotasks : handlerMicrotasks); i++) await undefined;
     }
     this.#isDispatching = false;
   }
@@ -180,7 +183,7 @@ export class Dispatcher {
     this.#post({ type: "confirm", worker: offer.runner.id, id: offer.id });
   }
 
-  #begin(offer: Offer, began: number): void {
+  #begin(offer: Offer, began: number): Attempt {
     const { id, runner } = offer;
     const attempt = new Attempt(runner.task, offer.message, ({ memory }) =>
       this.#post({ type: "progress", worker: runner.id, id, memory }),
@@ -188,15 +191,20 @@ export class Dispatcher {
     offer.attempt = attempt;
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);
     void attempt.run().then((ending) => this.#end(offer, ending, performance.now() - began));
+    return attempt;
   }
 
   #end(offer: Offer, ending: Ending | undefined, tookMs: number): void {
     const { id, runner } = offer;
+    offer.attempt = undefined;
     if (!this.#withSlot.has(id)) return; // the other thread has given up on it
     clearTimeout(offer.timer);
     runner.jobMs += (tookMs - runner.jobMs) / (runner.jobMs === 0 ? 1 : 8);
     // Such a job keeps its slot until its write has a result, so that a crash in the next job cannot make it dead.
-    const keepsSlot = Boolean(offer.message.Confirm || offer.message.Alone || (ending?.action === "DeleteMessage" && ending.fields.Send));
+    const { Alone, Confirm } = offer.message;
+    const keepsSlot = Boolean(
+      Alone || (ending?.action === "ReturnMessage" ? Confirm && !ending.isUnexpected : Confirm || ending?.fields.Send),
+    );
     if (ending || keepsSlot) {
       ending ??= { action: "DeleteMessage", fields: {} };
       this.#post({ type: "end", worker: runner.id, id, ending, keepsSlot, jobMs: runner.jobMs });

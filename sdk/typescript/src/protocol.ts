@@ -49,10 +49,10 @@ export interface Plan {
   drainMs: number;
 }
 
-/** The write that ends an attempt. */
+/** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */
 export type Ending =
   | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[] } }
-  | { action: "ReturnMessage"; fields: { Error?: string; DelaySeconds?: number; Dead?: boolean } };
+  | { action: "ReturnMessage"; fields: { Error?: string; DelaySeconds?: number; Dead?: boolean }; isUnexpected?: boolean };
 
 /** Why a job is told to end. It is the code of the error in job.signal.reason. */
 export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
@@ -65,12 +65,12 @@ export type Command =
   | { type: "confirm"; worker: number; id: number }
   | { type: "progress"; worker: number; id: number; memory: SharedArrayBuffer }
   | { type: "resume"; worker: number }
-  | { type: "stop"; worker: number; drainMs: number }
+  | { type: "stop"; worker: number; drainMs: number; isSignal: boolean }
   | { type: "exit"; finished: Int32Array };
 
 /** To the application's thread. "jobs" has the node's frame, because parsing it again is faster than cloning objects. */
 export type Notice =
-  | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; arrived: number }
+  | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; leased: number }
   | { type: "confirmed"; id: number }
   | { type: "tell"; id: number; cause: Cause }
   | { type: "release"; id: number }

@@ -60,7 +60,7 @@ function checkUrl(text: string): string {
   if (url?.protocol !== "http:" && url?.protocol !== "https:") {
     throw invalid(`The URL "${text}" is not valid. Set FASTQUEUE_URL or the option url to an address such as http://127.0.0.1:9080.`);
   }
-  return url.origin + url.pathname.replace(/\/+$/, "");
+  return url.origin + url.pathname.replace(/(\/v1)?\/*$/, "");
 }
 
 function checkKey(text: string): string {

@@ -1,6 +1,6 @@
 const names = ["SIGTERM", "SIGINT"] as const;
 /** A terminal and a wrapper such as npm both pass on the same Ctrl-C. */
-const sameStopMs = 300;
+export const sameStopMs = 300;
 
 type Listener = (isRepeated: boolean) => void;
 

@@ -43,13 +43,13 @@ export async function work(connection: Connection, task: Task, options: WorkOpti
   if (signal?.aborted) return;
   current ??= new StreamThread();
   const thread = current;
-  const stop = (drainMs: number) => {
+  const stop = (drainMs: number, isSignal: boolean) => {
     runner.isStopping = true;
-    thread.post({ type: "stop", worker: runner.id, drainMs });
+    thread.post({ type: "stop", worker: runner.id, drainMs, isSignal });
   };
-  const onAbort = () => stop(runner.plan.drainMs);
+  const onAbort = () => stop(runner.plan.drainMs, false);
   signal?.addEventListener("abort", onAbort);
-  const ignoreSignals = onStopSignal((isRepeated) => stop(isRepeated ? 0 : runner.plan.drainMs));
+  const ignoreSignals = onStopSignal((isRepeated) => stop(isRepeated ? 0 : runner.plan.drainMs, true));
   const error = await new Promise<Error | undefined>((finish) => thread.start(connection, { runner, logger, finish }));
   ignoreSignals();
   signal?.removeEventListener("abort", onAbort);

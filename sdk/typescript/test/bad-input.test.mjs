@@ -164,3 +164,17 @@ test("TLS needs the right certificates", async (t) => {
 test("startNode says how to get the program", async (t) => {
   t.expect((await failure(startNode({ program: join(newFolder(t), "fastqueue") }))).message).toMatch("go install");
 });
+
+test("a worker waits once a proxy has responded", async (t) => {
+  const rejection = JSON.stringify({ code: "unauthenticated", detail: "No." });
+  const steps = [(r) => r.writeHead(502).end(), (r) => r.destroy(), (r) => r.destroy(), (r) => r.writeHead(401).end(rejection)];
+  const server = http.createServer((_, response) => steps.shift()(response));
+  t.expect(await failure(work(newClient({ url: await listen(t, server), retryTimeout: 0 }).queue("jobs")))).toBeInstanceOf(AuthError);
+});
+
+test("a URL can end with /v1", async (t) => {
+  const queue = newClient({ url: `${node.url}/v1/` }).queue((await newQueue()).name);
+  const job = await queue.send(1);
+  startWorker(t, queue, ({ data }) => data);
+  t.expect(await job.result()).toBe(1);
+});

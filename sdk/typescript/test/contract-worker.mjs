@@ -1,5 +1,7 @@
 // The program for systemtest/contract, whose doc.go describes it.
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../dist/index.js";
@@ -30,6 +32,11 @@ const actions = {
   sleep(job, name, seconds) {
     const end = Date.now() + 1000 * seconds;
     return until(job, name, () => Date.now() >= end);
+  },
+  async spawn(_job, name, seconds) {
+    const child = spawn("sleep", [seconds]);
+    print(`child ${name} ${child.pid}`);
+    if ((await once(child, "exit"))[0] !== 0) throw new Error("the child has failed");
   },
   wait: (job, name, file) => until(job, name, () => existsSync(file)),
   block(_job, _name, seconds) {

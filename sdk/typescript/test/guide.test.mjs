@@ -42,8 +42,13 @@ test("the examples have correct types and print what the guide shows", async (t)
     else await program.succeeds();
     t.expect(program.stdout).toBe(output);
   };
+  const stopWorkers = async () => {
+    for (const { child } of workers) child.kill("SIGTERM");
+    for (const worker of workers.splice(0)) await worker.succeeds();
+  };
   await run(examples[0]); // the worker of the second one
   await Promise.all(examples.slice(1).map(run));
-  for (const { child } of workers) child.kill("SIGTERM");
-  for (const worker of workers) await worker.succeeds();
+  await stopWorkers();
+  await Promise.all(examples.filter(({ code }) => /key:|createSet/.test(code)).map(run)); // their names must be free again
+  await stopWorkers();
 });

@@ -30,6 +30,14 @@ test("a blocked event loop stores progress, finishes earlier jobs and leaves lat
   t.expect(worker.stdout).toBe("before\nblock\nresumed\n");
 });
 
+test("a job that blocks does not hide the result and the follow-up job of the one before it", async (t) => {
+  const [queue, next] = [await newQueue(), await newQueue()];
+  const [before] = await queue.sendMany([{ data: "before" }, { data: "block" }]);
+  const handler = `async (job) => { if (job.data === "block") block(); job.send("${next.name}", 1); return "ok"; }`;
+  start(t, queue, `await queue.work(${handler}, { concurrency: 2, visibilityTimeout: 600 });`);
+  t.expect(await before.result({ timeout: 30 })).toBe("ok");
+});
+
 for (const [name, crash, code] of [
   ["process.exit", "process.exit(3)", 3],
   ["an uncaught exception", "new Promise(() => setTimeout(() => { throw new Error('late'); }))", 1],
@@ -57,6 +65,7 @@ test("a second signal ends the drain time, and the application's handler runs", 
   await worker.prints("began");
   worker.child.kill("SIGTERM");
   await worker.prints("own handler");
+  await until(() => worker.stderr.includes("stopping: waiting up to 3600 s for 1 jobs"));
   await sleep(400); // earlier signals are the same stop
   t.expect((await job.status()).state).toBe("leased");
   worker.child.kill("SIGINT");

@@ -74,6 +74,10 @@ export class Consumer implements Member, Subscriber {
         this.#isPaused = false;
         break;
       case "stop":
+        if (command.isSignal) this.#leases.noteSignal();
+        if (!this.#stop && this.#leases.begun > 0) {
+          this.log(`stopping: waiting up to ${command.drainMs / 1000} s for ${this.#leases.begun} jobs`);
+        }
         this.#beginStop(command.drainMs);
     }
     this.#stream.link?.flushSoon();
@@ -125,14 +129,16 @@ export class Consumer implements Member, Subscriber {
     return [free, Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead)];
   }
 
-  deliver(messages: Pushed[], frame: string): void {
+  deliver(messages: Pushed[], frame: string, ageMs: number): void {
     const states = new Int32Array(new SharedArrayBuffer(4 * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;
     this.#failures = 0;
-    this.#leases.add(messages, firstId, states);
+    this.#leases.add(messages, firstId, states, ageMs);
+    // These jobs will return. The next subscription measures the lag again, in case a clock has jumped.
+    if (ageMs > this.#plan.leaseMs / 2) this.#stream.link?.unsubscribe(this.#subscription);
     if (this.#stop) this.#leases.check();
-    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, arrived: Date.now() });
+    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, leased: Date.now() - ageMs });
   }
 
   unsubscribed(failure: Failure | undefined): void {

@@ -2,12 +2,15 @@ import { describe, type Failure, isTemporary } from "../errors.js";
 import { Progress } from "../progress.js";
 import { type Cell, changeState, type Ending, type Notice, type Plan, type Pushed, State, stateOf } from "../protocol.js";
 import { reasonOf } from "../reason.js";
+import { sameStopMs } from "../signals.js";
 import type { Writes } from "./writes.js";
 
 /** How long a job waits for its start, before it returns to the queue for other workers. */
 const longestWaitMs = 800;
 /** How long a job can go on after its time limit or the drain time. */
 const hangMs = 2000;
+/** An unexpected error this close to the stop signal uses no attempt. */
+const nearSignalMs = 1000;
 const progressPauseMs = 1000;
 /** A job is told this long before its lease expires. */
 const leaseMarginMs = 150;
@@ -36,6 +39,8 @@ export interface Lease extends Cell {
   began: number;
   reported: number;
   progress: Progress | undefined;
+  /** A progress that no node has confirmed. */
+  unsent: string | undefined;
   isLost: boolean;
 }
 
@@ -58,6 +63,7 @@ export class Leases {
   #keptSlots = 0;
   #isStopping = false;
   #giveUpAt = Infinity;
+  #signalled = Infinity;
 
   constructor(plan: Plan, writes: Writes, owner: Owner) {
     this.#plan = plan;
@@ -75,13 +81,18 @@ export class Leases {
     return this.#jobs.size + this.#keptSlots;
   }
 
+  get begun(): number {
+    return [...this.#jobs.values()].filter((job) => stateOf(job) === State.begun).length;
+  }
+
   running(): Lease[] {
     return [...this.#jobs.values()].filter((job) => job.began > 0 && !job.isLost);
   }
 
-  add(messages: Pushed[], firstId: number, states: Int32Array): void {
+  add(messages: Pushed[], firstId: number, states: Int32Array, ageMs: number): void {
     const now = performance.now();
-    const renewAt = now + this.#plan.leaseMs / 2;
+    const leased = now - ageMs;
+    const renewAt = leased + this.#plan.leaseMs / 2;
     messages.forEach(({ MessageId: messageId, ReceiptHandle: handle }, index) => {
       const id = firstId + index;
       this.#jobs.set(id, {
@@ -91,11 +102,12 @@ export class Leases {
         states,
         index,
         offered: now,
-        leased: now,
+        leased,
         renewAt,
         began: 0,
         reported: 0,
         progress: undefined,
+        unsent: undefined,
         isLost: false,
       });
     });
@@ -128,7 +140,12 @@ export class Leases {
     this.#jobs.delete(id);
     this.unsettled++;
     if (keepsSlot) this.#keptSlots++;
-    this.#settle(job, ending, keepsSlot);
+    if (ending.action === "ReturnMessage" && ending.isUnexpected) this.#settleFailed(job, ending, keepsSlot);
+    else this.#settle(job, ending, keepsSlot);
+  }
+
+  noteSignal(): void {
+    this.#signalled = Math.min(this.#signalled, performance.now());
   }
 
   lose(job: Lease, why: string): void {
@@ -186,8 +203,8 @@ export class Leases {
     } else if (now + leaseMarginMs >= job.leased + this.#plan.leaseMs) {
       this.lose(job, "no node has confirmed the renewal in time");
     } else if (!job.isLost && job.renewAt < Infinity) {
-      const progress = now - job.reported >= progressPauseMs ? job.progress?.take() : undefined;
-      if (progress !== undefined) job.reported = now;
+      const progress = now - job.reported >= progressPauseMs ? (job.progress?.take() ?? job.unsent) : undefined;
+      if (progress !== undefined) [job.reported, job.unsent] = [now, progress];
       if (progress !== undefined || now >= job.renewAt) this.#renew(job, progress, (failure) => this.#renewed(job, failure));
     }
   }
@@ -198,6 +215,7 @@ export class Leases {
     job.renewAt = Infinity;
     this.#writes.add("RenewLease", this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Progress }), job.leased + leaseMs, (failure) => {
       if (!failure) job.leased = asked;
+      if (!failure && Progress !== undefined) job.unsent = undefined;
       job.renewAt = failure ? performance.now() + Math.min(leaseMs / 10, 1000) : asked + leaseMs / 2;
       if (this.#jobs.has(job.id)) done(failure);
     });
@@ -207,6 +225,16 @@ export class Leases {
     if (!failure) return;
     if (isGone(failure)) this.lose(job, describe(failure));
     else if (!job.isLost) this.#owner.log(`the lease of job ${job.messageId} was not renewed, will try again: ${describe(failure)}`);
+  }
+
+  /** A signal for all processes can end a child before this process notices it, so the error waits. */
+  #settleFailed(job: Lease, ending: Ending, keepsSlot: boolean): void {
+    const failed = performance.now();
+    setTimeout(() => {
+      const isSpared = Math.abs(failed - this.#signalled) <= nearSignalMs;
+      if (isSpared) this.#owner.log(`job ${job.messageId} uses no attempt, because it has failed with the stop signal`);
+      this.#settle(job, isSpared ? unused : ending, keepsSlot);
+    }, sameStopMs);
   }
 
   #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {

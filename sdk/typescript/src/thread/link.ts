@@ -14,7 +14,8 @@ const closeCodeBase = 4000;
 export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
-  deliver(messages: Pushed[], frame: string): void;
+  /** ageMs is how long the frame has waited, such as for a suspended process. */
+  deliver(messages: Pushed[], frame: string, ageMs: number): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -22,6 +23,8 @@ export interface Subscriber {
 interface Subscription {
   subscriber: Subscriber;
   got: number;
+  /** The lag of a frame that has not waited. */
+  leastLag: number;
   /** The fields of the latest SetCredit. */
   credit: string;
 }
@@ -46,6 +49,8 @@ export class Link {
   readonly #heartbeats = new Map<number, Heard>();
   readonly #unsent: [action: string, json: string][] = [];
   #time: number;
+  /** performance.now() minus the cluster's time, when the latest frame was read. */
+  #lag: number;
   #silentMs = 0;
   #willFlush = false;
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
@@ -55,6 +60,7 @@ export class Link {
     this.#url = url;
     this.#socket = socket;
     this.#time = time;
+    this.#lag = performance.now() - time;
     this.#writes = writes;
     this.#timeoutMs = timeoutMs;
     this.ended = new Promise((resolve) => socket.on("close", (code, reason) => resolve(this.#closed(code, String(reason)))));
@@ -70,7 +76,7 @@ export class Link {
   subscribe(fields: object, subscriber: Subscriber): number {
     const number = this.#writes.newNumber();
     const [Credit, Ahead] = subscriber.demand();
-    this.#subscriptions.set(number, { subscriber, got: 0, credit: `"Credit":${Credit},"Ahead":${Ahead}` });
+    this.#subscriptions.set(number, { subscriber, got: 0, leastLag: this.#lag, credit: `"Credit":${Credit},"Ahead":${Ahead}` });
     this.#add("Subscribe", { Number: number, ...fields, Credit, Ahead });
     return number;
   }
@@ -153,10 +159,12 @@ export class Link {
       return;
     }
     this.#silentMs = 0;
+    this.#lag = performance.now() - frame.Time;
     const subscription = this.#subscriptions.get(frame.Subscription ?? 0);
     if (subscription && frame.Messages) {
       subscription.got += frame.Messages.length;
-      subscription.subscriber.deliver(frame.Messages, text);
+      subscription.leastLag = Math.min(subscription.leastLag, this.#lag);
+      subscription.subscriber.deliver(frame.Messages, text, this.#lag - subscription.leastLag);
     }
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);

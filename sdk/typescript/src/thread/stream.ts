@@ -52,20 +52,23 @@ export class Stream {
   }
 
   async #run(): Promise<void> {
-    let giveUpAt: number | undefined; // Infinity after the first connection
+    let giveUpAt: number | undefined; // Infinity after the first response of a node or proxy
+    let hasConnected = false;
     for (let round = 0; !this.isClosed; round++) {
       const sent = this.#credential.header();
       const dialed = await this.#dialNodes(sent);
       let failure: Failure;
       if (dialed instanceof Link) {
         giveUpAt = Infinity;
+        hasConnected = true;
         const began = performance.now();
         failure = await this.#use(dialed);
         if (performance.now() - began > stableMs) round = -1;
       } else {
+        if (dialed.some(({ status }) => status)) giveUpAt = Infinity;
         giveUpAt ??= performance.now() + this.settings.retryMs;
         const rejection = dialed.find(isRejection);
-        const isRefused = giveUpAt < Infinity && !dialed.some(isTemporary);
+        const isRefused = !hasConnected && !dialed.some(isTemporary);
         failure = rejection ?? mostUseful(dialed);
         if (rejection ? sent === this.#credential.header() : isRefused || performance.now() >= giveUpAt) return this.#fail(failure);
       }

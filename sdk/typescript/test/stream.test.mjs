@@ -1,0 +1,61 @@
+// Workers with a node that follows a script.
+
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { test } from "vitest";
+import { WebSocketServer } from "ws";
+import { listen, newClient, startWorker, until } from "./helpers.mjs";
+
+/** Starts a worker, and returns the node's side of its connection. */
+async function connect(t, handler) {
+  const server = createServer();
+  const connected = once(new WebSocketServer({ server }), "connection");
+  startWorker(t, newClient({ url: await listen(t, server) }).queue("jobs"), handler, { visibilityTimeout: 600, drainTime: 0 });
+  const [socket] = await connected;
+  const frames = [];
+  let latest;
+  const say = (fields) => socket.send(JSON.stringify({ Time: node.time, ...fields }));
+  const node = {
+    time: 1_000_000,
+    hears: (action) => until(() => frames.find((frame) => frame[action]?.length)?.[action].shift()),
+    answer: (operation, error) => say({ Results: [{ Number: operation.Number, Error: error }] }),
+    push: (subscription, id) =>
+      say({ Subscription: subscription.Number, Messages: [{ MessageId: id, ReceiptHandle: id, Body: "1", SystemAttributes: {} }] }),
+  };
+  socket.on("message", (data) => {
+    const frame = JSON.parse(data);
+    frames.push(frame);
+    latest = frame.Subscribe?.[0] ?? latest;
+    for (const operation of frame.ReturnMessage ?? []) {
+      node.answer(operation);
+      if (operation.ReceiptHandle !== "old") node.push(latest, operation.ReceiptHandle); // a busy machine has not begun it in time
+    }
+    for (const operation of [frame.Unsubscribe, frame.Heartbeat, frame.DeleteMessage].flat()) if (operation) node.answer(operation);
+  });
+  say({});
+  return node;
+}
+
+test("an old job returns, and a clock that went back does not stop the worker", async (t) => {
+  const runs = [];
+  const node = await connect(t, (job) => void runs.push(job.id));
+  const subscription = await node.hears("Subscribe");
+  node.time = 1;
+  node.push(subscription, "old");
+  await node.hears("ReturnMessage");
+  node.push(await node.hears("Subscribe"), "new");
+  await node.hears("DeleteMessage");
+  t.expect(runs).toEqual(["new"]);
+});
+
+test("progress is sent again after a failed renewal", async (t) => {
+  const node = await connect(t, (job) => {
+    job.progress("half");
+    return once(job.signal, "abort");
+  });
+  node.push(await node.hears("Subscribe"), "job");
+  node.answer(await node.hears("RenewLease"), { status: 409, code: "session_expired", outcome: "unknown", detail: "Too late." });
+  const again = await node.hears("RenewLease");
+  node.answer(again);
+  t.expect(again.Progress).toBe("half");
+});
