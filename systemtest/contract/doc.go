@@ -20,6 +20,7 @@
 //	panic        make an error that no code of the job handles
 //	crash        kill the worker with SIGKILL
 //	sleep N      succeed after N seconds
+//	spawn N      run "sleep N" as a child, print "child NAME PID", and fail if it does; only for a kind without hasProcesses
 //	wait FILE    succeed when the file exists
 //	block N      succeed after N seconds, without yielding the thread or event loop, even if told to end
 //	result TEXT  succeed with exactly this result, which is not encoded as JSON

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -80,6 +81,7 @@ func TestSystemLeaseBelongsToOneWorker(t *testing.T) {
 	runChecks(t,
 		check{name: "a job that blocks keeps it", run: blockingJobKeepsItsLease},
 		check{name: "it outlasts the connection, and the job does not outlast it", run: jobEndsWithItsLease},
+		check{name: "a suspended worker begins no job whose lease has expired", run: suspendedWorkerBeginsNoOldJob},
 	)
 }
 
@@ -109,6 +111,31 @@ func jobEndsWithItsLease(s *scene) {
 		return isOver
 	})
 	s.prints(margin, "told long")
+}
+
+// The job waits in the socket of the suspended worker.
+func suspendedWorkerBeginsNoOldJob(s *scene) {
+	s.create(client.QueueSettings{})
+	s.send("first ok")
+	suspended := s.start(options{slots: 2, visibility: 4})
+	s.leaves(0)
+	if s.overHTTP {
+		within(s.T, nodes.Timeout, "the worker receives again", func() bool { return s.proxy.receives.Load() >= 2 })
+	}
+	must(s.T, suspended.Signal(syscall.SIGSTOP))
+	s.send("old ok")
+	within(s.T, nodes.Timeout, "the job is leased", func() bool { return s.message("old").State == client.Leased })
+	other := s.start(options{})
+	s.leaves(0)
+	must(s.T, other.Signal(syscall.SIGTERM))
+	s.stops(nodes.Timeout, other)
+	must(s.T, suspended.Signal(syscall.SIGCONT))
+	s.send("new ok")
+	s.leaves(0)
+	must(s.T, suspended.Signal(syscall.SIGTERM))
+	s.stops(nodes.Timeout, suspended)
+	s.ranOnce("old")
+	s.ranOnce("new")
 }
 
 // Rule 4.

@@ -4,6 +4,7 @@ package contract
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,7 +19,9 @@ func TestSystemStopIsGraceful(t *testing.T) {
 	runChecks(t,
 		check{name: "the drain time ends a job", run: drainTimeEndsAJob},
 		check{name: "the signal also reaches the job", run: signalReachesTheJob},
+		check{name: "the signal also reaches the child of a job", run: signalReachesAChild, applies: func(v variant) bool { return !v.hasProcesses }},
 		check{name: "no node responds", run: stopWithoutNodes},
+		check{name: "no node responds, and no job runs", run: stopWithoutNodesOrJobs},
 	)
 }
 
@@ -65,6 +68,33 @@ func signalReachesTheJob(s *scene) {
 	must(s.T, w.Signal(syscall.SIGTERM))
 	s.stops(nodes.Timeout, w)
 	s.isUnused("long")
+}
+
+// The worker is suspended meanwhile, so that it finds the dead child and its own signal together.
+func signalReachesAChild(s *scene) {
+	s.create(client.QueueSettings{MaxAttempts: 1})
+	s.send("parent spawn 100")
+	w := s.start(options{})
+	child, err := strconv.Atoi(s.prints(nodes.Timeout, "child parent")[0])
+	must(s.T, err)
+	must(s.T, w.Signal(syscall.SIGSTOP))
+	must(s.T, syscall.Kill(child, syscall.SIGTERM))
+	within(s.T, nodes.Timeout, "the child ends", func() bool { return !anyRuns([]int{child}) })
+	must(s.T, w.Signal(syscall.SIGTERM))
+	must(s.T, w.Signal(syscall.SIGCONT))
+	s.stops(nodes.Timeout, w)
+	s.isUnused("parent")
+}
+
+func stopWithoutNodesOrJobs(s *scene) {
+	s.create(client.QueueSettings{})
+	s.send(s.waiting("finishing"))
+	w := s.start(options{visibility: 120, drainTime: 100})
+	s.begins("finishing")
+	s.proxy.silent.Store(true)
+	must(s.T, w.Signal(syscall.SIGTERM))
+	s.release()
+	s.stops(client.DefaultTimeout+2*margin, w)
 }
 
 func stopWithoutNodes(s *scene) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/exec"
 	"os/signal"
 	"strconv"
 	"strings"
@@ -54,6 +55,13 @@ func job(ctx context.Context, d client.Delivery) error {
 	case "sleep":
 		end := time.Now().Add(seconds(argument))
 		return until(ctx, name, func() bool { return time.Now().After(end) })
+	case "spawn":
+		child := exec.Command("sleep", argument)
+		if err := child.Start(); err != nil {
+			return err
+		}
+		fmt.Println("child", name, child.Process.Pid)
+		return child.Wait()
 	case "wait":
 		return until(ctx, name, func() bool { return exists(argument) })
 	case "block":
