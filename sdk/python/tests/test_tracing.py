@@ -5,7 +5,7 @@ from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from opentelemetry.trace import SpanKind, StatusCode, get_current_span
 
-from fastqueue import NotFoundError, _tracing
+from fastqueue import NotFoundError, RetryAfter, _tracing
 from fastqueue.testing import working
 
 
@@ -52,3 +52,13 @@ def test_failed_send_has_its_code(fastqueue_client, traced):
         fastqueue_client.queue("missing").send_many([1, 2])
     (span,) = traced[1]()
     assert (span.attributes["error.type"], span.attributes["messaging.batch.message_count"]) == ("queue_not_found", 2)
+
+
+def test_postponed_job_is_no_error(queue, traced):
+    def postpone(job):
+        raise RetryAfter(3600)
+
+    queue.send(1)
+    with working(queue, postpone):
+        eventually(lambda: len(traced[1]()) == 2)
+    assert traced[1]()[1].status.status_code == StatusCode.UNSET

@@ -32,6 +32,7 @@ class RetryAfter(Exception):
         super().__init__(delay, reason)
         self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
         self.reason = reason
+        self._is_failure = reason is not None
 
 
 class GiveUp(Exception):

@@ -85,5 +85,6 @@ def _processing(tracer: "trace.Tracer", queue: str, message_id: str, attributes:
         try:
             yield
         except BaseException as error:
-            _record(span, error)
+            if getattr(error, "_is_failure", True):
+                _record(span, error)
             raise
