@@ -182,11 +182,9 @@ func (n *Node) mayRemove(id string, members []replica.Member) bool {
 // recordMembers records the addresses of members and deletes those of former members.
 func (n *Node) recordMembers(l *replica.Leadership, members []replica.Member) {
 	recorded := map[string]*fsmpb.Member{}
-	v := n.FSM().View()
-	for _, m := range v.Members() {
+	for _, m := range n.FSM().Members() {
 		recorded[m.Id] = m
 	}
-	v.Close()
 	for _, m := range members {
 		said := n.latestAddress(m.ID)
 		if said != nil && !proto.Equal(said, recorded[m.ID]) {

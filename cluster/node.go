@@ -256,11 +256,9 @@ func (n *Node) address(id string) (string, bool) {
 func (n *Node) members() []*fsmpb.Member {
 	byID := map[string]*fsmpb.Member{}
 	if f := n.FSM(); f != nil {
-		v := f.View()
-		for _, m := range v.Members() {
+		for _, m := range f.Members() {
 			byID[m.Id] = m
 		}
-		v.Close()
 	}
 	n.mu.Lock()
 	for _, s := range n.statuses { // they may know newer members

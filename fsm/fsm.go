@@ -22,6 +22,9 @@ import (
 // store with another version.
 const schema = 4
 
+// blocksLevel is the level from which the store packs messages into blocks.
+const blocksLevel = 2
+
 // defaultReadyWindow is the number of ready messages that a busy queue keeps in memory.
 const defaultReadyWindow = 4_096
 
@@ -40,6 +43,7 @@ type Options struct {
 	OnFlush func(time.Duration) // see store.Options
 
 	checkAdds bool // see store.Options
+	minPacked int  // likewise
 }
 
 // FSM is the state machine that Raft drives. Apply returns a []*fsmpb.Result with one result for
@@ -86,7 +90,7 @@ func Open(dir string, o Options) (*FSM, error) {
 	f.level.Store(MaxLevel)
 	s, err := store.Open(dir, store.Options{
 		Schema: schema, FS: o.FS, Logger: o.Logger, Fatal: o.Fatal, OnInstall: f.reload, Restart: o.Restart, Log: o.Log,
-		Now: o.Clock, OnFlush: o.OnFlush, CheckAdds: o.checkAdds,
+		Now: o.Clock, OnFlush: o.OnFlush, CheckAdds: o.checkAdds, MinPacked: o.minPacked,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open state: %w", err)
@@ -234,6 +238,9 @@ func (f *FSM) publish(applied uint64) {
 	f.now.Store(f.state.now)
 	if f.state.cluster != nil {
 		f.level.Store(f.state.cluster.Level)
+	}
+	if f.state.hasLevel(blocksLevel) {
+		f.store.UseBlocks()
 	}
 	f.hashes.stand(applied, f.state.hash)
 	f.applied.Store(applied)

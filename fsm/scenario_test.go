@@ -120,7 +120,7 @@ func install(t rapid.TB, from, to *FSM) {
 
 func openTestFSM(t rapid.TB, fs vfs.FS, window int) *FSM {
 	t.Helper()
-	f, err := Open("state", Options{FS: fs, ReadyWindow: window, Fatal: func(err error) { t.Fatalf("fatal: %v", err) }, checkAdds: true})
+	f, err := Open("state", Options{FS: fs, ReadyWindow: window, Fatal: func(err error) { t.Fatalf("fatal: %v", err) }, checkAdds: true, minPacked: 1 + window%3})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,6 +100,23 @@ func (v *View) Members() []*fsmpb.Member {
 	return list(v, lower, upper, func() *fsmpb.Member { return &fsmpb.Member{} }, -1)
 }
 
+// Members is View.Members for callers that ask often. A view would move the write buffer to Pebble each time.
+func (f *FSM) Members() (all []*fsmpb.Member) {
+	v := f.currentView()
+	defer v.Close()
+	if !v.closed {
+		lower, upper := store.Members()
+		f.store.Scan(lower, upper, func(key, value []byte) bool {
+			all = append(all, &fsmpb.Member{})
+			if err := decode(value, all[len(all)-1]); err != nil {
+				f.fatal(fmt.Errorf("record under %q: %w", key, err))
+			}
+			return true
+		})
+	}
+	return all
+}
+
 // Keys returns the secrets that all members share, or nil before the first command was applied.
 func (v *View) Keys() *fsmpb.Keys { return get(v, store.KeysKey(), &fsmpb.Keys{}) }
 
@@ -279,9 +296,18 @@ func (f *FSM) FillMessages(r *fsmpb.ReceiveResult) {
 	}
 	v := f.currentView()
 	defer v.Close()
+	if !v.closed {
+		key, all := store.MessageKey(r.Queue, 0), make([]fsmpb.Message, len(r.Deliveries))
+		f.store.GetEach(len(r.Deliveries), func(i int) []byte { return store.WithNumber(key, r.Deliveries[i].Number) }, func(i int, value []byte) {
+			if err := decode(value, &all[i]); err != nil {
+				f.fatal(fmt.Errorf("record under %q: %w", key, err))
+			}
+			r.Deliveries[i].Message = &all[i]
+		})
+	}
 	kept := r.Deliveries[:0]
 	for _, d := range r.Deliveries {
-		if d.Message = v.Message(r.Queue, d.Number); d.Message == nil && d.DeadLetterQueue != 0 {
+		if d.Message == nil && d.DeadLetterQueue != 0 {
 			if d.Message = v.Message(d.DeadLetterQueue, d.Number); d.Message != nil {
 				d.Message.DeadLetterMs = 0 // it was delivered before the move
 			}

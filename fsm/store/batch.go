@@ -1,8 +1,6 @@
 package store
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -11,19 +9,20 @@ import (
 // Batch collects the writes of several log entries and shows them to its own reads. Only Raft's FSM
 // goroutine uses it, between two calls of Restore. It ends with Commit or Close.
 //
-// Writes stay in memory until Commit moves them to the write buffer. Scans and range deletions need
-// an indexed batch of Pebble, which is created on demand.
+// Writes stay in memory until Commit moves them to the write buffer. Range deletions, and scans while there are
+// many writes, need an indexed batch of Pebble, which is created on demand.
 type Batch struct {
 	s      *Store
 	g      *generation
 	writes layer         // newer than what engine holds
 	engine *pebble.Batch // based on the database with an empty write buffer; nil until a scan or range deletion needs it
 	arena  []byte        // memory of the values that Get returns
-	ranges bool          // engine has a range deletion
+	finder finder
+	ranges bool // engine has a range deletion
 }
 
-// batchWrites is the number of writes for which a batch keeps its memory.
-const batchWrites = 16_384
+// batchPages is the number of pages for which a batch keeps its memory.
+const batchPages = 1_024
 
 // NewBatch returns the batch of the store, which is empty. The previous batch must have ended.
 func (s *Store) NewBatch() *Batch {
@@ -46,14 +45,12 @@ func (b *Batch) Get(key []byte) ([]byte, bool) {
 }
 
 func (b *Batch) read(r pebble.Reader, key []byte) ([]byte, bool) {
-	v, closer, err := r.Get(bytes.Clone(key)) // a copy, so that the caller's key can stay on the stack
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, false
+	v, ok, err := b.finder.find(r, key)
+	if b.s.must("read", err); ok {
+		v = b.keep(v)
 	}
-	b.s.must("read", err)
-	v = b.keep(v)
-	b.s.must("read", closer.Close())
-	return v, true
+	b.s.must("read", b.finder.release())
+	return v, ok
 }
 
 // keep copies v into the memory of the batch. It leaves a full chunk to the values that use it.
@@ -85,21 +82,27 @@ func (b *Batch) Add(key, value []byte) {
 func (b *Batch) Delete(key []byte) { b.writes.put(key, write{deleted: true}) }
 
 // DeleteRange removes all keys from start to below end. Each range deletion slows down all reads
-// until the next flush of Pebble, so use Delete for a few keys.
+// until the next flush of Pebble, so use Delete for a few keys. For tables with blocks, the range must cover whole queues.
 func (b *Batch) DeleteRange(start, end []byte) {
-	b.s.must("write", b.indexed().DeleteRange(start, end, nil))
+	b.s.must("write", deleteRange(b.indexed(), start, end))
 	b.ranges = true
 }
 
 // Scan calls f for the keys from lower to below upper until f returns false. The slices are valid
 // during the call only. The scan does not see writes that f makes.
 func (b *Batch) Scan(lower, upper []byte, f func(key, value []byte) bool) {
-	if b.engine == nil && len(b.writes.places) == 0 { // also true between two batches
+	if b.engine == nil {
+		done, err := b.g.scanBuffered(&b.writes, lower, upper, f)
+		if b.s.must("scan", err); done {
+			return
+		}
+	}
+	if b.engine == nil && len(b.writes.pages) == 0 { // also true between two batches
 		b.s.must("write", b.g.buffer.pass(b.g.db, nil))
-		b.s.must("scan", scan(b.g.db, lower, upper, f))
+		b.s.must("scan", scan(b.g.db, lower, upper, forward, f))
 		return
 	}
-	b.s.must("scan", scan(b.indexed(), lower, upper, f))
+	b.s.must("scan", scan(b.indexed(), lower, upper, forward, f))
 }
 
 // indexed moves the writes to an indexed batch of Pebble.
@@ -108,7 +111,7 @@ func (b *Batch) indexed() *pebble.Batch {
 		b.s.must("write", b.g.buffer.pass(b.g.db, nil))
 		b.engine = b.g.db.NewIndexedBatch()
 	}
-	b.s.must("write", b.writes.passTo(b.engine, &b.g.buffer.deleted))
+	b.s.must("write", b.g.buffer.packer(b.engine, b.engine).pass(&b.writes))
 	return b.engine
 }
 
@@ -144,27 +147,4 @@ func (b *Batch) Close() {
 	}
 	b.writes.empty()
 	b.engine, b.arena, b.ranges = nil, nil, false
-}
-
-// scan calls f for the keys of r from lower to below upper.
-func scan(r pebble.Reader, lower, upper []byte, f func(key, value []byte) bool) error {
-	return scanWith(r, lower, upper, (*pebble.Iterator).First, (*pebble.Iterator).Next, f)
-}
-
-// scanWith is scan in the direction of two methods of the iterator.
-func scanWith(r pebble.Reader, lower, upper []byte, first, next func(*pebble.Iterator) bool, f func(key, value []byte) bool) error {
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
-		return err
-	}
-	for ok := first(it); ok; ok = next(it) {
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return errors.Join(err, it.Close())
-		}
-		if !f(it.Key(), value) {
-			break
-		}
-	}
-	return errors.Join(it.Error(), it.Close())
 }

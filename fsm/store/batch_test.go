@@ -100,11 +100,11 @@ func TestEmptyLayerFreesMemory(t *testing.T) {
 	const kept = 100
 	l := newLayer(kept)
 	for i := range kept + 1 {
-		l.put(fmt.Appendf(nil, "k%d", i), write{})
+		l.put(fmt.Appendf(nil, "k%d.", i), write{})
 	}
-	large := reflect.ValueOf(l.places).Pointer()
+	large := reflect.ValueOf(l.byKey).Pointer()
 	l.empty()
-	if reflect.ValueOf(l.places).Pointer() == large || cap(l.writes) > kept {
+	if reflect.ValueOf(l.byKey).Pointer() == large || cap(l.pages) > kept {
 		t.Errorf("after %d writes the map is used again", kept+1)
 	}
 }

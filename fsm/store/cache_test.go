@@ -13,6 +13,7 @@ func TestBlockCacheHoldsBlocksNextToFullMemtables(t *testing.T) {
 	large := string(make([]byte, memTableBytes/2-1<<20))
 	for index := uint64(1); index <= 2; index++ {
 		s.apply(index, "small", "value", "large", large)
+		s.NewReader().Close() // it moves the write buffer to Pebble
 	}
 	if err := s.flush(s.gen); err != nil {
 		t.Fatal(err)

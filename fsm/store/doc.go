@@ -1,5 +1,5 @@
 // Package store keeps the replicated state on disk. It stores ordered keys in Pebble and serves as the snapshot
-// store of Raft. It does not know what a record means.
+// store of Raft. It does not know what a value means.
 //
 // # Writes
 //
@@ -7,8 +7,8 @@
 // the next flush. Each batch also stores its Position in the log. After a crash, the store therefore holds an exact prefix
 // of the log, and Raft applies the rest again.
 //
-// New writes stay in a write buffer of up to 2 MiB before Pebble gets them. A message that is sent, received and deleted
-// soon never reaches Pebble. Readers, snapshots and checkpoints first move the buffer to Pebble.
+// New writes stay in a write buffer before Pebble gets them. A message that is sent, received and deleted soon never
+// reaches Pebble. Readers, snapshots and checkpoints first move the buffer to Pebble, where successive messages share blocks (block.go).
 //
 // Deleted records stay on disk until Pebble merges their files. [Store.Reclaim] starts that if few writes arrive.
 //

@@ -38,6 +38,7 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		ErrorIfNotExists:            true,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, min(3, runtime.GOMAXPROCS(0)-1)) },
 		EventListener: &pebble.EventListener{
+			FlushBegin:      func(pebble.FlushInfo) { o.splits.flushBegins() },
 			BackgroundError: func(err error) { _ = o.fail(wrap("storage engine", err)) },
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				_ = o.fail(fmt.Errorf("storage engine: damaged file %s: %w", info.Path, info.Details))
@@ -55,7 +56,7 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		opts.TargetFileSizes[i] = firstFileBytes << i
 	}
 	opts.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
-		return pebble.SpanPolicy{}, []byte{first[0] + 1}, nil
+		return pebble.SpanPolicy{}, o.splits.end(first), nil
 	}
 	return opts
 }

@@ -48,7 +48,7 @@ func Inspect(dir string, o Options, read func(*Inspection) error) error {
 // Get returns a copy of the value of key.
 func (i *Inspection) Get(key []byte) (value []byte, ok bool) {
 	if i.err == nil {
-		value, i.err = get(i.db, string(key))
+		value, i.err = copyOf(i.db, key)
 	}
 	return value, value != nil
 }
@@ -56,6 +56,6 @@ func (i *Inspection) Get(key []byte) (value []byte, ok bool) {
 // Scan is like Reader.Scan.
 func (i *Inspection) Scan(lower, upper []byte, f func(key, value []byte) bool) {
 	if i.err == nil {
-		i.err = scan(i.db, lower, upper, f)
+		i.err = scan(i.db, lower, upper, forward, f)
 	}
 }

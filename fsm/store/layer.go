@@ -2,148 +2,238 @@ package store
 
 import (
 	"cmp"
+	"iter"
+	"math/bits"
 	"slices"
-
-	"github.com/cockroachdb/pebble/v2"
+	"sync"
 )
 
-// layer is a set of writes on top of another layer or of Pebble.
-type layer struct {
-	places map[string]int32 // key -> index in writes
-	writes []write          // mostly in the order of arrival. Deleted entries are empty
-	free   []int32          // indexes of empty entries
-	bytes  int              // approximate memory of the writes
-	kept   int              // number of writes for which an empty layer keeps its memory, because clearing a large map is slow
+// pageKeys is the number of keys in a page. They differ only in the lowest bits of their last byte, which are their slot.
+const pageKeys = 64
+
+// slots is a set of the keys of a page.
+type slots uint64
+
+func slotOf(key []byte) int { return int(key[len(key)-1] % pageKeys) }
+
+func (s slots) has(slot int) bool { return s>>slot&1 != 0 }
+func (s slots) count() int        { return bits.OnesCount64(uint64(s)) }
+
+// all returns the slots in ascending order.
+func (s slots) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for ; s != 0 && yield(bits.TrailingZeros64(uint64(s))); s &= s - 1 {
+		}
+	}
 }
+
+// layer is a set of writes on top of another layer or of Pebble. Most keys end with the number of a message, and successive
+// messages change together. So the layer finds a page once, and then a write costs a few bit operations.
+type layer struct {
+	byKey  map[string]*page
+	pages  []*page    // in no order
+	recent [128]*page // by table: the page of the latest write, or nil
+	counts [128]int   // by table: its pages
+	bytes  int        // approximate size of the writes, in which values count less (see weight)
+	kept   int        // number of pages for which an empty layer keeps its memory, because clearing a large map is slow
+}
+
+// page has the writes of up to pageKeys keys.
+type page struct {
+	key     string // of slot 0
+	place   int    // in layer.pages
+	written slots  // with a new value or a deletion
+	deleted slots
+	added   slots // the layers below do not have the key, so a deletion leaves nothing to write
+	bytes   int
+
+	at     [pageKeys]uint8 // 1 + the index in values; 0: the slot has none yet
+	values [][]byte
+}
+
+var freePages = sync.Pool{New: func() any { return new(page) }}
 
 // write is a new value or a deletion.
 type write struct {
-	key     string // empty if the entry is free
 	value   []byte
 	deleted bool
-	added   bool // the layers below do not have the key, so a deletion leaves nothing to write
+	added   bool
 }
 
-// writeOverhead is the approximate memory of a write without its key and value.
-const writeOverhead = 96
+// The approximate memory of a page without its writes, and of a write without its value.
+const (
+	pageOverhead  = 200
+	writeOverhead = 32
+)
 
-func newLayer(kept int) layer { return layer{places: map[string]int32{}, kept: kept} }
+// weight returns what a write counts for the size of a layer. The time of a pass depends on the number of writes more than on their
+// bytes, and the jobs that are under way should fit into the write buffer even if their bodies are large.
+func weight(value []byte) int { return writeOverhead + len(value)/valueShare }
 
-// size returns the approximate memory of w.
-func (w *write) size() int { return writeOverhead + len(w.key) + len(w.value) }
+func newLayer(kept int) layer { return layer{byKey: map[string]*page{}, kept: kept} }
+
+// has reports whether a key belongs to the page.
+func (p *page) has(key []byte) bool {
+	last := len(key) - 1
+	return len(p.key) == len(key) && p.key[last] == key[last]&^(pageKeys-1) && p.key[:last] == string(key[:last])
+}
+
+// appendPageKey appends the key of slot 0.
+func appendPageKey(b, key []byte) []byte {
+	b = append(b, key...)
+	b[len(b)-1] &^= pageKeys - 1
+	return b
+}
+
+func (p *page) value(slot int) []byte {
+	if at := p.at[slot]; at != 0 {
+		return p.values[at-1]
+	}
+	return nil
+}
+
+func (p *page) write(slot int) write {
+	return write{p.value(slot), p.deleted.has(slot), p.added.has(slot)}
+}
+
+// put stores a write, which can replace an older one. It returns by how many bytes the page has grown.
+func (p *page) put(slot int, w write) int {
+	bit, before := slots(1)<<slot, p.bytes
+	if p.written&bit != 0 {
+		p.bytes -= weight(p.value(slot))
+	} else if w.added {
+		p.added |= bit
+	}
+	if p.at[slot] != 0 {
+		p.values[p.at[slot]-1] = w.value
+	} else if w.value != nil {
+		p.values = append(p.values, w.value)
+		p.at[slot] = uint8(len(p.values))
+	}
+	switch {
+	case w.deleted && p.added&bit != 0:
+		p.written, p.added = p.written&^bit, p.added&^bit
+		return p.bytes - before
+	case w.deleted:
+		p.deleted |= bit
+	default:
+		p.deleted &^= bit
+	}
+	p.written |= bit
+	p.bytes += weight(w.value)
+	return p.bytes - before
+}
+
+func (p *page) free() {
+	clear(p.values)
+	*p = page{values: p.values[:0]}
+	freePages.Put(p)
+}
+
+// find returns the page of a key, or nil. It changes nothing, so readers can share a lock.
+func (l *layer) find(key []byte) *page {
+	if p := l.recent[key[0]%128]; p != nil && p.has(key) {
+		return p
+	}
+	var b [40]byte
+	return l.byKey[string(appendPageKey(b[:0], key))]
+}
 
 // get returns the write of a key, or false if there is none.
 func (l *layer) get(key []byte) (write, bool) {
-	if at, ok := l.places[string(key)]; ok {
-		return l.writes[at], true
+	if p, slot := l.find(key), slotOf(key); p != nil && p.written.has(slot) {
+		return p.write(slot), true
 	}
 	return write{}, false
 }
 
 // put stores w under key. It copies a new key and keeps the value.
 func (l *layer) put(key []byte, w write) {
-	if at, ok := l.places[string(key)]; ok {
-		l.follow(at, w)
-		return
+	p := l.find(key)
+	if p == nil {
+		var b [40]byte
+		p = freePages.Get().(*page)
+		p.key = string(appendPageKey(b[:0], key))
+		l.insert(p)
 	}
-	w.key = string(key)
-	l.append(w)
+	l.recent[key[0]%128] = p
+	l.bytes += p.put(slotOf(key), w)
 }
 
-// merge adds the writes of a newer layer.
-func (l *layer) merge(above *layer) {
-	for _, w := range above.writes {
-		if w.key == "" {
-			continue
-		}
-		if at, ok := l.places[w.key]; ok {
-			l.follow(at, w)
-		} else {
-			l.append(w)
-		}
-	}
+func (l *layer) insert(p *page) {
+	p.place, l.byKey[p.key] = len(l.pages), p
+	l.pages = append(l.pages, p)
+	l.counts[p.key[0]%128]++
+	l.bytes += pageOverhead + len(p.key) + p.bytes
 }
 
-func (l *layer) append(w write) {
-	l.bytes += w.size()
-	if last := len(l.free) - 1; last >= 0 {
-		at := l.free[last]
-		l.free = l.free[:last]
-		l.places[w.key], l.writes[at] = at, w
-		return
-	}
-	l.places[w.key] = int32(len(l.writes))
-	l.writes = append(l.writes, w)
+// remove frees a page without writes.
+func (l *layer) remove(p *page) {
+	last := len(l.pages) - 1
+	l.pages[p.place], l.pages[last].place = l.pages[last], p.place
+	l.pages[last], l.pages = nil, l.pages[:last]
+	delete(l.byKey, p.key)
+	l.recent[p.key[0]%128] = nil
+	l.counts[p.key[0]%128]--
+	l.bytes -= pageOverhead + len(p.key)
+	p.free()
 }
 
-// follow replaces an older write of the same key.
-func (l *layer) follow(at int32, w write) {
-	old := &l.writes[at]
-	l.bytes -= old.size()
-	if w.deleted && old.added {
-		delete(l.places, old.key)
-		*old = write{}
-		l.free = append(l.free, at)
-		return
-	}
-	w.key, w.added = old.key, old.added
-	*old = w
-	l.bytes += w.size()
-}
-
-// passTo moves all writes to a batch of Pebble. It sorts them by key, which makes the inserts into
-// Pebble's memtable faster.
-func (l *layer) passTo(b *pebble.Batch, count *deletions) error {
-	var tables [256][]int32 // indexes in writes
-	for at, w := range l.writes {
-		if w.key != "" {
-			tables[w.key[0]] = append(tables[w.key[0]], int32(at))
-		}
-	}
-	for _, at := range tables[tableMessage] {
-		if l.writes[at].deleted {
-			count.messages.Add(1)
-		}
-	}
-	byKey := func(a, b int32) int { return cmp.Compare(l.writes[a].key, l.writes[b].key) }
-	for _, table := range tables {
-		if !slices.IsSortedFunc(table, byKey) {
-			slices.SortFunc(table, byKey)
-		}
-		for _, at := range table {
-			if err := l.writes[at].passTo(b); err != nil {
-				return err
+// take moves the writes of a newer layer to this one.
+func (l *layer) take(above *layer) {
+	for _, newer := range above.pages {
+		switch p := l.byKey[newer.key]; {
+		case p != nil:
+			for slot := range newer.written.all() {
+				l.bytes += p.put(slot, newer.write(slot))
 			}
+			if newer.free(); p.written == 0 {
+				l.remove(p)
+			}
+		case newer.written == 0:
+			newer.free()
+		default:
+			l.insert(newer)
 		}
 	}
-	l.empty()
-	return nil
+	above.forget()
 }
 
-func (w *write) passTo(b *pebble.Batch) error {
-	var op *pebble.DeferredBatchOp
-	if w.deleted {
-		op = b.DeleteDeferred(len(w.key))
-	} else {
-		op = b.SetDeferred(len(w.key), len(w.value))
-		copy(op.Value, w.value)
-	}
-	copy(op.Key, w.key)
-	return op.Finish()
+// sorted returns the pages in the order of their keys, which makes the inserts into Pebble's memtable faster. Call empty afterwards.
+func (l *layer) sorted() []*page {
+	slices.SortFunc(l.pages, func(a, b *page) int { return cmp.Compare(a.key, b.key) })
+	return l.pages
 }
 
 func (l *layer) empty() {
-	switch {
-	case cap(l.writes) > l.kept:
-		l.places, l.writes, l.free = map[string]int32{}, nil, nil
-	case len(l.writes) < cap(l.writes)/8: // faster than clearing a map that is mostly empty
-		for _, w := range l.writes {
-			delete(l.places, w.key)
-		}
-	default:
-		clear(l.places)
+	for _, p := range l.pages {
+		p.free()
 	}
-	clear(l.writes)
-	l.writes = l.writes[:0]
-	l.free, l.bytes = l.free[:0], 0
+	l.forget()
+}
+
+// forget empties the layer after its pages were freed or have moved.
+func (l *layer) forget() {
+	if len(l.pages) == 0 && cap(l.pages) <= l.kept {
+		return
+	}
+	clear(l.pages)
+	if l.pages = l.pages[:0]; cap(l.pages) > l.kept {
+		l.byKey, l.pages = map[string]*page{}, nil
+	}
+	clear(l.byKey)
+	clear(l.recent[:])
+	clear(l.counts[:])
+	l.bytes = 0
+}
+
+// memory returns about how many bytes the writes take in a batch of Pebble.
+func (l *layer) memory() (n int) {
+	for _, p := range l.pages {
+		n += p.written.count() * (len(p.key) + 4)
+		for _, v := range p.values {
+			n += len(v)
+		}
+	}
+	return n
 }

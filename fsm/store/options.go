@@ -60,9 +60,13 @@ type Options struct {
 	Restart func(reason string)
 	// CheckAdds makes Batch.Add check that the key does not exist. It is for tests.
 	CheckAdds bool
+	// MinPacked is the number of new records in a page from which they go into a block. It is for tests. The default is 4.
+	MinPacked int
 
 	// step is called after each step between which a crash can happen. It is for tests.
 	step func(name string)
+
+	splits *splits
 }
 
 // withDefaults returns the options with all defaults, or an error if a required one is missing.
@@ -76,12 +80,15 @@ func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
-	o.FS = orderedFS{o.FS}
+	o.FS, o.splits = orderedFS{o.FS}, &splits{}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
+	}
+	if o.MinPacked == 0 {
+		o.MinPacked = minPacked
 	}
 	if o.FlushLimit == 0 {
 		o.FlushLimit = defaultFlushLimit

@@ -14,6 +14,8 @@ type Reader struct {
 	s  *Store
 	g  *generation
 	sn *pebble.Snapshot
+
+	finder finder
 }
 
 // NewReader returns a reader of the current state. It panics if the store is closed.
@@ -31,32 +33,66 @@ func (s *Store) Get(key []byte) ([]byte, bool) {
 	if w, ok := g.buffer.get(key); ok {
 		return w.value, !w.deleted
 	}
-	v, err := get(g.db, string(key)) // also finds what was moved from the write buffer to Pebble in the meantime
+	v, err := copyOf(g.db, key) // also finds what was moved from the write buffer to Pebble in the meantime
 	s.must("read", err)
 	return v, v != nil
 }
 
+// Scan is like Reader.Scan for the current state. Any goroutine may call it. It usually leaves the write buffer in place.
+func (s *Store) Scan(lower, upper []byte, f func(key, value []byte) bool) {
+	g := s.acquire()
+	defer g.release()
+	done, err := g.scanBuffered(nil, lower, upper, f)
+	if s.must("scan", err); !done {
+		r := s.NewReader()
+		defer r.Close()
+		r.Scan(lower, upper, f)
+	}
+}
+
+// GetEach is Get for n keys, and reads a block only once for successive ones. f gets the keys that exist, and its value is valid during the
+// call. A value can be as old as the call of GetEach.
+func (s *Store) GetEach(n int, key func(i int) []byte, f func(i int, value []byte)) {
+	g := s.acquire()
+	defer g.release()
+	var found *finder // most keys are in the write buffer
+	for i := range n {
+		k := key(i)
+		if w, ok := g.buffer.get(k); ok {
+			if !w.deleted {
+				f(i, w.value)
+			}
+			continue
+		}
+		if found == nil {
+			found = new(finder)
+			defer func() { s.must("read", found.release()) }()
+		}
+		v, ok, err := found.find(g.db, k)
+		if s.must("read", err); ok {
+			f(i, v)
+		}
+	}
+}
+
 // Get returns a copy of the value of key.
 func (r *Reader) Get(key []byte) ([]byte, bool) {
-	v, closer, err := r.sn.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
+	v, ok, err := r.finder.find(r.sn, key)
+	if r.s.must("read", err); !ok {
 		return nil, false
 	}
-	r.s.must("read", err)
-	v = append([]byte{}, v...)
-	r.s.must("read", closer.Close())
-	return v, true
+	return append([]byte{}, v...), true
 }
 
 // Scan calls f for the keys from lower to below upper until f returns false. The slices are valid
 // during the call only.
 func (r *Reader) Scan(lower, upper []byte, f func(key, value []byte) bool) {
-	r.s.must("scan", scan(r.sn, lower, upper, f))
+	r.s.must("scan", scan(r.sn, lower, upper, forward, f))
 }
 
 // ScanBack is Scan from the last key to the first.
 func (r *Reader) ScanBack(lower, upper []byte, f func(key, value []byte) bool) {
-	r.s.must("scan", scanWith(r.sn, lower, upper, (*pebble.Iterator).Last, (*pebble.Iterator).Prev, f))
+	r.s.must("scan", scan(r.sn, lower, upper, backward, f))
 }
 
 // Position returns the position of the reader in the log.
@@ -68,6 +104,6 @@ func (r *Reader) Position() Position {
 
 // Close releases the reader.
 func (r *Reader) Close() {
-	r.s.must("close reader", r.sn.Close())
+	r.s.must("close reader", errors.Join(r.finder.release(), r.sn.Close()))
 	r.g.release()
 }

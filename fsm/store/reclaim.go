@@ -97,7 +97,7 @@ func (s *Store) flushDeletions(g *generation, space Space) error {
 	var state, message uint64 // bytes
 	for _, f := range slices.Concat(levels...) {
 		state += f.Size
-		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; (f.Smallest.UserKey[0] == tableMessage || f.Smallest.UserKey[0] == tableOutput) && stored > 0 {
+		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; hasContents(f.Smallest.UserKey[0]) && stored > 0 {
 			message = max(message, f.Size/stored)
 		}
 	}
@@ -112,6 +112,8 @@ func (s *Store) flushDeletions(g *generation, space Space) error {
 	deleted.ranges.Store(false)
 	return s.flush(g)
 }
+
+func hasContents(t byte) bool { return t == tableMessage || t == tableValues || t == tableOutput }
 
 // merge is a compaction of the keys of one file with deletions.
 type merge struct {

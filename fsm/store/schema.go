@@ -3,7 +3,8 @@ package store
 import "encoding/binary"
 
 // The tables of the state. A key has one byte for the table and then its fields. Numbers are big-endian, so keys sort in the
-// order of the numbers. Table 0x00 belongs to the store itself, and package fsm writes all others.
+// order of the numbers. Table 0x00 belongs to the store itself, and so do 'B' and 'C', which hold records of 'm' and 'r' in blocks (block.go).
+// Package fsm writes all others.
 //
 //	table  key                              value                  written by
 //	'M'    set ID                           fsmpb.NewMessage       the creation of a set, until the set has sent it
@@ -48,6 +49,8 @@ import "encoding/binary"
 // 'd' has one timer for the delayed messages of a queue and one for the leased ones. Each expires no later than the first of
 // these messages.
 const (
+	tableHead      = 'B'
+	tableValues    = 'C'
 	tableSetSend   = 'M'
 	tableSet       = 'S'
 	tableAPIKey    = 'a'
@@ -332,8 +335,13 @@ func Keys(queue uint64) (lower, upper []byte) { return owned(tableKey, queue) }
 // Number returns the number of the message in a key of one of the tables above, or the ID of an audit record.
 func Number(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
 
+// WithNumber changes the number in such a key, and returns the key.
+func WithNumber(key []byte, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(key[:len(key)-8], number)
+}
+
 // State returns the bounds for a scan over the replicated state.
-func State() (lower, upper []byte) { return []byte{1}, []byte{tableAfterLast} }
+func State() (lower, upper []byte) { return []byte{tableValues + 1}, []byte{tableAfterLast} }
 
 func table(t byte) (lower, upper []byte) { return []byte{t}, []byte{t + 1} }
 

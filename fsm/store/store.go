@@ -38,7 +38,7 @@ func Open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{o: o, dir: dir, installs: map[string]*install{}, batch: &Batch{writes: newLayer(batchWrites)}}
+	s := &Store{o: o, dir: dir, installs: map[string]*install{}, batch: &Batch{writes: newLayer(batchPages)}}
 	if err := s.o.FS.MkdirAll(dir, 0o700); err != nil {
 		return nil, wrap("create state directory", err)
 	}
@@ -149,6 +149,9 @@ func (s *Store) Close() error {
 	s.cache.Unref()
 	return errors.Join(err, s.lock.Close())
 }
+
+// UseBlocks lets the store write blocks, which 2e21edc cannot read. It holds until the next Restore. Call it after the Commit that allows it.
+func (s *Store) UseBlocks() { s.current().buffer.least.Store(int32(s.o.MinPacked)) }
 
 // Position returns the position of the last Commit or Restore.
 func (s *Store) Position() Position { return *s.position.Load() }

@@ -1,14 +1,19 @@
 package store
 
 import (
+	"cmp"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// maxBufferBytes is the memory limit of the write buffer. Consumers that keep up delete most
-// messages before the buffer is full.
-const maxBufferBytes = 2 << 20
+const (
+	// maxBufferBytes is the size limit of the write buffer. Consumers that keep up delete most messages before the buffer is full.
+	maxBufferBytes = 2 << 20
+	// valueShare says that one in so many bytes of a value counts. So the buffer can hold 16 MiB of large values.
+	valueShare = 8
+)
 
 // writeBuffer holds writes that have not reached Pebble yet. A message that is sent, received and
 // deleted soon never reaches Pebble. A crash loses the buffer, but the Raft log still has the
@@ -22,6 +27,8 @@ type writeBuffer struct {
 	position Position // of the last batch
 	passed   Position // of Pebble
 	deleted  deletions
+	splits   *splits
+	least    atomic.Int32 // see packer; 0: no new blocks
 }
 
 // get returns the write of a key, or false if there is none.
@@ -31,11 +38,11 @@ func (w *writeBuffer) get(key []byte) (write, bool) {
 	return w.writes.get(key)
 }
 
-// put adds a batch that ends at p. It reports whether the buffer is full.
+// put takes the writes of a batch that ends at p. It reports whether the buffer is full.
 func (w *writeBuffer) put(batch *layer, p Position) (full bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.writes.merge(batch)
+	w.writes.take(batch)
 	w.position = p
 	return w.writes.bytes > maxBufferBytes
 }
@@ -54,8 +61,8 @@ func (w *writeBuffer) pass(db *pebble.DB, then func()) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.position.Index != w.passed.Index {
-		b := db.NewBatchWithSize(w.writes.bytes, pebble.WithMaxRetainedSizeBytes(2*maxBufferBytes))
-		if err := w.writes.passTo(b, &w.deleted); err != nil {
+		b := db.NewBatchWithSize(w.writes.memory(), pebble.WithMaxRetainedSizeBytes(valueShare*maxBufferBytes))
+		if err := w.packer(db, b).pass(&w.writes); err != nil {
 			return err
 		}
 		if err := w.write(b); err != nil {
@@ -69,6 +76,10 @@ func (w *writeBuffer) pass(db *pebble.DB, then func()) error {
 		then()
 	}
 	return nil
+}
+
+func (w *writeBuffer) packer(from pebble.Reader, to *pebble.Batch) *packer {
+	return &packer{from: from, to: to, least: cmp.Or(int(w.least.Load()), pageKeys+1), deleted: &w.deleted, splits: w.splits}
 }
 
 // write commits a Pebble batch that ends at w.position.

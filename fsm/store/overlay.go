@@ -1,0 +1,96 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// maxOverlayPages is the number of pages that a scan examines in the layers. With more, it moves their writes to Pebble instead, so
+// that the next scans are fast.
+const maxOverlayPages = 4_096
+
+// overlay has the writes of layers between two keys, so that a scan can leave them in memory.
+type overlay struct {
+	lower, upper []byte
+	writes       []keyedWrite // of the older layers first
+	keys         []byte       // memory of the keys
+}
+
+type keyedWrite struct {
+	key   []byte
+	place int // before the sort
+	write
+}
+
+// add adds the writes of a newer layer. It returns false if that would take too long.
+func (o *overlay) add(l *layer) bool {
+	t := o.lower[0]
+	switch {
+	case bytes.Compare(o.upper, []byte{t + 1}) > 0:
+		return len(l.pages) == 0
+	case l.counts[t%128] == 0:
+		return true
+	case len(l.pages) > maxOverlayPages:
+		return false
+	}
+	for _, p := range l.pages {
+		if p.key[0] != t || p.key >= string(o.upper) || p.key[:len(p.key)-1] < string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
+			continue
+		}
+		for slot := range p.written.all() {
+			at := len(o.keys)
+			o.keys = append(o.keys, p.key...)
+			key := o.keys[at:]
+			if key[len(key)-1] |= byte(slot); bytes.Compare(o.lower, key) <= 0 && bytes.Compare(key, o.upper) < 0 {
+				o.writes = append(o.writes, keyedWrite{key, len(o.writes), p.write(slot)})
+			}
+		}
+	}
+	return true
+}
+
+// scan calls f for the keys of Pebble as the writes change them. it must have the same bounds.
+func (o *overlay) scan(it *pebble.Iterator, f func(key, value []byte) bool) error {
+	slices.SortFunc(o.writes, func(a, b keyedWrite) int { return cmp.Or(bytes.Compare(a.key, b.key), a.place-b.place) })
+	rest, more := o.writes, true
+	// next passes on the newest write of the first key.
+	next := func() {
+		for len(rest) > 1 && bytes.Equal(rest[0].key, rest[1].key) {
+			rest = rest[1:]
+		}
+		more, rest = rest[0].deleted || f(rest[0].key, rest[0].value), rest[1:]
+	}
+	err := scanWith(it, o.lower, o.upper, forward, func(key, value []byte) bool {
+		for more && len(rest) > 0 && bytes.Compare(rest[0].key, key) <= 0 {
+			isSame := bytes.Equal(rest[0].key, key)
+			if next(); isSame {
+				return more
+			}
+		}
+		more = more && f(key, value)
+		return more
+	})
+	for err == nil && more && len(rest) > 0 {
+		next()
+	}
+	return err
+}
+
+// scanBuffered scans Pebble under the write buffer and a newer layer, which can be nil. It returns false without a call of f if the
+// layers are too large.
+func (g *generation) scanBuffered(above *layer, lower, upper []byte, f func(key, value []byte) bool) (bool, error) {
+	o := overlay{lower: lower, upper: upper}
+	g.buffer.mu.RLock()
+	if !o.add(&g.buffer.writes) || above != nil && !o.add(above) {
+		g.buffer.mu.RUnlock()
+		return false, nil
+	}
+	it, err := g.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	if g.buffer.mu.RUnlock(); err != nil {
+		return true, err
+	}
+	return true, o.scan(it, f)
+}
