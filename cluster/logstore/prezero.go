@@ -11,6 +11,9 @@ import (
 // prezeroBytes is how far ahead of the log a segment is filled with zeros.
 const prezeroBytes = 256 << 10
 
+// A write with one part in largeWriteShare of these bytes adds no zeros, because they would serve too few syncs.
+const largeWriteShare = 8
+
 // prezeroingFS fills segments with zeros before the log needs them. Otherwise, each sync must also
 // record that reserved blocks are now written, which takes longer. PostgreSQL does the same with
 // wal_init_zero. The price is that every block is written twice.
@@ -59,6 +62,10 @@ func (f *prezeroingFile) WriteAt(p []byte, offset int64) (int, error) {
 	end := offset + int64(n)
 	if err != nil || end <= f.zeroed {
 		return n, err
+	}
+	if n >= len(f.zeros)/largeWriteShare {
+		f.zeroed = end
+		return n, nil
 	}
 	f.zeroed = max(end, min(end+int64(len(f.zeros)), f.size))
 	if _, err := f.WritableFile.WriteAt(f.zeros[:f.zeroed-end], end); err != nil {

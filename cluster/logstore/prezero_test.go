@@ -61,10 +61,11 @@ func TestPrezeroedSegmentKeepsContent(t *testing.T) {
 				rt.Fatalf("append: %d, %v", n, err)
 			}
 			at += len(p)
-			if more := counted.written - written; int64(at) <= zeroed && more != int64(len(p)) {
-				rt.Fatalf("%d bytes were written for %d whose blocks were written already", more, len(p))
+			needsZeros := int64(at) > zeroed && len(p) < ahead/largeWriteShare
+			if more := counted.written - written; !needsZeros && more != int64(len(p)) {
+				rt.Fatalf("%d bytes were written for %d that need no zeros", more, len(p))
 			}
-			if least := min(int64(at)+ahead, int64(size)); counted.end < int64(at) || int64(at) > zeroed && counted.end < least {
+			if least := min(int64(at)+ahead, int64(size)); counted.end < int64(at) || needsZeros && counted.end < least {
 				rt.Fatalf("%d bytes of %d are appended, and only %d written", at, size, counted.end)
 			}
 			if got, err := os.ReadFile(filepath.Join(dir, "segment")); err != nil || !bytes.Equal(got, want) {
