@@ -9,10 +9,11 @@ import (
 )
 
 // Go lets garbage grow to the size of all live memory before it collects it. Most memory of a large node belongs to idle connections,
-// which make little garbage, so it collects earlier.
+// which make little garbage, so it collects earlier. A small node would collect many times a second under load, so it collects later.
 const (
 	usualGarbageBytes  = 64 << 20
 	leastGarbageShare  = 30 // percent of the live memory
+	mostGarbageShare   = 400
 	garbageCheckPeriod = time.Second
 )
 
@@ -38,5 +39,5 @@ func limitGarbage(ctx context.Context) {
 
 // garbagePercent returns the value of GOGC for this much live memory, in steps of ten.
 func garbagePercent(liveBytes uint64) int {
-	return int(min(max(usualGarbageBytes*10/(liveBytes+1)*10, leastGarbageShare), 100))
+	return int(min(max(usualGarbageBytes*10/(liveBytes+1)*10, leastGarbageShare), mostGarbageShare))
 }
