@@ -13,7 +13,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/internal/quickjson"
 )
 
 // MaxBatch is the largest number of messages in a batch.
@@ -57,7 +58,7 @@ type entry []byte
 // the CPU time.
 func newEntry(name, text string) (entry, error) {
 	e := append(make(entry, 0, len(name)+len(text)+50), `"`+name+`":`...)
-	e, err := jsontext.AppendQuote(e, text)
+	e, err := quickjson.AppendQuote(e, text)
 	if err != nil {
 		return nil, fmt.Errorf("request: %s: %w", name, err)
 	}

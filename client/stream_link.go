@@ -274,6 +274,10 @@ func (l *link) readFrame(ctx context.Context, f *nodeFrame) error {
 	if _, err := l.received.ReadFrom(r); err != nil {
 		return err
 	}
+	if f.decodeQuickly(l.received.Bytes()) {
+		return nil
+	}
+	*f = nodeFrame{}
 	return json.Unmarshal(l.received.Bytes(), f)
 }
 

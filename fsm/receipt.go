@@ -31,6 +31,9 @@ const maxMessageIDBytes = 36
 type Receipts struct {
 	mac  hash.Hash
 	used bool
+
+	receipt [receiptFields + receiptMAC]byte
+	digest  [sha256.Size]byte
 }
 
 // NewReceipts returns an encoder and decoder for a receipt key.
@@ -38,20 +41,27 @@ func NewReceipts(key []byte) *Receipts { return &Receipts{mac: hmac.New(sha256.N
 
 // Encode returns the receipt handle of r.
 func (c *Receipts) Encode(r *fsmpb.Receipt) string {
-	var b [receiptFields + receiptMAC]byte
+	return string(c.Append(make([]byte, 0, ReceiptHandleBytes), r))
+}
+
+// Append appends the receipt handle of r.
+func (c *Receipts) Append(handle []byte, r *fsmpb.Receipt) []byte {
+	b := c.receipt[:]
 	binary.BigEndian.PutUint64(b[0:], r.GetQueue())
 	binary.BigEndian.PutUint64(b[8:], r.GetNumber())
 	binary.BigEndian.PutUint32(b[16:], r.GetDelivery())
 	copy(b[receiptFields:], c.sum(b[:receiptFields]))
-	return base64.RawURLEncoding.EncodeToString(b[:])
+	return base64.RawURLEncoding.AppendEncode(handle, b)
 }
+
+var strictBase64 = base64.RawURLEncoding.Strict()
 
 // Decode reads a receipt handle. It returns false if this cluster did not create it.
 func (c *Receipts) Decode(handle string) (*fsmpb.Receipt, bool) {
 	if len(handle) != ReceiptHandleBytes {
 		return nil, false
 	}
-	b, err := base64.RawURLEncoding.Strict().DecodeString(handle)
+	b, err := strictBase64.AppendDecode(c.receipt[:0], []byte(handle))
 	// The decoder ignores line breaks, so check the length of its result, too.
 	if err != nil || len(b) != receiptFields+receiptMAC || !hmac.Equal(b[receiptFields:], c.sum(b[:receiptFields])) {
 		return nil, false
@@ -69,14 +79,20 @@ func (c *Receipts) sum(fields []byte) []byte {
 	}
 	c.used = true
 	c.mac.Write(fields)
-	return c.mac.Sum(nil)[:receiptMAC]
+	return c.mac.Sum(c.digest[:0])[:receiptMAC]
 }
 
 // MessageID returns the ID of a message, which is its number in the format of a UUID.
 func MessageID(number uint64) string {
+	return string(AppendMessageID(make([]byte, 0, maxMessageIDBytes), number))
+}
+
+// AppendMessageID appends the ID of a message.
+func AppendMessageID(text []byte, number uint64) []byte {
 	queue, number := partsOfID(number)
-	b := binary.BigEndian.AppendUint64(nil, number)
-	id := []byte("00000000-0000-0000-0000-000000000000")
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, 8), number)
+	text = append(text, "00000000-0000-0000-0000-000000000000"...)
+	id := text[len(text)-maxMessageIDBytes:]
 	if queue != 0 {
 		q := binary.BigEndian.AppendUint32(nil, uint32(queue))
 		hex.Encode(id[9:], q[:2])
@@ -84,7 +100,7 @@ func MessageID(number uint64) string {
 	}
 	hex.Encode(id[19:], b[:2])
 	hex.Encode(id[24:], b[2:])
-	return string(id)
+	return text
 }
 
 // Undelivered returns the command for messages whose response did not reach the client. They are ready again, and the receive

@@ -180,11 +180,15 @@ func discardBody(r *request) {
 	_, _ = io.CopyN(io.Discard, r.http.Body, maxDiscardBytes)
 }
 
-// maxKeptBuffer keeps large buffers out of the pool.
-const maxKeptBuffer = 64 << 10
+const (
+	// maxKeptBuffer keeps large buffers away from small requests, whose memory nobody counts.
+	maxKeptBuffer = 64 << 10
+	// maxKeptLarge is the size of the largest buffer that is used again.
+	maxKeptLarge = 2 << 20
+)
 
 // buffers is a pool of byte buffers for requests and responses.
-type buffers struct{ pool sync.Pool }
+type buffers struct{ pool, large sync.Pool }
 
 func (p *buffers) get() *bytes.Buffer {
 	if b, ok := p.pool.Get().(*bytes.Buffer); ok {
@@ -193,10 +197,24 @@ func (p *buffers) get() *bytes.Buffer {
 	return new(bytes.Buffer)
 }
 
+// sized returns a buffer with room for n bytes, and a large one with at most twice that.
+func (p *buffers) sized(n int) *bytes.Buffer {
+	if n <= maxKeptBuffer {
+		b := p.get()
+		b.Grow(n)
+		return b
+	}
+	if b, ok := p.large.Get().(*bytes.Buffer); ok && n <= b.Cap() && b.Cap() <= 2*n {
+		return b
+	}
+	return bytes.NewBuffer(make([]byte, 0, n+n/4))
+}
+
 // put returns a buffer to the pool. Nobody may use its bytes afterwards.
 func (p *buffers) put(b *bytes.Buffer) {
-	if b.Cap() <= maxKeptBuffer {
-		b.Reset()
+	if b.Reset(); b.Cap() <= maxKeptBuffer {
 		p.pool.Put(b)
+	} else if b.Cap() <= maxKeptLarge {
+		p.large.Put(b)
 	}
 }

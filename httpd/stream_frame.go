@@ -100,8 +100,11 @@ func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 	case s.node.Draining():
 		return errMove
 	}
-	if err := f.decode(b); err != nil {
-		return err
+	if !f.decodeQuickly(b.Bytes()) {
+		f.time, f.lowestOpen, f.operations = 0, 0, nil
+		if err := f.decode(b); err != nil {
+			return err
+		}
 	}
 	st.carryOut(f)
 	return nil

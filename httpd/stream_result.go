@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/quickjson"
 )
 
 // Frequent results and jobs are encoded by hand, because json.Marshal would take a large part of their CPU time.
@@ -66,7 +67,7 @@ func appendSuccesses(b []byte, operations []*fsmpb.Operation, results []*fsmpb.O
 		b = beginResult(b, operations[i].Number)
 		switch {
 		case operations[i].Send != nil:
-			b = append(append(append(b, `,"MessageId":"`...), fsm.MessageID(r.Message)...), '"')
+			b = append(fsm.AppendMessageID(append(b, `,"MessageId":"`...), r.Message), '"')
 		case operations[i].Return != nil:
 			fields := encoded(returnedMessageOf(r.Returned))
 			b = append(append(b, ','), fields[1:len(fields)-1]...)
@@ -103,8 +104,8 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(append(b, `{"MessageId":"`...), fsm.MessageID(d.GetNumber())...)
-		b = append(append(b, `","ReceiptHandle":"`...), receipts.Encode(receiptOf(received, d))...)
+		b = fsm.AppendMessageID(append(b, `{"MessageId":"`...), d.GetNumber())
+		b = receipts.Append(append(b, `","ReceiptHandle":"`...), receiptOf(received, d))
 		b = appendText(append(b, `","Body":`...), content.GetBody())
 		if b = append(b, `,"Attributes":`...); len(content.GetAttributes()) == 0 {
 			b = append(b, "{}"...)
@@ -131,6 +132,6 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 
 // appendText appends a JSON string. Nodes store only valid UTF-8.
 func appendText(b []byte, text string) []byte {
-	b, _ = jsontext.AppendQuote(b, text)
+	b, _ = quickjson.AppendQuote(b, text)
 	return b
 }

@@ -296,9 +296,8 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 		return err
 	}
 	defer held.release()
-	buffer := s.buffers.get()
+	buffer := s.buffers.sized(int(text))
 	defer s.buffers.put(buffer)
-	buffer.Grow(int(text))
 	b := strconv.AppendUint(append(st.beginFrame(buffer.AvailableBuffer()), `,"Subscription":`...), u.number, 10)
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err

@@ -1,0 +1,31 @@
+package client
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+)
+
+func TestBothDecodersOfFramesAgree(t *testing.T) {
+	const job = `{"MessageId":"1","ReceiptHandle":"h","Body":"{\"a\":\u00e9}","Attributes":{"a":"b"},"SystemAttributes":{"Priority":"0","Set":"s"}`
+	for _, whole := range []string{
+		`{"Time":7}`,
+		`{"Time":7,"Results":[{"Number":1,"MessageId":"1"},{"Number":2},{"Number":3,"MessageId":"2","Duplicate":true},{"Number":4,"Error":{"code":"}"}}]}`,
+		`{"Time":7,"Subscription":3,"Messages":[` + job + `},` + job + `,"Confirm":true,"Alone":true},` + job + `,"New":1},` +
+			strings.Replace(job, `"b"`, `{"DataType":"Number","StringValue":"1"}`, 1) + `}]}`,
+	} {
+		for i := range len(whole) + 1 { // without one byte, and at last the whole frame
+			text := []byte(whole[:i] + whole[min(i+1, len(whole)):])
+			var quick, slow nodeFrame
+			if !quick.decodeQuickly(text) {
+				if i == len(whole) {
+					t.Errorf("%s was not read", text)
+				}
+			} else if err := json.Unmarshal(text, &slow); err != nil || !reflect.DeepEqual(quick, slow) {
+				t.Errorf("%s is %+v, want %+v, %v", text, quick, slow, err)
+			}
+		}
+	}
+}
