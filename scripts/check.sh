@@ -232,7 +232,8 @@ step_system() {
 
 # These tests also install the packages of the libraries, and run the programs that read the files in deploy/.
 step_system_slow() {
-  need curl haproxy promtool:prometheus systemd-analyze:systemd
+  need curl haproxy promtool:prometheus systemd-analyze:systemd redis-check-rdb:redis-tools
+  command -v google-chrome >/dev/null || need chromium
   need_seaweedfs
   need_libraries
   system_tests . '^TestSystem(Quick|Journeys$)'
