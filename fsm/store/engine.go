@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/hashicorp/go-hclog"
 )
 
@@ -47,6 +48,8 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 	}
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+		// Snappy needs several times as long for bodies that do not shrink. engineFormat has always had both.
+		opts.Levels[i].Compression = func() *sstable.CompressionProfile { return sstable.MinLZCompression }
 	}
 	// Pebble moves files without overlapping keys between levels instead of rewriting them.
 	// Messages arrive in the order of their keys, so each table gets its own files, and one file

@@ -201,8 +201,12 @@ func (l *layer) take(above *layer) {
 
 // sorted returns the pages in the order of their keys, which makes the inserts into Pebble's memtable faster. Call empty afterwards.
 func (l *layer) sorted() []*page {
-	slices.SortFunc(l.pages, func(a, b *page) int { return cmp.Compare(a.key, b.key) })
+	sortPages(l.pages)
 	return l.pages
+}
+
+func sortPages(pages []*page) {
+	slices.SortFunc(pages, func(a, b *page) int { return cmp.Compare(a.key, b.key) })
 }
 
 func (l *layer) empty() {

@@ -36,10 +36,14 @@ func (o *overlay) add(l *layer) bool {
 	case len(l.pages) > maxOverlayPages:
 		return false
 	}
+	var pages []*page
 	for _, p := range l.pages {
-		if p.key[0] != t || p.key >= string(o.upper) || p.key[:len(p.key)-1] < string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
-			continue
+		if p.key[0] == t && p.key < string(o.upper) && p.key[:len(p.key)-1] >= string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
+			pages = append(pages, p)
 		}
+	}
+	sortPages(pages) // so that the writes are almost sorted
+	for _, p := range pages {
 		for slot := range p.written.all() {
 			at := len(o.keys)
 			o.keys = append(o.keys, p.key...)
