@@ -62,6 +62,9 @@ func guideBlocks(t *testing.T) (blocks []guideBlock) {
 		if page != "docs/workers.md" && !strings.Contains(text, "[your first worker](workers.md)") {
 			continue
 		}
+		if !strings.Contains(text, "```sh\n") { // the guide of a library, whose own tests run its programs
+			continue
+		}
 		guides++
 		for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 			switch language, code := b[1], b[2]; {
