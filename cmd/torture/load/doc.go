@@ -8,6 +8,7 @@
 //	fair        do the same as in load; messages have priorities, groups and deduplication keys
 //	fifo        do the same as in short; each group is strictly in order
 //	pushed      send, get pushed jobs, and often vanish while they hold some
+//	backlog     keep hundreds of messages waiting, and delete them out of order
 //	unique      send, receive and cancel unique jobs through all nodes at the same time
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit

@@ -38,6 +38,7 @@ const (
 	fairQueue = "fair" // its messages have priorities, groups and deduplication keys
 	fifoQueue = "fifo" // delivers each group strictly in order
 
+	backlogQueue  = "backlog"  // is never empty before the end
 	uniqueQueue   = "unique"   // has unique jobs
 	expiringQueue = "expiring" // nobody receives its messages before the end
 	pushedQueue   = "pushed"   // has two attempts, and only subscribers get its messages before the end
@@ -144,7 +145,7 @@ func (l *Load) sharedQueues() []string {
 	if l.o.Mixed == 0 {
 		return []string{mainQueue}
 	}
-	return []string{mainQueue, shortQueue, mortalQueue, lettersQueue, fairQueue, fifoQueue, pushedQueue}
+	return []string{mainQueue, shortQueue, mortalQueue, lettersQueue, fairQueue, fifoQueue, pushedQueue, backlogQueue}
 }
 
 // leaseOf returns the visibility timeout of a shared queue.
@@ -179,6 +180,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Subscribers, func(w *worker) func(context.Context) { return newSubscriber(w).step }},
 		{l.o.Results, func(w *worker) func(context.Context) { return w.keepJob }},
 		{l.o.Sets, func(w *worker) func(context.Context) { return w.runSet }},
+		{l.o.Backlogs, func(w *worker) func(context.Context) { return (&backlog{worker: w}).step }},
 	}
 	for _, r := range roles {
 		for range r.n {
@@ -208,6 +210,8 @@ func (l *Load) createQueue(ctx context.Context, name string) error {
 		q.MaxAttempts, q.OnlyPushed = 2, true
 	case fairQueue:
 		q.Groups, q.KeyWindow = true, fairKeyWindow
+	case backlogQueue:
+		q.Groups = true
 	case fifoQueue:
 		q.Groups, q.FIFO, q.KeyWindow = true, true, fifoKeyWindow
 	case uniqueQueue:

@@ -25,6 +25,13 @@ func (w *worker) newSend(queue string, delay time.Duration) *history.Send {
 		if w.random.IntN(8) > 0 {
 			s.Group = w.group()
 		}
+	case backlogQueue:
+		if w.random.IntN(10) == 0 { // it stays long after its neighbours
+			s.Priority = -1
+		}
+		if w.random.IntN(10) == 0 {
+			s.Group = w.group()
+		}
 	case fifoQueue:
 		s.Delay, s.Group = 0, w.group()
 	}
