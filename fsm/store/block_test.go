@@ -260,3 +260,35 @@ func TestDamagedBlockIsFatal(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletedAndNewBlocksOfLongQueueGoToDifferentFiles(t *testing.T) {
+	const some = 2 * minSplitBlocks * pageKeys
+	s := openStore(t, vfs.NewMem()).Store
+	s.UseBlocks()
+	step := func(deleted, first, added uint64) (files []pebble.SSTableInfo) {
+		change(s, 1, func(b *Batch, _ uint64) {
+			for n := range deleted {
+				b.Delete(MessageKey(1, n))
+			}
+			for n := range added {
+				b.Add(MessageKey(1, first+n), make([]byte, 100))
+			}
+		})
+		if err := s.flush(s.gen); err != nil {
+			t.Fatal(err)
+		}
+		levels, err := s.gen.db.SSTables()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.DeleteFunc(slices.Concat(levels...), func(f pebble.SSTableInfo) bool { return f.Smallest.UserKey[0] != tableValues })
+	}
+	if files := step(0, 0, 3*some); len(files) != 1 {
+		t.Errorf("a growing queue has %d files", len(files))
+	}
+	for _, f := range step(some, 3*some, some) {
+		if bytes.Compare(f.Smallest.UserKey, valuesKey(nil, MessageKey(1, some), 0)) < 0 && bytes.Compare(f.Largest.UserKey, valuesKey(nil, MessageKey(1, 3*some), 0)) > 0 {
+			t.Errorf("one file has the keys from %q to %q", f.Smallest.UserKey, f.Largest.UserKey)
+		}
+	}
+}

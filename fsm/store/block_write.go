@@ -14,13 +14,13 @@ type packer struct {
 	deleted *deletions
 	splits  *splits
 
-	heads  *pebble.Iterator // nil until a page needs its head
-	key    []byte           // of a slot of the current page
-	isLast bool             // no later page of the layer has the same queue
-	run    int              // blocks that the pass has written for the current queue
-	first  []byte           // key of the first of them
-	inline []byte
-	other  []byte // memory for the keys of a block
+	heads    *pebble.Iterator // nil until a page needs its head
+	key      []byte           // of a slot of the current page
+	isLast   bool             // no later page of the layer has the same queue
+	gone     int              // blocks of the current queue that the pass has deleted
+	lastGone []byte           // key of the last one
+	inline   []byte
+	other    []byte // memory for the keys of a block
 }
 
 // pass moves all writes of a layer.
@@ -52,8 +52,8 @@ func (k *packer) passPage(p *page) (err error) {
 			return err
 		}
 		if k.isLast {
-			k.splits.note(k.first, k.run)
-			k.run = 0
+			k.splits.note(k.lastGone, k.gone)
+			k.gone = 0
 		}
 	}
 	for slot := range single.all() {
@@ -156,7 +156,8 @@ func (k *packer) rewrite(old head, kept slots, p *page, fresh slots) (err error)
 		all[slot] = p.value(slot)
 	}
 	if old.live != 0 && len(old.values) == 0 { // a deletion, unlike a new value, makes Reclaim look at the file
-		if err := k.delete(valuesKey(k.other[:0], k.key, old.stored)); err != nil {
+		k.gone, k.lastGone = k.gone+1, valuesKey(k.lastGone[:0], k.key, old.stored)
+		if err := k.delete(k.lastGone); err != nil {
 			return err
 		}
 	}
@@ -170,11 +171,7 @@ func (k *packer) rewrite(old head, kept slots, p *page, fresh slots) (err error)
 		k.inline = all.append(k.inline[:0], h.stored)
 		h.values = k.inline
 	default:
-		if k.other = valuesKey(k.other[:0], k.key, h.stored); fresh != 0 {
-			if k.run++; k.run == 1 {
-				k.first = append(k.first[:0], k.other...)
-			}
-		}
+		k.other = valuesKey(k.other[:0], k.key, h.stored)
 		op := k.to.SetDeferred(len(k.other), size)
 		copy(op.Key, k.other)
 		all.append(op.Value[:0], h.stored)

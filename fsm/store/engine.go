@@ -39,7 +39,6 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		ErrorIfNotExists:            true,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, min(3, runtime.GOMAXPROCS(0)-1)) },
 		EventListener: &pebble.EventListener{
-			FlushBegin:      func(pebble.FlushInfo) { o.splits.flushBegins() },
 			BackgroundError: func(err error) { _ = o.fail(wrap("storage engine", err)) },
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				_ = o.fail(fmt.Errorf("storage engine: damaged file %s: %w", info.Path, info.Details))

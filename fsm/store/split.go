@@ -2,49 +2,37 @@ package store
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 )
 
 // A long queue gets new blocks at its end while it loses those at its beginning. One file with both would overlap all files between
-// them, and Pebble would write the whole backlog again. So a flush begins a new file where the new blocks of a busy queue begin.
+// them, and Pebble would write the whole backlog again. So a file ends after the last deleted block of a busy queue.
 
 const (
-	// minSplitBlocks is the number of blocks of one queue in one pass from which the queue is busy.
+	// minSplitBlocks is the number of blocks that a queue must lose in one pass to be busy.
 	minSplitBlocks = 16
-	// maxSplits is the number of keys that are remembered.
+	// maxSplits is the number of queues that are remembered.
 	maxSplits = 32
 	// queueBytes is the length of the part of a valuesKey that names the queue.
 	queueBytes = 10
 )
 
-// splits has the keys at which files end. Any goroutine may use it.
+// splits has the keys before which files end. Any goroutine may use it.
 type splits struct {
-	mu    sync.Mutex
-	keys  [][]byte // from oldest to newest
-	fresh int      // the last ones belong to the current memtable
+	mu   sync.Mutex
+	keys [][]byte // one for each queue, from oldest to newest
 }
 
-// note learns that a pass has written blocks from a key on.
-func (s *splits) note(first []byte, blocks int) {
+// note learns that a pass has deleted blocks of a queue, up to a key.
+func (s *splits) note(last []byte, blocks int) {
 	if blocks < minSplitBlocks {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, key := range s.keys[len(s.keys)-s.fresh:] {
-		if bytes.Equal(key[:queueBytes], first[:queueBytes]) {
-			return
-		}
-	}
-	s.keys = append(s.keys[max(0, len(s.keys)+1-maxSplits):], bytes.Clone(first))
-	s.fresh = min(s.fresh+1, maxSplits)
-}
-
-// flushBegins learns that the next blocks go to another memtable.
-func (s *splits) flushBegins() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.fresh = 0
+	s.keys = slices.DeleteFunc(s.keys, func(key []byte) bool { return bytes.Equal(key[:queueBytes], last[:queueBytes]) })
+	s.keys = append(s.keys[max(0, len(s.keys)+1-maxSplits):], append(bytes.Clone(last), 0))
 }
 
 // end returns the key before which a file ends that begins with a key. Each table has its own files.
