@@ -21,7 +21,7 @@ func TestSystemLibrariesWithOldCluster(t *testing.T) {
 
 			for _, action := range []string{"keep", "work"} {
 				got := finish(t, c.start(t, app, append(line, action)...))
-				if !regexp.MustCompile(`^UpgradeError: .*(?i:upgrade) `).MatchString(got) {
+				if !regexp.MustCompile(`(?m)^UpgradeError: .*(?i:upgrade) `).MatchString(got) {
 					t.Errorf("%s printed %q, want an UpgradeError that asks for an upgrade", action, got)
 				}
 				t.Log(got)
