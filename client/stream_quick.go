@@ -48,7 +48,7 @@ func (n *nodeResult) read(r *quickjson.Reader) bool {
 	return r.Skip("}")
 }
 
-// read reads a job whose attributes are plain strings. last has the names and values of the job before, most of which repeat.
+// read parses a job whose attributes are plain strings. It reuses equal attribute strings of the previous job from last, to save allocations.
 func (j *pushedJob) read(r *quickjson.Reader, last *[]string) bool {
 	r.Expect(`{"MessageId":`)
 	j.MessageID = r.Text("")
