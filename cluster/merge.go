@@ -25,7 +25,6 @@ const (
 type lane struct {
 	apiKey, signingKey    string
 	user, version, family uint64
-	queue                 string
 	sends                 bool
 	numbered              bool // the parts have no client session, so their command needs that of the node
 }
@@ -47,13 +46,13 @@ type merger struct {
 	sends atomic.Int32 // calls of proposeSend
 }
 
-// Merge applies operations on a queue, in one command with those of other clients of the same caller. Either all operations are
+// Merge applies operations in one command with those of other clients of the same caller. Either all operations are
 // sends, or none is. It retries like Propose until the deadline, and calls done once, in another goroutine. The caller limits how
 // many operations wait.
-func (n *Node) Merge(by *fsmpb.Principal, queue string, operations *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
+func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
 	l := lane{
 		apiKey: string(by.GetApiKey()), signingKey: by.GetSigningKey(), user: by.GetUser(), version: by.GetVersion(), family: by.GetFamily(),
-		queue: queue, sends: operations.Operations[0].Send != nil, numbered: operations.Session == "",
+		sends: operations.Operations[0].Send != nil, numbered: operations.Session == "",
 	}
 	p := part{operations, operations.SizeVT(), deadline, done}
 	m := &n.merger
@@ -102,7 +101,7 @@ func (m *merger) take(l lane) []part {
 
 // proposeParts applies parts as one command, and hands out its results.
 func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
-	merged, operations := &fsmpb.Merged{Queue: l.queue, Parts: make([]*fsmpb.Part, len(parts))}, 0
+	merged, operations := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}, 0
 	for i, p := range parts {
 		merged.Parts[i] = p.Part
 		operations += len(p.Operations)

@@ -25,7 +25,8 @@ func (c *testCluster) merge(i int, session string, o *fsmpb.Operation, timeout t
 	done := make(chan partResult, 1)
 	o.TimeMs = c.nodes[i].FSM().Now()
 	part := &fsmpb.Part{Session: session, Operations: []*fsmpb.Operation{o}}
-	c.nodes[i].Merge(admin, "q", part, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	part.Queue = "q"
+	c.nodes[i].Merge(admin, part, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		done <- partResult{results, doubt, err}
 	})
 	return done

@@ -91,7 +91,7 @@ func hostileCommands() (commands [][]byte) {
 		{Principal: admin, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: "keys", Receipts: []*fsmpb.Receipt{
 			{Key: "b"}, {Key: "b", Group: "g\x00a"}, {Key: "b", Group: "g", Number: 1}}}}},
 		{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Returns: []*fsmpb.MessageReturn{{Receipt: &fsmpb.Receipt{Key: "b", Queue: 1}}}}}},
-		{Principal: admin, Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Queue: "q0", Parts: []*fsmpb.Part{{}, {Operations: []*fsmpb.Operation{
+		{Principal: admin, Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{{}, {Queue: "q0", Operations: []*fsmpb.Operation{
 			{}, {Send: &fsmpb.NewMessage{}, Delete: &fsmpb.Receipt{}}, {Return: &fsmpb.MessageReturn{}}, {Change: &fsmpb.VisibilityChange{Renewal: true}},
 			{Delete: &fsmpb.Receipt{}, FollowUps: []*fsmpb.QueuedMessage{{}}, IdempotencyKey: &fsmpb.IdempotencyKey{}}}}}}}},
 		{Principal: admin, Op: &fsmpb.Command_MergedSends{MergedSends: &fsmpb.Merged{Parts: []*fsmpb.Part{

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"hash/fnv"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -36,10 +37,10 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 		session := s.clients.byName[clientName{by.id, part.Session}]
 		s.closeOperations(session, part.LowestOpen)
 		for _, o := range part.Operations {
-			result := &all[len(results)]
+			result, queue := &all[len(results)], cmp.Or(o.Queue, part.Queue)
 			results = append(results, result)
 			if part.Session == "" {
-				s.applyOperation(p, by, c.Queue, o, result)
+				s.applyOperation(p, by, queue, o, result)
 				continue
 			}
 			if session.recall(o.Number, result) {
@@ -48,11 +49,11 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 			if session, result.Error = s.admit(by, session, part, o); result.Error != nil {
 				continue
 			}
-			line := s.lineOf(by, c.Queue, o)
+			line := s.lineOf(by, queue, o)
 			if session.hasLater(o.Number, line) {
 				result.Error = reject(CodeOutOfOrder)
 			} else {
-				s.applyOperation(p, by, c.Queue, o, result)
+				s.applyOperation(p, by, queue, o, result)
 			}
 			if !IsUndecided(result.Error) {
 				s.remember(session, o.Number, line, result)

@@ -37,9 +37,9 @@ func (m *model) merged(p *fsmpb.Principal, by *modelCaller, c *fsmpb.Merged) *fs
 		}
 		for _, o := range part.Operations {
 			if part.Session == "" {
-				all.Results = append(all.Results, m.operation(p, c.Queue, o))
+				all.Results = append(all.Results, m.operation(p, cmp.Or(o.Queue, part.Queue), o))
 			} else {
-				all.Results = append(all.Results, m.operationOnce(p, by, c.Queue, part, o))
+				all.Results = append(all.Results, m.operationOnce(p, by, cmp.Or(o.Queue, part.Queue), part, o))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,9 +23,9 @@ type speakerClient struct {
 
 // merged returns a command whose operations are new or repeated, in any order.
 func (s *speaker) merged(t *rapid.T, queue string) *fsmpb.Command {
-	c := &fsmpb.Merged{Queue: queue}
+	c := &fsmpb.Merged{}
 	for range draw(t, "parts", 1, 3) {
-		part := &fsmpb.Part{Session: one(t, "client", []string{"s1", "s1", "s2", ""})}
+		part := &fsmpb.Part{Queue: queue, Session: one(t, "client", []string{"s1", "s1", "s2", ""})}
 		l := s.clients[part.Session]
 		if l == nil {
 			l = &speakerClient{next: 1, said: map[string][]*fsmpb.Operation{}}
@@ -36,7 +37,9 @@ func (s *speaker) merged(t *rapid.T, queue string) *fsmpb.Command {
 				part.Operations = append(part.Operations, latest(t, "which", l.said[queue]))
 				continue
 			}
-			o := s.operation(t, queue)
+			other := one(t, "other queue", []string{"", "", "", "a", "b"})
+			o := s.operation(t, cmp.Or(other, queue))
+			o.Queue = other
 			o.Number, o.TimeMs = l.next, s.now
 			l.next++
 			switch draw(t, "odd", 0, 39) {
@@ -105,8 +108,8 @@ func (c *comparison) stream(t *rapid.T) {
 			say(short, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: pushed}})
 			if len(s.receipts) > known && rapid.Bool().Draw(t, "confirm") {
 				renewal := &fsmpb.VisibilityChange{Receipt: s.receipts[known], VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 2)), Renewal: true}
-				parts := []*fsmpb.Part{{Operations: []*fsmpb.Operation{{Change: renewal}}}}
-				say(short, &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Queue: "a", Parts: parts}}})
+				parts := []*fsmpb.Part{{Queue: "a", Operations: []*fsmpb.Operation{{Change: renewal}}}}
+				say(short, &fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: parts}}})
 			}
 		default:
 			update := &fsmpb.UpdateQueue{Name: "a", MaxAttempts: new(uint32(draw(t, "max_attempts", 0, 3)))}

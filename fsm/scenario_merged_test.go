@@ -23,19 +23,21 @@ func (s *scenario) streamCommand(verb string, args []string, a arguments) string
 
 // merged applies one merged command and prints a line for each operation. A word like s/3 begins a part of the session s with the
 // lowest open number 3, and / one without a session. The other words are operations like 4:send:body, 5:delete:r1, 6:return:r1,
-// 7:change:r1 and 8:renew:r1. The options count for all of them.
+// 7:change:r1 and 8:renew:r1. The options count for all of them. 4:send:body@QUEUE is an operation on another queue.
 //
 // An operation keeps the time at which the scenario first named its session and number. age=DURATION makes that time earlier.
 func (s *scenario) merged(queue string, words []string, a arguments) string {
-	c := &fsmpb.Merged{Queue: queue}
+	c := &fsmpb.Merged{}
 	for _, word := range words {
 		if session, open, ok := strings.Cut(word, "/"); ok {
 			lowest, _ := strconv.ParseUint(open, 10, 64)
-			c.Parts = append(c.Parts, &fsmpb.Part{Session: session, LowestOpen: lowest})
+			c.Parts = append(c.Parts, &fsmpb.Part{Session: session, LowestOpen: lowest, Queue: queue})
 			continue
 		}
 		part := c.Parts[len(c.Parts)-1]
+		word, other, _ := strings.Cut(word, "@")
 		o := s.operation(word, a)
+		o.Queue = other
 		name := fmt.Sprint(part.Session, "/", o.Number)
 		if _, known := s.times[name]; !known {
 			age, _ := time.ParseDuration(a.options["age"])

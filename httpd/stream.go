@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"os"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -48,7 +47,7 @@ type stream struct {
 	cancel  context.CancelFunc
 	handles handleDecoder // only the reading goroutine uses it
 	idle    bool          // the last frame had neither writes nor credit. Only the reading goroutine uses it
-	writeMu sync.Mutex
+	out     *outlet
 
 	mu            sync.Mutex
 	changed       sync.Cond // signals that open is lower, or that a subscription or the stream has ended
@@ -63,8 +62,8 @@ type stream struct {
 	lifetime      *time.Timer
 }
 
-func newStream(s *Server, r *request, ws *websocket.Conn, socket net.Conn, session string) *stream {
-	st := &stream{server: s, caller: r.caller, id: r.id, session: strings.Clone(session), ws: ws, socket: socket}
+func newStream(s *Server, r *request, ws *websocket.Conn, out *outlet, session string) *stream {
+	st := &stream{server: s, caller: r.caller, id: r.id, session: strings.Clone(session), ws: ws, socket: out.socket, out: out}
 	st.caller.Request = nil // no operation is part of the audit trail
 	st.ctx, st.cancel = context.WithCancel(cluster.WithRequestID(context.Background(), r.id))
 	st.changed.L = &st.mu
@@ -215,24 +214,6 @@ func (st *stream) writeResults() {
 		st.server.buffers.put(frame)
 		held.release()
 	}
-}
-
-// write writes a frame. If that fails or takes too long, it closes the connection and returns false.
-func (st *stream) write(frame []byte) bool {
-	d := st.server.limits.Response
-	d += time.Duration(int64(d/10) * int64(len(frame)) >> 20)
-	st.writeMu.Lock() // so that one writer does not extend the deadline of another
-	defer st.writeMu.Unlock()
-	_ = st.socket.SetWriteDeadline(time.Now().Add(d)) // after an error, the write fails, too
-	err := st.ws.Write(context.Background(), websocket.MessageText, frame)
-	_ = st.socket.SetWriteDeadline(time.Time{}) // package websocket also writes pongs
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		st.server.metrics.slowClients.Inc()
-	}
-	if err != nil {
-		st.abort()
-	}
-	return err == nil
 }
 
 // abort closes the connection at once. Open operations can still take effect.

@@ -104,7 +104,7 @@ func hasToken(h http.Header, name, token string) bool {
 
 // acceptStream completes the handshake and starts the stream. It returns the status of the response.
 func (s *Server) acceptStream(w http.ResponseWriter, r *request, u upgrade) int {
-	taken := &takeover{ResponseWriter: w}
+	taken := &takeover{ResponseWriter: w, out: &outlet{}}
 	ws, err := websocket.Accept(taken, r.http, &websocket.AcceptOptions{
 		Subprotocols: []string{streamProtocol}, InsecureSkipVerify: true, // openStream has checked the origin
 	})
@@ -114,7 +114,7 @@ func (s *Server) acceptStream(w http.ResponseWriter, r *request, u upgrade) int 
 		return http.StatusBadRequest
 	}
 	ws.SetReadLimit(-1) // readFrame has its own, with a better error
-	st := newStream(s, r, ws, taken.socket, u.session)
+	st := newStream(s, r, ws, taken.out, u.session)
 	isLate := !s.streams.add(st)
 	s.metrics.streams.Inc()
 	st.start()
@@ -127,7 +127,7 @@ func (s *Server) acceptStream(w http.ResponseWriter, r *request, u upgrade) int 
 // takeover is a response whose connection becomes a stream. It keeps the connection for its deadlines.
 type takeover struct {
 	http.ResponseWriter
-	socket net.Conn
+	out *outlet
 }
 
 // WriteHeaderNow makes gin write the header. Package websocket calls it.
@@ -139,14 +139,14 @@ func (t *takeover) WriteHeaderNow() {
 
 // Hijack implements http.Hijacker.
 func (t *takeover) Hijack() (socket net.Conn, buffers *bufio.ReadWriter, err error) {
-	if t.socket, buffers, err = http.NewResponseController(t.ResponseWriter).Hijack(); err != nil {
+	if socket, buffers, err = http.NewResponseController(t.ResponseWriter).Hijack(); err != nil {
 		return nil, nil, err
 	}
 	if buffers.Reader.Buffered() == 0 {
-		buffers.Reader = bufio.NewReaderSize(t.socket, streamReadBuffer)
+		buffers.Reader = bufio.NewReaderSize(socket, streamReadBuffer)
 	}
-	buffers.Writer = bufio.NewWriterSize(t.socket, streamWriteBuffer)
-	return t.socket, buffers, nil
+	t.out.socket, buffers.Writer = socket, bufio.NewWriterSize(t.out, streamWriteBuffer)
+	return socket, buffers, nil
 }
 
 // add records a stream. It returns false if the server is closing.

@@ -138,9 +138,9 @@ func (n *hinderedNode) Level() uint32 {
 	return n.Node.Level()
 }
 
-func (n *hinderedNode) Merge(by *fsmpb.Principal, queue string, part *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
+func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
 	n.merged.Add(int64(len(part.Operations)))
-	n.Node.Merge(by, queue, part, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	n.Node.Merge(by, part, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		go func() {
 			n.slow.RLock()
 			defer n.slow.RUnlock()

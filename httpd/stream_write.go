@@ -111,8 +111,8 @@ func (in *streamChange) encode(w *writes, o *fsmpb.Operation) (err error) {
 	return err
 }
 
-// writes gathers the writes of a frame in parts of commands. Writes that follow each other share a part if they have the same
-// queue, and all or none of them are sends.
+// writes gathers the writes of a frame in parts of commands. Writes that follow each other share a part if all or none of them
+// are sends.
 type writes struct {
 	st       *stream
 	frame    *frame
@@ -127,7 +127,6 @@ type writes struct {
 type pendingPart struct {
 	st       *stream
 	frame    *frame
-	queue    string
 	part     fsmpb.Part
 	repeats  []bool // for each operation, whether an earlier attempt may have been applied
 	bytes    int
@@ -158,10 +157,14 @@ func (w *writes) add(in streamWrite) {
 		return
 	}
 	size := o.SizeVT()
-	if p := w.part; p == nil || p.queue != fields.QueueName || (p.part.Operations[0].Send == nil) != (o.Send == nil) || p.bytes+size > maxPartBytes {
+	if p := w.part; p == nil || (p.part.Operations[0].Send == nil) != (o.Send == nil) || p.bytes+size > maxPartBytes {
 		w.flush()
-		w.part = &pendingPart{st: w.st, frame: w.frame, queue: fields.QueueName, deadline: w.deadline}
-		w.part.part.Session, w.part.part.LowestOpen = w.st.session, w.frame.lowestOpen
+		w.part = &pendingPart{st: w.st, frame: w.frame, deadline: w.deadline}
+		w.part.part.Session, w.part.part.LowestOpen, w.part.part.Queue = w.st.session, w.frame.lowestOpen, fields.QueueName
+	}
+	if fields.QueueName != w.part.part.Queue {
+		o.Queue = fields.QueueName
+		size += len(o.Queue)
 	}
 	w.part.part.Operations, w.part.repeats = append(w.part.part.Operations, o), append(w.part.repeats, isRepeat)
 	w.part.bytes += size
@@ -185,7 +188,7 @@ func (w *writes) flush() {
 
 func (p *pendingPart) propose() {
 	p.frame.users.Add(1)
-	p.st.caller.Merge(p.queue, &p.part, p.deadline, p.done)
+	p.st.caller.Merge(&p.part, p.deadline, p.done)
 }
 
 // done implements fsm.PartDone. One log entry moves a limited number of messages, so it proposes other returns again.
@@ -208,8 +211,8 @@ func (p *pendingPart) done(results []*fsmpb.OperationResult, doubt bool, err *fs
 			st.fail(operations[i].Number, doubted(fsm.ErrorOf(r.Error), fsm.IsUndecided(r.Error) && (doubt || p.repeats[i])))
 		default:
 			if again == nil {
-				again = &pendingPart{st: st, frame: p.frame, queue: p.queue, deadline: p.deadline}
-				again.part.Session, again.part.LowestOpen = p.part.Session, p.part.LowestOpen
+				again = &pendingPart{st: st, frame: p.frame, deadline: p.deadline}
+				again.part.Session, again.part.LowestOpen, again.part.Queue = p.part.Session, p.part.LowestOpen, p.part.Queue
 			}
 			again.part.Operations, again.repeats = append(again.part.Operations, operations[i]), append(again.repeats, doubt || p.repeats[i])
 		}

@@ -23,10 +23,9 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Merged has operations of one caller on one queue.
+// Merged has operations of one caller.
 type Merged struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Parts         []*Part                `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -62,13 +61,6 @@ func (*Merged) Descriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_merged_proto_rawDescGZIP(), []int{0}
 }
 
-func (x *Merged) GetQueue() string {
-	if x != nil {
-		return x.Queue
-	}
-	return ""
-}
-
 func (x *Merged) GetParts() []*Part {
 	if x != nil {
 		return x.Parts
@@ -82,6 +74,7 @@ type Part struct {
 	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`                          // chosen by the client. Empty: it does not repeat its operations
 	LowestOpen    uint64                 `protobuf:"varint,2,opt,name=lowest_open,json=lowestOpen,proto3" json:"lowest_open,omitempty"` // the client will not repeat lower numbers
 	Operations    []*Operation           `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`
+	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"` // of the operations that name none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -137,6 +130,13 @@ func (x *Part) GetOperations() []*Operation {
 	return nil
 }
 
+func (x *Part) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
 // Operation has one of send, delete, return and change. It names a message only by the receipt of a delivery.
 type Operation struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -149,6 +149,7 @@ type Operation struct {
 	FollowUps      []*QueuedMessage       `protobuf:"bytes,7,rep,name=follow_ups,json=followUps,proto3" json:"follow_ups,omitempty"`                // of delete
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // of send, or of delete with follow_ups
 	Result         string                 `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`                                       // of delete
+	Queue          string                 `protobuf:"bytes,10,opt,name=queue,proto3" json:"queue,omitempty"`                                        // empty: that of the part
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -242,6 +243,13 @@ func (x *Operation) GetIdempotencyKey() *IdempotencyKey {
 func (x *Operation) GetResult() string {
 	if x != nil {
 		return x.Result
+	}
+	return ""
+}
+
+func (x *Operation) GetQueue() string {
+	if x != nil {
+		return x.Queue
 	}
 	return ""
 }
@@ -479,17 +487,17 @@ var File_fsm_fsmpb_merged_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
-	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"I\n" +
-	"\x06Merged\x12\x14\n" +
-	"\x05queue\x18\x01 \x01(\tR\x05queue\x12)\n" +
-	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05parts\"{\n" +
+	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\"9\n" +
+	"\x06Merged\x12)\n" +
+	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\x91\x01\n" +
 	"\x04Part\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1f\n" +
 	"\vlowest_open\x18\x02 \x01(\x04R\n" +
 	"lowestOpen\x128\n" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
-	"operations\"\xa7\x03\n" +
+	"operations\x12\x14\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xbd\x03\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -500,7 +508,9 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"follow_ups\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\tfollowUps\x12F\n" +
 	"\x0fidempotency_key\x18\b \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x16\n" +
-	"\x06result\x18\t \x01(\tR\x06result\"H\n" +
+	"\x06result\x18\t \x01(\tR\x06result\x12\x14\n" +
+	"\x05queue\x18\n" +
+	" \x01(\tR\x05queue\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\x98\x02\n" +
 	"\x0fOperationResult\x12*\n" +
