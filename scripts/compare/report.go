@@ -43,7 +43,7 @@ func measurements(r *results, c circumstances) string {
 	section(&b, "Latency", latencyTable(r))
 	section(&b, "Spread and resources", resourceTable(r))
 	section(&b, "CPU time of FastQueue by layer, 256 clients", budgetTable(r))
-	section(&b, "Jobs with ready messages, 512 at a time, one round", waitingTable(r))
+	section(&b, "Jobs with ready messages, 512 at a time", waitingTable(r))
 	return b.String()
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 const (
 	fillers       = 6    // concurrent batches that fill the queue
 	singleFillers = 1600 // concurrent sends that fill it with --waiting-singles
+	waitingRounds = 5    // turns of each cluster
 
 	restLimit  = 3 * time.Minute // maximum time for background work after the messages were sent
 	restWindow = 5 * time.Second // interval in which idle servers use less than a fifth of a CPU
@@ -31,15 +33,18 @@ type waitingFigure struct {
 	restart time.Duration // time from the stop until all nodes are ready again, or 0
 }
 
-// measureWaiting measures FastQueue with 512 jobs at a time, first with an empty queue and then
-// with each number of ready messages.
+// measureWaiting measures FastQueue with 512 jobs at a time and each number of ready messages. The machine changes its speed during
+// a long fill, so a second cluster with an empty queue takes turns with the first one.
 func (r *results) measureWaiting(ctx context.Context, o *options, work string, progress io.Writer) error {
 	if len(o.waiting) == 0 {
 		return nil
 	}
 	for _, c := range r.ours() {
-		dir := filepath.Join(work, c.name)
-		err := running(ctx, c, dir, func() error { return r.measureBehind(ctx, o, c, progress) })
+		dir, empty := filepath.Join(work, c.name), c
+		empty.system = new(*c.system.(*fastQueue))
+		err := running(ctx, c, dir, func() error {
+			return running(ctx, empty, dir+"-empty", func() error { return r.measureBehind(ctx, o, c, empty, progress) })
+		})
 		if err != nil {
 			return fmt.Errorf("%s with ready messages: %w", c.title, err)
 		}
@@ -47,55 +52,58 @@ func (r *results) measureWaiting(ctx context.Context, o *options, work string, p
 	return nil
 }
 
-func (r *results) measureBehind(ctx context.Context, o *options, c contender, progress io.Writer) error {
+func (r *results) measureBehind(ctx context.Context, o *options, c, empty contender, progress io.Writer) (err error) {
 	f := c.system.(*fastQueue)
 	s := jobsOf512()
 	s.groups = o.groups
-	leader, err := f.newQueue(ctx, s)
-	if err != nil {
-		return err
-	}
-	there := 0
-	for _, n := range append([]int{0}, o.waiting...) {
-		w := waitingFigure{waiting: n}
-		jobs := func() error {
-			l := &load{system: c.system, disk: r.disk, leader: leader, shape: s, warmUp: o.warmUp(), duration: o.duration}
-			if w.figure, err = l.measure(ctx); err != nil {
-				return err
-			}
-			show(progress, fmt.Sprintf("%d ready, after %.0f s", n, w.rested.Seconds()), c, l.shape, w.figure)
-			r.waiting[c.name] = append(r.waiting[c.name], w)
-			return nil
-		}
-		if n > there {
-			began := time.Now()
-			if w.filling, err = f.fill(ctx, s, n-there, o.singles); err != nil {
-				return fmt.Errorf("fill: %w", err)
-			}
-			fmt.Fprintf(progress, "%s: %d messages sent in %.0f s\n", c.title, n, time.Since(began).Seconds())
-			there = n
-			if err := jobs(); err != nil {
-				return err
-			}
-			if w.rested, err = rest(ctx, c.system.processes()); err != nil {
-				return fmt.Errorf("wait for idle servers: %w", err)
-			}
-		}
-		if err := jobs(); err != nil {
+	for _, one := range []contender{c, empty} {
+		if _, err := one.system.newQueue(ctx, s); err != nil {
 			return err
 		}
-		if n > 0 {
-			began := time.Now()
-			if err := f.restart(ctx); err != nil {
-				return fmt.Errorf("restart: %w", err)
+	}
+	jobs := func(of contender, what string, rounds *[]figure) error {
+		leader, err := of.system.(*fastQueue).leader(ctx)
+		if err != nil {
+			return err
+		}
+		one, err := (&load{system: of.system, disk: r.disk, leader: leader, shape: s, warmUp: o.warmUp(), duration: o.duration}).measure(ctx)
+		show(progress, what, of, s, one)
+		*rounds = append(*rounds, one)
+		return err
+	}
+	var none []figure
+	var behind []waitingFigure
+	there := 0
+	for _, n := range o.waiting {
+		first, began := waitingFigure{waiting: n}, time.Now()
+		if first.filling, err = f.fill(ctx, s, n-there, o.singles); err != nil {
+			return fmt.Errorf("fill: %w", err)
+		}
+		fmt.Fprintf(progress, "%s: %d messages sent in %.0f s\n", c.title, n, time.Since(began).Seconds())
+		there = n
+		var rounds []figure
+		if err := jobs(c, fmt.Sprint(n, " ready, at once"), &rounds); err != nil {
+			return err
+		}
+		later := first
+		for range waitingRounds {
+			rested, err := rest(ctx, f.processes()) // also keeps its background work out of the other cluster's turn
+			if later.rested = cmp.Or(later.rested, rested); err != nil {
+				return fmt.Errorf("wait for idle servers: %w", err)
 			}
-			r.waiting[c.name][len(r.waiting[c.name])-1].restart = time.Since(began)
-			if o.profiles != "" {
-				if err := r.profileWaiting(ctx, o, c, s, n, progress); err != nil {
-					return err
-				}
+			if err := errors.Join(jobs(empty, "0 ready", &none), jobs(c, fmt.Sprint(n, " ready"), &rounds)); err != nil {
+				return err
 			}
-			if leader, err = f.leader(ctx); err != nil {
+		}
+		first.figure, later.figure, began = rounds[0], medianFigure(rounds[1:]), time.Now()
+		if err := f.restart(ctx); err != nil {
+			return fmt.Errorf("restart: %w", err)
+		}
+		later.restart = time.Since(began)
+		behind = append(behind, first, later)
+		r.waiting[c.name] = append([]waitingFigure{{figure: medianFigure(none)}}, behind...)
+		if o.profiles != "" {
+			if err := r.profileWaiting(ctx, o, c, s, n, progress); err != nil {
 				return err
 			}
 		}
