@@ -11,8 +11,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
@@ -174,26 +172,6 @@ func (n *Node) transferFromFullDisk(ctx context.Context, l *replica.Leadership) 
 
 // errDiskLow rejects sends while the disks of most voters are low.
 func errDiskLow() *fsm.Error { return &fsm.Error{Code: CodeDiskLow, RetryAfter: diskRetry} }
-
-// sendsMessage reports whether an encoded command stores messages.
-func sendsMessage(command []byte) bool {
-	const sendMessage, mergedSends protowire.Number = 40, 45 // fields of fsmpb.Command; a test compares them
-	for len(command) > 0 {
-		number, kind, n := protowire.ConsumeTag(command)
-		if n < 0 {
-			return false
-		}
-		if number == sendMessage || number == mergedSends {
-			return true
-		}
-		m := protowire.ConsumeFieldValue(number, kind, command[n:])
-		if m < 0 {
-			return false
-		}
-		command = command[n+m:]
-	}
-	return false
-}
 
 // The default of DiskReserve is the larger of these two.
 const (

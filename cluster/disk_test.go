@@ -13,10 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // testDisks gives every node a disk of 100 GiB. The test sets the free bytes.
@@ -216,32 +214,6 @@ func TestFreeSpaceOfMissingDirectory(t *testing.T) {
 	}
 	if _, _, err := DiskSpace("\x00"); err == nil {
 		t.Error("a path that can't be has room")
-	}
-}
-
-// sendsMessage must use the field number of SendMessage and match no other command.
-func TestSendsMessageDetectsOnlySends(t *testing.T) {
-	fields := (&fsmpb.Command{}).ProtoReflect().Descriptor().Fields()
-	for i := range fields.Len() {
-		f := fields.Get(i)
-		if f.ContainingOneof() == nil {
-			continue
-		}
-		c := &fsmpb.Command{Principal: admin, Session: &fsmpb.Session{Epoch: 1}}
-		m := c.ProtoReflect()
-		m.Set(f, m.NewField(f))
-		b, err := proto.Marshal(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, want := sendsMessage(b), f.Name() == "send_message" || f.Name() == "merged_sends"; got != want {
-			t.Errorf("%s: %v", f.Name(), got)
-		}
-	}
-	for _, damaged := range []string{"", "\xff", "\x0a\xff\xff\xff\xff\x0f", "\x0a\x05ab"} {
-		if sendsMessage([]byte(damaged)) {
-			t.Errorf("%q is a send", damaged)
-		}
 	}
 }
 

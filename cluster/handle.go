@@ -59,7 +59,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 			respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
 			return
 		}
-		if n.sendsRejected.Load() && sendsMessage(op.Propose) {
+		if n.sendsRejected.Load() && fsm.Arrivals(op.Propose) != nil {
 			err := errDiskLow()
 			n.logRequest("propose", sender, req, err)
 			respond(failed(err))

@@ -159,13 +159,13 @@ func TestLongPolls(t *testing.T) {
 	if err != nil || details.GetQueue().GetLongPolls() != 30 {
 		t.Errorf("the queue has %d long polls, want 30: %v", details.GetQueue().GetLongPolls(), err)
 	}
-	entries, _ := c.nodes[leader].proposed(t)
+	entries, commands := c.nodes[leader].proposed(t)
 	c.send((leader+1)%3, "q", "one")
 	if got := <-received; got != "one" {
 		t.Errorf("received %q", got)
 	}
-	if after, _ := c.nodes[leader].proposed(t); after-entries != 2 {
-		t.Errorf("one message for 30 waiting receives made %d entries, want 2: a send and one receive", after-entries)
+	if after, more := c.nodes[leader].proposed(t); after-entries != 1 || more-commands != 2 {
+		t.Errorf("one message for 30 waiting receives made %d entries and %d commands, want one entry with a send and a receive", after-entries, more-commands)
 	}
 	if parked() != 29 {
 		t.Errorf("%d receives wait, want 29", parked())

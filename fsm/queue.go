@@ -37,11 +37,13 @@ type queue struct {
 type published struct {
 	ready  atomic.Int64                  // ready messages that can be delivered after the last batch
 	wait   atomic.Uint32                 // wait_time in seconds
+	direct atomic.Bool                   // see DeliversAtOnce
 	oldest atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 }
 
 func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
+	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
 	q.published.wait.Store(q.rec.Settings.GetWaitTimeS())
 }
 

@@ -28,6 +28,8 @@ type proposal struct {
 	done     func(*fsmpb.Result, *fsm.Error)
 	deadline time.Time // zero: none
 	leases   int64     // messages that a receive can lease. Its time grows with them and not with its bytes
+
+	arrivals map[string]int64 // messages that a send brings to each queue
 }
 
 func (p *proposal) expired(now time.Time) bool {
@@ -46,6 +48,8 @@ type coalescer struct {
 	turn  *sync.Cond    // signals that an entry may be due, or the end; uses mu
 	idle  *sync.Cond    // signals that all commands may have results; uses mu
 	m     *Metrics
+	// follow can add receives to an entry that is about to be proposed. It is optional. Set it before the first command.
+	follow func(batch []proposal) []proposal
 
 	mu       sync.Mutex
 	queue    []proposal
@@ -116,9 +120,21 @@ func (c *coalescer) run() {
 			c.finish(len(expired))
 		}
 		if len(batch) > 0 {
-			c.propose(batch)
+			c.propose(c.withFollowers(batch))
 		}
 	}
+}
+
+func (c *coalescer) withFollowers(batch []proposal) []proposal {
+	if c.follow == nil {
+		return batch
+	}
+	all := c.follow(batch)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.flying += len(all) - len(batch)
+	c.pending += len(all) - len(batch)
+	return all
 }
 
 // take waits until the next entry is due, and removes its commands from the queue. It returns

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -76,6 +77,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	}
 	l.writes = newCoalescer(apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
 	l.polls = newLongPolls(l.readyMessages, l.proposeReceive)
+	l.writes.follow = l.addReceives
 	go l.tickWhenDue()
 	go l.fireSchedules()
 	go l.slewClock()
@@ -121,7 +123,9 @@ func (l *Leadership) Term() uint64 { return l.term }
 // Propose applies an encoded command. It calls done exactly once, and done must not block. Commands
 // that miss their deadline are not proposed. The zero time means no deadline.
 func (l *Leadership) Propose(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
-	l.writes.submit(proposal{data: command, deadline: deadline, done: done})
+	arrivals := fsm.Arrivals(command)
+	maps.DeleteFunc(arrivals, func(queue string, _ int64) bool { return !l.r.fsm.DeliversAtOnce(queue) })
+	l.writes.submit(proposal{data: command, deadline: deadline, done: done, arrivals: arrivals})
 }
 
 // Pending returns the number of commands without a result.

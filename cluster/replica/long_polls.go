@@ -22,13 +22,16 @@ type Receive struct {
 	Respond   func(*fsmpb.Result, *fsm.Error) // called once
 
 	taking  int64       // expected number of messages while it is proposed
+	early   bool        // it was proposed for messages that were not stored yet
+	missed  bool        // it was early and got nothing, so it now waits for ready messages
+	age     uint64      // lower for older long polls
 	ended   atomic.Bool // it must not wait any longer
 	timer   *time.Timer
 	element *list.Element // in the list of its queue, or nil
 }
 
 // longPolls holds the waiting receives of one term, oldest first for each queue. It offers each
-// message to one receive only, and counts the messages that proposed receives will take. Call wake
+// message to one receive only, and counts the messages that proposed sends bring and proposed receives take. Call wake
 // after you change a count or finish a receive, because readers may see an old number of ready
 // messages.
 type longPolls struct {
@@ -39,12 +42,14 @@ type longPolls struct {
 	mu     sync.Mutex
 	queues map[string]*pollQueue
 	parked int
+	ages   uint64 // the latest Receive.age
 	closed bool
 }
 
 type pollQueue struct {
 	parked list.List
 	taking int64 // messages that proposed receives may take
+	coming int64 // messages of proposed sends
 }
 
 func newLongPolls(ready func(string) int64, propose func(*Receive)) *longPolls {
@@ -62,8 +67,52 @@ func (w *longPolls) queue(name string) *pollQueue {
 
 // tidy deletes a queue without receives.
 func (w *longPolls) tidy(name string, q *pollQueue) {
-	if q.taking == 0 && q.parked.Len() == 0 {
+	if q.taking == 0 && q.coming == 0 && q.parked.Len() == 0 {
 		delete(w.queues, name)
+	}
+}
+
+// reserve counts messages for a receive, and returns false if none is free. Messages of proposed sends count, because the receive
+// follows them in the log.
+func (w *longPolls) reserve(q *pollQueue, x *Receive) bool {
+	free := w.ready(x.Queue) - q.taking
+	if x.early = free <= 0; !x.missed {
+		free += q.coming
+	}
+	if free <= 0 {
+		return false
+	}
+	x.taking = min(x.Max, free)
+	q.taking += x.taking
+	return true
+}
+
+// expect counts the messages of proposed sends. It returns up to most long polls that the caller must propose after them, and
+// stops when they take that many leases.
+func (w *longPolls) expect(arrivals map[string]int64, most int, leases int64) (woken []*Receive) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, n := range arrivals {
+		w.queue(name).coming += n
+		for len(woken) < most && leases > 0 {
+			x := w.next(name)
+			if x == nil {
+				break
+			}
+			woken, leases = append(woken, x), leases-x.taking
+		}
+	}
+	return woken
+}
+
+// arrived records that a send has its result.
+func (w *longPolls) arrived(arrivals map[string]int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, n := range arrivals {
+		q := w.queues[name]
+		q.coming -= n
+		w.tidy(name, q)
 	}
 }
 
@@ -71,12 +120,7 @@ func (w *longPolls) tidy(name string, q *pollQueue) {
 func (w *longPolls) take(x *Receive) bool {
 	w.mu.Lock()
 	q := w.queue(x.Queue)
-	free := w.ready(x.Queue) - q.taking
-	ok := !w.closed && free > 0 && q.parked.Len() == 0
-	if ok {
-		x.taking = min(x.Max, free)
-		q.taking += x.taking
-	}
+	ok := !w.closed && q.parked.Len() == 0 && w.reserve(q, x)
 	w.tidy(x.Queue, q)
 	w.mu.Unlock()
 	if ok {
@@ -110,7 +154,11 @@ func (w *longPolls) park(x *Receive, expire func(*Receive)) *fsm.Error {
 		w.mu.Unlock()
 		return &fsm.Error{Code: fsm.CodeTooManyLongPolls, Count: uint64(parked), Limit: uint64(w.limit)}
 	}
-	x.element = w.queue(x.Queue).parked.PushBack(x)
+	if x.age == 0 {
+		w.ages++
+		x.age = w.ages
+	}
+	x.element = insertByAge(&w.queue(x.Queue).parked, x, x.age == w.ages)
 	w.parked++
 	x.timer = time.AfterFunc(time.Until(x.Until), func() {
 		if w.remove(x) {
@@ -120,6 +168,16 @@ func (w *longPolls) park(x *Receive, expire func(*Receive)) *fsm.Error {
 	w.mu.Unlock()
 	w.wake(x.Queue)
 	return nil
+}
+
+// insertByAge adds a long poll. One that got no message keeps its place, which is near the front.
+func insertByAge(parked *list.List, x *Receive, isNewest bool) *list.Element {
+	for e := parked.Front(); e != nil && !isNewest; e = e.Next() {
+		if e.Value.(*Receive).age > x.age {
+			return parked.InsertBefore(x, e)
+		}
+	}
+	return parked.PushBack(x)
 }
 
 // any reports whether there are long polls. A receive that parks at the same moment checks for
@@ -153,7 +211,9 @@ func (w *longPolls) unpark(x *Receive) bool {
 // wake proposes the oldest long polls while messages are ready for them.
 func (w *longPolls) wake(name string) {
 	for {
+		w.mu.Lock()
 		x := w.next(name)
+		w.mu.Unlock()
 		if x == nil {
 			return
 		}
@@ -161,36 +221,32 @@ func (w *longPolls) wake(name string) {
 	}
 }
 
+// next removes the oldest long poll if a message is free for it. The caller holds the mutex.
 func (w *longPolls) next(name string) *Receive {
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	q := w.queues[name]
 	if q == nil || q.parked.Len() == 0 {
 		return nil
 	}
-	free := w.ready(name) - q.taking
-	if free <= 0 {
+	x := q.parked.Front().Value.(*Receive)
+	if !w.reserve(q, x) { // before unpark, which deletes unused queues
 		return nil
 	}
-	x := q.parked.Front().Value.(*Receive)
-	x.taking = min(x.Max, free)
-	q.taking += x.taking // before unpark, which deletes unused queues
 	w.unpark(x)
 	return x
 }
 
 // finished records that a proposed receive has its result. After an error, it waits before it wakes
 // the next long poll, which would probably fail too.
-func (w *longPolls) finished(x *Receive, applied bool) {
+func (w *longPolls) finished(name string, taking int64, applied bool) {
 	w.mu.Lock()
-	q := w.queues[x.Queue]
-	q.taking -= x.taking
-	w.tidy(x.Queue, q)
+	q := w.queues[name]
+	q.taking -= taking
+	w.tidy(name, q)
 	w.mu.Unlock()
 	if applied {
-		w.wake(x.Queue)
+		w.wake(name)
 	} else {
-		time.AfterFunc(retryPause, func() { w.wake(x.Queue) })
+		time.AfterFunc(retryPause, func() { w.wake(name) })
 	}
 }
 
@@ -210,87 +266,6 @@ func (w *longPolls) close() {
 			x.Respond(nil, NotLeader("the leader changed"))
 		}
 	}
-}
-
-// Receive responds now or when messages are ready. It proposes the receive only if a message is
-// ready, or if an earlier attempt may have been applied.
-func (l *Leadership) Receive(x *Receive) {
-	switch {
-	case x.Certain:
-		l.polls.force(x)
-	case l.polls.take(x):
-	case l.mustPropose():
-		l.polls.force(x)
-	case time.Until(x.Until) > 0 && l.check(x).Error == nil:
-		l.park(x)
-	default:
-		l.respondEmpty(x)
-	}
-}
-
-// Cancel ends a long poll. It does not stop a receive that was proposed already.
-func (l *Leadership) Cancel(x *Receive) {
-	x.ended.Store(true)
-	if l.polls.remove(x) {
-		x.Respond(nil, NotLeader("its wait was ended"))
-	}
-}
-
-// HasLongPolls reports whether any long poll waits.
-func (l *Leadership) HasLongPolls() bool { return l.polls.any() }
-
-// LongPolls returns the number of long polls of each queue.
-func (l *Leadership) LongPolls() map[string]int { return l.polls.counts() }
-
-func (l *Leadership) park(x *Receive) {
-	if err := l.polls.park(x, l.respondEmpty); err != nil {
-		x.Respond(nil, err)
-	}
-}
-
-// mustPropose reports whether leases or delays have expired that the state does not know of yet.
-func (l *Leadership) mustPropose() bool { return l.r.fsm.NextDue() <= l.clock.stamp() }
-
-// respondEmpty responds without messages, after it has checked that no message was ready at some
-// time during the request.
-func (l *Leadership) respondEmpty(x *Receive) {
-	l.reads.join(func(err *fsm.Error) {
-		if err != nil {
-			x.Respond(nil, err)
-			return
-		}
-		// Propose it even if earlier receives are about to take the messages. Their messages may
-		// have been subtracted already.
-		if l.readyMessages(x.Queue) > 0 || l.mustPropose() {
-			l.polls.force(x)
-			return
-		}
-		checked := l.check(x)
-		if l.ctx.Err() != nil {
-			x.Respond(nil, NotLeader("the leader changed"))
-			return
-		}
-		x.Respond(&fsmpb.Result{Error: checked.Error, Value: &fsmpb.Result_Receive{Receive: &fsmpb.ReceiveResult{}}}, nil)
-	})
-}
-
-// check returns an error if the sender of a receive may not use the queue. Proposed receives are checked when they are applied.
-func (l *Leadership) check(x *Receive) *fsmpb.QueryResult {
-	right := &fsmpb.Right{Verb: fsmpb.Verb_RECEIVE, Pattern: x.Queue}
-	return l.r.fsm.Query(&fsmpb.Query{Principal: x.Principal, Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{Right: right}}})
-}
-
-// proposeReceive proposes a receive. If it gets no message, it becomes a long poll again.
-func (l *Leadership) proposeReceive(x *Receive) {
-	l.writes.submit(proposal{data: x.Command, deadline: x.Deadline, leases: x.taking, done: func(result *fsmpb.Result, err *fsm.Error) {
-		l.polls.finished(x, err == nil)
-		nothing := err == nil && result.Error == nil && len(result.GetReceive().GetDeliveries()) == 0
-		if nothing && time.Until(x.Until) > 0 && !x.ended.Load() {
-			l.park(x) // another receive was faster
-			return
-		}
-		x.Respond(result, err)
-	}})
 }
 
 // counts returns the number of long polls of each queue.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -68,7 +69,7 @@ func TestMessageWakesOneLongPoll(t *testing.T) {
 		}
 		f.ready = 0
 		for _, x := range f.proposed {
-			w.finished(x, true)
+			w.finished("q", x.taking, true)
 		}
 		if w.any() || len(w.queues) != 0 {
 			t.Errorf("%d queues are remembered", len(w.queues))
@@ -95,7 +96,7 @@ func TestNewReceiveDoesNotOvertakeLongPolls(t *testing.T) {
 		if w.take(newWaiter(1, 0)) {
 			t.Error("a receive took a message that another one is taking")
 		}
-		w.finished(waiting, true)
+		w.finished("q", waiting.taking, true)
 		if !w.take(newWaiter(1, 0)) {
 			t.Error("the message is ready again and nobody may take it")
 		}
@@ -173,7 +174,7 @@ func TestNextLongPollFollowsFailedReceive(t *testing.T) {
 		}
 		f.ready = 1
 		w.wake("q")
-		w.finished(f.proposed[0], false)
+		w.finished("q", f.proposed[0].taking, false)
 		if n := f.count(); n != 1 {
 			t.Errorf("%d receives are proposed right after a refusal", n)
 		}
@@ -214,4 +215,51 @@ func TestLongPollsHaveALimit(t *testing.T) {
 		t.Errorf("after the first has ended: %v", err)
 	}
 	w.remove(second)
+}
+
+func TestLongPollFollowsProposedSend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeQueue{}
+		w := f.waiters()
+		never := func(*Receive) { t.Error("a receive expired") }
+		polls := []*Receive{newWaiter(1, time.Minute), newWaiter(1, time.Minute), newWaiter(1, time.Minute)}
+		for _, x := range polls {
+			_ = w.park(x, never)
+		}
+		two := map[string]int64{"q": 2}
+		if woken := w.expect(two, 10, 10); !slices.Equal(woken, polls[:2]) || !woken[0].early {
+			t.Fatalf("two messages woke %d long polls", len(woken))
+		}
+		w.arrived(two) // but they are delayed
+		for _, x := range []*Receive{polls[1], polls[0]} {
+			x.missed = true
+			_ = w.park(x, never)
+			w.finished("q", 1, true)
+		}
+		if woken := w.expect(two, 10, 10); len(woken) > 0 {
+			t.Fatalf("%d long polls follow a send after one that got nothing", len(woken))
+		}
+		w.arrived(two)
+		f.ready = 3
+		if w.wake("q"); !slices.Equal(f.proposed, polls) {
+			t.Fatal("the long polls have lost their order")
+		}
+		f.ready = 0
+		if w.finished("q", 3, true); len(w.queues) > 0 {
+			t.Errorf("the queue stays in memory: %+v", w.queues["q"])
+		}
+	})
+}
+
+func TestEntryHasLimitedFollowers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := (&fakeQueue{}).waiters()
+		for range 10 {
+			_ = w.park(newWaiter(5, time.Minute), func(*Receive) {})
+		}
+		many := map[string]int64{"q": 100}
+		if byCommands, byLeases := len(w.expect(many, 2, 100)), len(w.expect(many, 100, 15)); byCommands != 2 || byLeases != 3 {
+			t.Errorf("%d and %d long polls follow, want 2 and 3", byCommands, byLeases)
+		}
+	})
 }
