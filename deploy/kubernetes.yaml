@@ -1,4 +1,4 @@
-# Three nodes on three machines, each with its own volume.
+# Three nodes on three machines, each with its own volume. kubernetes_generate.sh generates this file from the Helm chart.
 #
 #   kubectl create secret generic fastqueue --from-literal=join-token="$(openssl rand -base64 32)" \
 #       --from-literal=admin-password="$(openssl rand -base64 18)"
@@ -8,46 +8,15 @@
 # Set "image" to the image that you built with deploy/Dockerfile. Clients use https://fastqueue:9080, and those in other
 # namespaces https://fastqueue.NAMESPACE.svc:9080, so the certificate needs both names. Nodes use a renewed secret without a
 # restart. If a service mesh encrypts, use --plain-http instead.
-apiVersion: v1
-kind: Service
-metadata:
-  name: fastqueue
-  labels: {app: fastqueue}
-spec:
-  selector: {app: fastqueue}
-  ports:
-    - {name: http, port: 9080, targetPort: http}
----
-# Gives each node a host name, such as fastqueue-0.fastqueue-peers.
-apiVersion: v1
-kind: Service
-metadata:
-  name: fastqueue-peers
-  labels: {app: fastqueue}
-spec:
-  clusterIP: None
-  # The nodes must find each other before they are ready.
-  publishNotReadyAddresses: true
-  selector: {app: fastqueue}
-  ports:
-    - {name: http, port: 9080, targetPort: http}
-    - {name: cluster, port: 9081, targetPort: cluster}
----
-# Maintenance and updates stop one node at a time, so a majority keeps running.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: fastqueue
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: fastqueue}
----
 # All clients can reach the API, but only the nodes can reach the cluster port. Your network plugin must support policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: fastqueue
+  labels:
+    app: fastqueue
+    app.kubernetes.io/name: fastqueue
+    app.kubernetes.io/instance: "fastqueue"
 spec:
   podSelector:
     matchLabels: {app: fastqueue}
@@ -61,11 +30,61 @@ spec:
       ports:
         - {port: cluster}
 ---
+# Maintenance and updates stop one node at a time, so a majority keeps running.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: fastqueue
+  labels:
+    app: fastqueue
+    app.kubernetes.io/name: fastqueue
+    app.kubernetes.io/instance: "fastqueue"
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: fastqueue}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: fastqueue
+  labels:
+    app: fastqueue
+    app.kubernetes.io/name: fastqueue
+    app.kubernetes.io/instance: "fastqueue"
+spec:
+  type: ClusterIP
+  selector: {app: fastqueue}
+  ports:
+    - {name: http, port: 9080, targetPort: http}
+---
+# Gives each node a host name, such as fastqueue-0.fastqueue-peers.
+apiVersion: v1
+kind: Service
+metadata:
+  name: fastqueue-peers
+  labels:
+    app: fastqueue
+    app.kubernetes.io/name: fastqueue
+    app.kubernetes.io/instance: "fastqueue"
+    app.kubernetes.io/component: peers
+spec:
+  clusterIP: None
+  # The nodes must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: {app: fastqueue}
+  ports:
+    - {name: http, port: 9080, targetPort: http}
+    - {name: cluster, port: 9081, targetPort: cluster}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: fastqueue
-  labels: {app: fastqueue}
+  labels:
+    app: fastqueue
+    app.kubernetes.io/name: fastqueue
+    app.kubernetes.io/instance: "fastqueue"
 spec:
   serviceName: fastqueue-peers
   replicas: 3
@@ -80,7 +99,8 @@ spec:
     matchLabels: {app: fastqueue}
   template:
     metadata:
-      labels: {app: fastqueue}
+      labels:
+        app: fastqueue
     spec:
       # Run each node on a different machine.
       affinity:
@@ -89,21 +109,28 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: fastqueue}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: fastqueue}
       automountServiceAccountToken: false
-      # Service links would set FASTQUEUE_PORT, and the program reads all FASTQUEUE_* variables.
-      enableServiceLinks: false
       # A node needs up to 20 seconds to stop.
       terminationGracePeriodSeconds: 40
+      # Service links would set FASTQUEUE_PORT, and the program reads all FASTQUEUE_* variables.
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: fastqueue
-          image: fastqueue
+          image: "fastqueue"
           # The data directory is a subdirectory, because a new volume contains lost+found.
           args:
             - serve
@@ -126,10 +153,10 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - name: FASTQUEUE_JOIN_TOKEN
               valueFrom:
-                secretKeyRef: {name: fastqueue, key: join-token}
+                secretKeyRef: {name: "fastqueue", key: join-token}
             - name: FASTQUEUE_ADMIN_PASSWORD
               valueFrom:
-                secretKeyRef: {name: fastqueue, key: admin-password}
+                secretKeyRef: {name: "fastqueue", key: admin-password}
           ports:
             - {name: http, containerPort: 9080}
             - {name: cluster, containerPort: 9081}
@@ -153,8 +180,11 @@ spec:
             capabilities:
               drop: [ALL]
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 2Gi}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}
@@ -164,7 +194,7 @@ spec:
         - name: tmp
           emptyDir: {}
         - name: tls
-          secret: {secretName: fastqueue-tls}
+          secret: {secretName: "fastqueue-tls"}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,11 +1,17 @@
 #!/usr/bin/env bash
-# Replaces the pods of kubernetes.yaml that are older than their StatefulSet, one at a time, and waits until all are available.
+# Replaces the pods that are older than their StatefulSet, one at a time, and waits until all are available.
 # It evicts them, so the PodDisruptionBudget also protects the quorum from maintenance at the same time. You can stop the script
-# and run it again. Its arguments go to kubectl:
+# and run it again. The first argument can name the StatefulSet (default: fastqueue). The others go to kubectl:
 #
 #   deploy/kubernetes_update.sh --namespace queues
+#   deploy/kubernetes_update.sh shop-fastqueue --namespace shop
 set -euo pipefail
 
+name=fastqueue
+if [[ ${1:--} != -* ]]; then
+  name=$1
+  shift
+fi
 options=("$@")
 kubectl() { command kubectl ${options[@]+"${options[@]}"} "$@"; }
 
@@ -29,11 +35,11 @@ evict() {
 }
 
 while ((SECONDS - since < limit)); do
-  state=$(kubectl get statefulset fastqueue --output \
+  state=$(kubectl get statefulset "$name" --output \
     'jsonpath={.metadata.namespace},{.metadata.generation},{.spec.replicas},{.status.observedGeneration},{.status.updateRevision},{.status.updatedReplicas},{.status.availableReplicas}')
   IFS=, read -r namespace generation replicas observed revision updated available <<<"$state"
   # The first outdated pod. Those that are not ready come first, because the cluster loses nothing with them.
-  next=$(kubectl get pods --selector "app=fastqueue,controller-revision-hash,controller-revision-hash!=$revision" --output \
+  next=$(kubectl get pods --selector "app=$name,controller-revision-hash,controller-revision-hash!=$revision" --output \
     'jsonpath={range .items[*]}{.status.conditions[?(@.type=="Ready")].status},{.metadata.name}{"\n"}{end}' | LC_ALL=C sort | sed -n 1p)
   if [[ $observed != "$generation" ]]; then
     say "Waiting for Kubernetes to see the change."

@@ -1,0 +1,81 @@
+{{- define "fastqueue.name" -}}
+{{ .Values.fullnameOverride | default (contains "fastqueue" .Release.Name | ternary .Release.Name (print .Release.Name "-fastqueue")) }}
+{{- end }}
+
+{{/* Only the pods of nodes may have the label "app": the Services and the disruption budget select by it. */}}
+{{- define "fastqueue.selector" -}}
+app: {{ include "fastqueue.name" . }}
+{{- end }}
+
+{{- define "fastqueue.labels" -}}
+{{ include "fastqueue.selector" . }}
+app.kubernetes.io/name: fastqueue
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "fastqueue.image" -}}
+{{ list .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | compact | join ":" | quote }}
+{{- end }}
+
+{{- define "fastqueue.secret" -}}
+{{ .Values.existingSecret | default (include "fastqueue.name" .) | quote }}
+{{- end }}
+
+{{/* cert-manager gets another name, because it could not change the generated Secret. */}}
+{{- define "fastqueue.tlsSecret" -}}
+{{ .Values.tls.existingSecret | default (print (include "fastqueue.name" .) (empty .Values.tls.certManager.issuerRef | ternary "-tls" "-certificate")) | quote }}
+{{- end }}
+
+{{- define "fastqueue.scheme" -}}
+{{ .Values.tls.enabled | ternary "https" "http" }}
+{{- end }}
+
+{{/* The names of the Service and the pods, as a JSON list. The wildcards cover nodes that are added later. */}}
+{{- define "fastqueue.dnsNames" -}}
+{{- $name := include "fastqueue.name" . }}
+{{- $names := list }}
+{{- range list $name (printf "*.%s-peers" $name) }}
+{{- $inNamespace := printf "%s.%s" . $.Release.Namespace }}
+{{- $names = concat $names (list . $inNamespace (print $inNamespace ".svc") (print $inNamespace ".svc." $.Values.clusterDomain)) }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}
+
+{{/* The alerts add up the series of a job, so each cluster needs its own. */}}
+{{- define "fastqueue.prometheusJob" -}}
+{{ .Release.Namespace }}/{{ include "fastqueue.name" . }}
+{{- end }}
+
+{{/* What the pods of nodes and Jobs have in common. */}}
+{{- define "fastqueue.pod" -}}
+# Service links would set FASTQUEUE_PORT, and the program reads all FASTQUEUE_* variables.
+enableServiceLinks: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "fastqueue.containerSecurity" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+{{- end }}
+
+{{- define "fastqueue.jobResources" -}}
+resources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 512Mi}
+{{- end }}

@@ -1,0 +1,87 @@
+{{- $name := include "fastqueue.name" . -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: { {{- include "fastqueue.selector" . -}} }
+  ports:
+    - {name: http, port: 9080, targetPort: http}
+---
+# Gives each node a host name, such as {{ $name }}-0.{{ $name }}-peers.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-peers
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+    app.kubernetes.io/component: peers
+spec:
+  clusterIP: None
+  # The nodes must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { {{- include "fastqueue.selector" . -}} }
+  ports:
+    - {name: http, port: 9080, targetPort: http}
+    - {name: cluster, port: 9081, targetPort: cluster}
+{{- if .Values.networkPolicy.enabled }}
+---
+# All clients can reach the API, but only the nodes can reach the cluster port. Your network plugin must support policies.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: { {{- include "fastqueue.selector" . -}} }
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: http}
+    - from:
+        - podSelector:
+            matchLabels: { {{- include "fastqueue.selector" . -}} }
+      ports:
+        - {port: cluster}
+{{- end }}
+{{- if .Values.ingress.enabled }}
+{{- /* A request can take 90 seconds. The nodes limit its size themselves. */}}
+{{- $nginx := dict
+  "nginx.ingress.kubernetes.io/backend-protocol" (include "fastqueue.scheme" . | upper)
+  "nginx.ingress.kubernetes.io/proxy-read-timeout" "100"
+  "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+  annotations:
+    {{- mergeOverwrite $nginx .Values.ingress.annotations | toYaml | nindent 4 }}
+spec:
+  {{- with .Values.ingress.className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  tls:
+    - hosts: [{{ quote .Values.ingress.host }}]
+      {{- with .Values.ingress.tlsSecret }}
+      secretName: {{ quote . }}
+      {{- end }}
+  rules:
+    - host: {{ quote .Values.ingress.host }}
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend:
+              service: {name: {{ $name }}, port: {name: http}}
+{{- end }}

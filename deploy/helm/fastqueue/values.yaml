@@ -1,0 +1,140 @@
+# docs/kubernetes.md is the guide to this chart.
+
+image:
+  # Where you have pushed the image of deploy/Dockerfile or of a release.
+  repository: fastqueue
+  # Default: the appVersion of the chart.
+  tag: ""
+  # Names of Secrets.
+  pullSecrets: []
+
+# The name of the StatefulSet and its Service. Default: the name of the release, with "-fastqueue" unless it contains that.
+fullnameOverride: ""
+
+# 3, 5 or 7. With fewer, each restart of a pod stops the cluster. An even number tolerates no more failures than the one below.
+replicas: 3
+# Before you lower replicas, remove the last pods with "fastqueue cluster remove", and list them here.
+removedNodes: []
+
+# The volume of each node. Kubernetes cannot change these values in an existing StatefulSet.
+storage:
+  size: 20Gi
+  # Default: the default StorageClass. Do not use a network file system.
+  className: ""
+
+resources:
+  requests: {cpu: 500m, memory: 512Mi}
+  limits: {memory: 2Gi}
+
+# "required" or "preferred". Required zones need three zones. For a trial on one machine, set machines to "preferred".
+spread:
+  machines: required
+  zones: preferred
+
+# A Secret with the keys join-token and admin-password. Default: Helm generates one.
+# Argo CD and "helm template" need your own, because they would generate another one each time.
+existingSecret: ""
+
+# Without existingSecret and certManager, Helm generates a certificate authority and a certificate for ten years.
+tls:
+  # Turn it off only if a service mesh encrypts.
+  enabled: true
+  # A Secret with tls.crt and tls.key. Nodes use a renewed one without a restart.
+  existingSecret: ""
+  certManager:
+    # Such as {name: internal, kind: ClusterIssuer}.
+    issuerRef: {}
+    # In addition to the names of the Services.
+    dnsNames: []
+  # The key of the certificate authority in the Secret, for the Job of "config" and for Prometheus. Empty: a public authority.
+  caKey: ca.crt
+  # A name in the certificate, for Prometheus. Default: the name of the Service.
+  serverName: ""
+
+clusterDomain: cluster.local
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# Lets only the nodes reach the cluster port.
+networkPolicy:
+  enabled: true
+
+# The controller must pass WebSockets, and use HTTPS to the nodes. The chart has the annotations for ingress-nginx.
+ingress:
+  enabled: false
+  host: ""
+  className: ""
+  # The certificate for the host. Default: that of the controller.
+  tlsSecret: ""
+  annotations: {}
+
+# The networks of the pods of your ingress controller, such as 10.1.0.0/16. An Ingress needs them.
+trustedProxies: []
+
+# Scheduled backups, as in docs/backups.md.
+backups:
+  # Either s3://BUCKET/PREFIX, or a PersistentVolumeClaim that all pods can mount (ReadWriteMany).
+  to: ""
+  existingClaim: ""
+  every: 24h
+  keep: 14
+  # Public keys of age. Without one, backups are not encrypted.
+  recipients: []
+  # A Secret with variables such as AWS_ACCESS_KEY_ID. For a web identity, set serviceAccountName instead.
+  existingSecret: ""
+
+metrics:
+  # Serves /metrics without credentials to all who reach the API, also through the Ingress.
+  open: false
+  # For the Prometheus Operator. The job is named NAMESPACE/NAME.
+  serviceMonitor:
+    enabled: false
+    # A Secret whose key api-key has an API key with the right "look *". It is needed unless metrics are open.
+    apiKeySecret: ""
+    interval: 15s
+    labels: {}
+  # A PrometheusRule with the alerts of deploy/prometheus.
+  rules:
+    enabled: false
+    labels: {}
+  # A ConfigMap with the dashboard of deploy/grafana. It shows all clusters, so one release needs it.
+  dashboard:
+    enabled: false
+    labels: {grafana_dashboard: "1"}
+
+# The file for "fastqueue apply", with its sections such as queues, schedules, users and api_keys. A Job applies it as the
+# admin after each install and upgrade.
+config: {}
+apply:
+  # Deletes what config does not have.
+  prune: false
+  # A Secret with the variables that config names, such as the secrets of API keys.
+  existingSecret: ""
+  # An address that the certificate is valid for. Default: https://NAME:9080.
+  url: ""
+
+# An upgrade stops no pod: files/kubernetes_update.sh replaces them one at a time.
+update:
+  # An image with bash, coreutils, sed and kubectl. With it, a Job runs that script after each upgrade. Without it, you run it.
+  image: ""
+
+# More flags of "fastqueue serve", such as --heartbeat=1s, and more variables.
+extraArgs: []
+extraEnv: []
+
+serviceAccountName: ""
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+# These also apply to the Jobs.
+nodeSelector: {}
+tolerations: []
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
