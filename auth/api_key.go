@@ -21,8 +21,11 @@ func NewAPIKey() (text string, hash []byte, hint string) {
 	var b [apiKeyBytes]byte
 	rand.Read(b[:]) // never fails
 	text = APIKeyPrefix + base64.RawURLEncoding.EncodeToString(b[:])
-	return text, hashOfKey(text), text[:hintBytes]
+	return text, hashOfKey(text), APIKeyHint(text)
 }
+
+// APIKeyHint returns the first characters of a valid API key.
+func APIKeyHint(text string) string { return text[:hintBytes] }
 
 // HashAPIKey returns the SHA-256 hash of an API key, or false if the format is wrong. A slow hash
 // is unnecessary because the key has 256 random bits.

@@ -27,6 +27,9 @@ type APIKey struct {
 	// Owner is the user whose rights the key has, and with whom it is deleted. It is empty for most keys.
 	Owner string `json:"owner,omitempty"`
 
+	// Fingerprint identifies the key without revealing it. UpdateAPIKey and older nodes leave it empty.
+	Fingerprint string `json:"fingerprint,omitempty"`
+
 	// The same key in the form that Amazon SQS clients need. Only for a new key with SQS.
 	AccessKeyID     string `json:"access_key_id,omitempty"`
 	SecretAccessKey string `json:"secret_access_key,omitempty"`
@@ -47,6 +50,10 @@ type APIKeySettings struct {
 	// SQS adds a credential for Amazon SQS clients. Its secret follows from what the nodes store, so
 	// everybody with a disk or a backup of the cluster can use it.
 	SQS bool
+
+	// Key is the key itself: "fqk_" and 32 random bytes in base64url without padding. If it is empty, the
+	// node generates one. Older nodes reject it with CodeInvalid.
+	Key string
 }
 
 // CreateAPIKeyWith creates an API key (admins only). Without SQS, it fails with CodeUpgradeUnfinished
@@ -57,7 +64,8 @@ func (c *Client) CreateAPIKeyWith(ctx context.Context, name string, s APIKeySett
 		Can  []string `json:"can,omitzero"`
 		Days int      `json:"expires_in_days,omitzero"`
 		SQS  *bool    `json:"sqs,omitzero"`
-	}{name, s.Can, s.ExpiresInDays, nil}
+		Key  string   `json:"key,omitzero"`
+	}{name, s.Can, s.ExpiresInDays, nil, s.Key}
 	if !s.SQS {
 		in.SQS = new(false)
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -188,6 +189,17 @@ func (c *Client) PurgeQueue(ctx context.Context, name string) (Queue, error) {
 // not exist.
 func (c *Client) DeleteQueue(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name)})
+}
+
+// DeleteQueueIfEmpty deletes a queue unless it has a message in any state, and then fails with
+// CodeQueueNotEmpty. Finished jobs do not count. It fails with CodeUpgradeUnfinished if a node is too old.
+func (c *Client) DeleteQueueIfEmpty(ctx context.Context, name string) error {
+	err := c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-empty"})
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == "not_found" { // the node does not know the path
+		e.Status, e.Code = http.StatusConflict, CodeUpgradeUnfinished
+		e.Detail = "The node is too old to delete a queue only if it is empty. Install the same version on all nodes."
+	}
+	return err
 }
 
 func queuePath(name string) string { return "/queues/" + url.PathEscape(name) }

@@ -47,9 +47,9 @@ type credentials struct {
 
 // Register creates a user with these rights (admins only). Without rights, it also works for everyone
 // if registration is open, and the node decides what the user can do. It fails with CodeUserExists if
-// the name is taken.
+// the name is taken. An empty slice that is not nil creates a user without any right (admins only).
 func (c *Client) Register(ctx context.Context, username, password string, can ...string) error {
-	register := call{method: http.MethodPost, path: "/auth/register", in: credentials{username, password, can}, anonymous: len(can) == 0}
+	register := call{method: http.MethodPost, path: "/auth/register", in: credentials{username, password, can}, anonymous: can == nil}
 	err := c.do(ctx, register)
 	if e, ok := errors.AsType[*Error](err); !ok || e.Code != CodeRegistrationClosed || !c.sessions.hasCredentials() {
 		return err

@@ -19,6 +19,12 @@ import (
 
 const maxHintBytes = 16
 
+// KeyFingerprint identifies the API key with this hash. It does not reveal the hash, from which the SQS credential follows.
+func KeyFingerprint(hash []byte) string {
+	sum := sha256.Sum256(hash)
+	return fmt.Sprintf("%x", sum[:16])
+}
+
 // hourOf returns the start of the hour that contains ms. The last use of an API key is recorded by
 // the hour.
 func hourOf(ms int64) int64 { return ms - ms%time.Hour.Milliseconds() }
@@ -146,7 +152,7 @@ func (v *View) listAPIKeys(c *fsmpb.ListAPIKeys, owner string) *fsmpb.QueryResul
 	lower, upper := store.APIKeys()
 	for _, k := range list(v, lower, upper, func() *fsmpb.APIKey { return &fsmpb.APIKey{} }, -1) {
 		if k.Id > c.After && (c.CreatedBy == "" || k.CreatedBy == c.CreatedBy) && (owner == "" || k.Owner == owner) {
-			k.Hash = nil
+			k.Hash, k.Fingerprint = nil, KeyFingerprint(k.Hash)
 			keys = append(keys, k)
 		}
 	}

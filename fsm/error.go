@@ -24,6 +24,7 @@ const (
 	CodeRefreshReused     = "refresh_reused"
 	CodeQueueExists       = "queue_exists"
 	CodeQueueNotFound     = "queue_not_found"
+	CodeQueueNotEmpty     = "queue_not_empty"
 	CodeQueueFull         = "queue_full"
 	CodeTargetNotFound    = "queue_not_found.target" // of a message that should move
 	CodeNoSource          = "queue_not_found.source" // a task must move a message that has no queue to go back to

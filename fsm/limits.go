@@ -129,8 +129,8 @@ const (
 	// maxExpiredBytes is the size of the contents that one log entry reads to find messages at the end of their retention.
 	maxExpiredBytes = 1 << 20
 
-	// maxDeadLetterChain is the number of queues through which dead letters can pass.
-	maxDeadLetterChain = 100
+	// MaxDeadLetterChain is the number of queues through which dead letters can pass.
+	MaxDeadLetterChain = 100
 
 	// maxFailures is the number of failures that are kept with a message. Only the newest one has
 	// more than maxOlderErrorBytes of its error.

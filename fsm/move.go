@@ -149,9 +149,9 @@ func (s *state) checkDeadLetterQueue(name, next string, fifo uint32) *fsmpb.Erro
 }
 
 // isDeadLetterCircle reports whether dead letters could come back to a queue. It also rejects longer
-// chains of queues than maxDeadLetterChain.
+// chains of queues than MaxDeadLetterChain.
 func (s *state) isDeadLetterCircle(name, next string) bool {
-	for range maxDeadLetterChain {
+	for range MaxDeadLetterChain {
 		q := s.queues[next]
 		if next == name || q == nil {
 			return next == name

@@ -36,7 +36,7 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 
 // follow finds a job that may have moved to other queues. It reports a job that has moved to a dead-letter queue as dead.
 func (v *View) follow(by *caller, first *fsmpb.Queue, number uint64) (*fsmpb.PeekedMessage, *fsmpb.Error) {
-	for q, notes := first, 0; q != nil && notes <= maxDeadLetterChain; notes++ {
+	for q, notes := first, 0; q != nil && notes <= MaxDeadLetterChain; notes++ {
 		m, found := v.readWhole(q, number)
 		if found == nil {
 			break

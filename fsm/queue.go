@@ -201,6 +201,9 @@ func (s *state) applyDeleteQueue(by *caller, c *fsmpb.DeleteQueue) *fsmpb.Result
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	if c.IfEmpty && q.length() > 0 {
+		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty, Count: q.length()}}
+	}
 	s.cancelTaskOf(q)
 	s.deleteMessages(q) // also publishes the deletion. The record itself is not written
 	s.flushGroups(q)

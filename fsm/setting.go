@@ -124,6 +124,14 @@ func withTags(tags, added []*fsmpb.Tag, removed []string) []*fsmpb.Tag {
 	return slices.SortedFunc(maps.Values(byName), func(a, b *fsmpb.Tag) int { return strings.Compare(a.GetName(), b.GetName()) })
 }
 
+// CheckSettings returns the error with which a queue rejects these settings, or else a message. m can be nil.
+func CheckSettings(s *fsmpb.QueueSettings, m *fsmpb.NewMessage) error {
+	if err := contradiction(s); err != nil || m == nil {
+		return ErrorOf(err)
+	}
+	return ErrorOf((&queue{rec: &fsmpb.Queue{Settings: s}}).invalid(m))
+}
+
 // contradiction returns an error if settings do not fit together, or if a queue has too many tags.
 func contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 	if s.GetFifo() == 0 && (s.GetDeduplicateContent() != 0 || s.GetDeduplicatePerGroup() != 0) {

@@ -26,6 +26,8 @@ type apiKeyView struct {
 	Expired   bool       `json:"expired"`
 	SQS       bool       `json:"sqs"`             // it has a credential for SQS clients
 	Owner     string     `json:"owner,omitempty"` // whose rights the key has
+
+	Fingerprint string `json:"fingerprint,omitempty"` // not after a change
 }
 
 func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) apiKeyView {
@@ -34,6 +36,7 @@ func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) apiKeyView {
 		Created: timestampOf(k.GetCreatedMs()), CreatedBy: k.GetCreatedBy(),
 		Expires: timestampOrNull(k.GetExpiresMs()), LastUsed: timestampOrNull(k.GetLastUsedMs()),
 		Expired: k.GetExpiresMs() != 0 && k.GetExpiresMs() <= now.UnixMilli(), SQS: !k.GetNoSqs(), Owner: k.GetOwner(),
+		Fingerprint: k.GetFingerprint(),
 	}
 }
 
@@ -52,6 +55,7 @@ type newAPIKey struct {
 	Can  rights  `json:"can"`
 	Days integer `json:"expires_in_days"`
 	SQS  *bool   `json:"sqs,case:strict"` // nil: true
+	Key  *string `json:"key,case:strict"` // nil: the node generates one
 }
 
 // createdAPIKey is the only response that contains the key itself.
@@ -73,6 +77,19 @@ func (in *newAPIKey) check() (days int64, err error) {
 	return in.Days.between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
 }
 
+// secret returns the key of the request, or else a new one. Only admins can choose a key.
+func (in *newAPIKey) secret(ctx context.Context, r *request) (text string, hash []byte, hint string, err error) {
+	if in.Key == nil {
+		text, hash, hint = auth.NewAPIKey()
+		return text, hash, hint, nil
+	}
+	hash, ok := auth.HashAPIKey(*in.Key)
+	if !ok {
+		return "", nil, "", invalid("key", "be %s and 32 random bytes in base64url without padding", auth.APIKeyPrefix)
+	}
+	return *in.Key, hash, auth.APIKeyHint(*in.Key), r.verifyAdmin(ctx, "create_api_key", in.Name)
+}
+
 func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 	var in newAPIKey
 	if err := decodeStrict(r.body, &in); err != nil {
@@ -87,16 +104,23 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 			return nil, err
 		}
 	}
-	text, hash, hint := auth.NewAPIKey()
+	text, hash, hint, err := in.secret(ctx, r)
+	if err != nil {
+		return nil, err
+	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
 		Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{
 			Name: in.Name, Hash: hash, Hint: hint, Can: in.Can, ExpiresInDays: uint32(days), NoSqs: in.SQS != nil && !*in.SQS,
 		}},
 	})
+	if in.Key != nil && fsm.HasCode(err, fsm.CodeInvalid) { // all other fields have been checked
+		return nil, invalid("key", "differ from all API keys that exist")
+	}
 	if err != nil {
 		return nil, err
 	}
 	out := createdAPIKey{Key: text, apiKeyView: viewOfAPIKey(result.GetApiKey(), s.node.Now())}
+	out.Fingerprint = fsm.KeyFingerprint(hash)
 	if out.SQS {
 		out.AccessKeyID, out.Secret = auth.AccessKey(result.GetApiKey().GetId(), hash)
 	}

@@ -600,6 +600,30 @@ paths:
         '404': {$ref: '#/components/responses/QueueNotFound'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/queues/{name}/if-empty:
+    delete:
+      operationId: deleteQueueIfEmpty
+      tags: [Queues]
+      summary: Delete a queue if it has no messages
+      description: |
+        The check and the deletion are one step, so no message is lost that arrives at the same time. Messages in all
+        states count, but finished jobs do not.
+      parameters:
+        - $ref: '#/components/parameters/QueueName'
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `queue_not_empty`: The queue has messages, and stays.
+            - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Error'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/queues/{name}/purge:
     post:
       operationId: purgeQueue
@@ -2104,6 +2128,12 @@ components:
           minLength: 1
           maxLength: 128
           description: A name for the list, such as the program that uses the key.
+        key:
+          type: string
+          pattern: '^fqk_[A-Za-z0-9_-]{43}$'
+          description: |
+            The key itself: `fqk_` and 32 random bytes in base64url without padding. By default, the node generates it.
+            Keys have a fast hash, so the bytes must come from a secure random generator.
         can: {$ref: '#/components/schemas/KeyRights'}
         expires_in_days: {$ref: '#/components/schemas/ExpiresInDays'}
         sqs:
@@ -2148,6 +2178,7 @@ components:
         owner: {$ref: '#/components/schemas/KeyOwner'}
         key: {type: string, pattern: '^fqk_[A-Za-z0-9_-]{43}$', description: The key itself. FastQueue cannot show it again.}
         access_key_id: {type: string, description: 'With `sqs`: the ID of the key for Amazon SQS clients, which sign their requests.'}
+        fingerprint: {type: string, description: Identifies the key in lists.}
         secret_access_key: {type: string, description: 'With `sqs`: the secret for Amazon SQS clients.'}
         hint: {type: string, description: The first characters of the key.}
         created: {type: string, format: date-time}
@@ -2171,6 +2202,7 @@ components:
         owner: {$ref: '#/components/schemas/KeyOwner'}
         hint: {type: string, description: The first characters of the key.}
         created: {type: string, format: date-time}
+        fingerprint: {type: string, description: 'The first 16 bytes of SHA-256(SHA-256(key)), in hexadecimal. The response to a change does not have it.'}
         created_by: {type: string, description: 'The user who created the key, and may be deleted.'}
         expires: {type: string, format: date-time, nullable: true, description: '`null` if the key never expires.'}
         last_used:

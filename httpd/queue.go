@@ -172,13 +172,20 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 }
 
 func (s *Server) deleteQueue(ctx context.Context, r *request) (any, error) {
+	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue})
+}
+
+// deleteEmptyQueue has a path of its own, because older nodes would ignore a parameter and delete the messages.
+func (s *Server) deleteEmptyQueue(ctx context.Context, r *request) (any, error) {
+	return nil, proposeDeletion(ctx, r, &fsmpb.DeleteQueue{Name: r.queue, IfEmpty: true})
+}
+
+func proposeDeletion(ctx context.Context, r *request, c *fsmpb.DeleteQueue) error {
 	if err := checkQueueInPath(r); err != nil {
-		return nil, err
+		return err
 	}
-	_, err := r.caller.Propose(ctx, &fsmpb.Command{
-		Op: &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: r.queue}},
-	})
-	return nil, err
+	_, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: c}})
+	return err
 }
 
 func (s *Server) purgeQueue(ctx context.Context, r *request) (any, error) {

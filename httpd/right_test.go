@@ -35,6 +35,7 @@ var (
 	created  = statuses{401, 401, 401, 401, 201, 403, 201}
 	accepted = statuses{401, 401, 401, 401, 202, 403, 202}
 	done     = statuses{401, 401, 401, 401, 204, 403, 204}
+	notEmpty = statuses{401, 401, 401, 401, 409, 403, 409}
 	hidden   = statuses{401, 401, 401, 401, 200, 404, 200}
 	canceled = statuses{401, 401, 401, 401, 204, 404, 204}
 )
@@ -63,6 +64,7 @@ var permissions = []permission{
 	{"GET /v1/queues/:name", "look q", "", allowed},
 	{"PATCH /v1/queues/:name", "manage q", `{"max_length":5}`, allowed},
 	{"DELETE /v1/queues/:name", "manage q", "", done},
+	{"DELETE /v1/queues/:name/if-empty", "manage q", "", notEmpty},
 	{"POST /v1/queues/:name/purge", "manage q", "", allowed},
 	{"GET /v1/queues/:name/groups", "look q", "", allowed},
 	{"GET /v1/queues/:name/workers", "look q", "", allowed},

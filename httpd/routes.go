@@ -77,6 +77,7 @@ func routes() []route {
 		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, (*Server).getQueue},
 		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, ignoring((*Server).updateQueue, "keep_finished", "max_finished")},
 		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
+		{http.MethodDelete, "/v1/queues/:name/if-empty", user, write, http.StatusNoContent, (*Server).deleteEmptyQueue},
 		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, (*Server).purgeQueue},
 		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, (*Server).listGroups},
 		{http.MethodGet, "/v1/queues/:name/workers", user, read, http.StatusOK, (*Server).listWorkers},

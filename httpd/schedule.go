@@ -127,16 +127,22 @@ func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
 	return out, nil
 }
 
-func (s *Server) createSchedule(ctx context.Context, r *request) (any, error) {
+// scheduleIn checks the JSON of a new schedule, and returns the schedule with its first time after now.
+func scheduleIn(body []byte, now time.Time) (*fsmpb.Schedule, error) {
 	var in newSchedule
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decodeStrict(body, &in); err != nil {
 		return nil, err
 	}
 	if !isQueueName(in.Name) {
 		return nil, invalid("name", "be %s", queueNameRule)
 	}
 	schedule := &fsmpb.Schedule{Name: in.Name, TimeZone: "UTC"}
-	if err := in.put(schedule, s.node.Now()); err != nil {
+	return schedule, in.put(schedule, now)
+}
+
+func (s *Server) createSchedule(ctx context.Context, r *request) (any, error) {
+	schedule, err := scheduleIn(r.body, s.node.Now())
+	if err != nil {
 		return nil, err
 	}
 	create := &fsmpb.CreateSchedule{Schedule: schedule, ExtendedCron: cron.IsExtended(schedule.Cron)}

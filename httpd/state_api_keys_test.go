@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http/httptest"
 	"strings"
@@ -25,19 +26,22 @@ func TestAPIKeyIsShownOnce(t *testing.T) {
 	r := a.must("POST", "/v1/auth/api-keys", `{"name":"ci é","expires_in_days":30}`)
 	id, key := r.text("id"), r.text("key")
 	entry := fmt.Sprintf(`"id":%q,"name":"ci é","can":["manage *"],"hint":%q,"created":"2027-01-15T08:00:00Z","created_by":"admin","expires":"2027-02-14T08:00:00Z","last_used":`, id, key[:8])
-	want := fmt.Sprintf(`{"key":%q,%snull,"expired":false,"sqs":true,"access_key_id":"FQ%08s%s","secret_access_key":%q}`, key, entry, id, r.text("access_key_id")[10:20], r.text("secret_access_key"))
+	hash := sha256.Sum256([]byte(key))
+	hash = sha256.Sum256(hash[:])
+	want := fmt.Sprintf(`{"key":%q,%snull,"expired":false,"sqs":true,"fingerprint":"%x","access_key_id":"FQ%08s%s","secret_access_key":%q}`, key, entry, hash[:16], id, r.text("access_key_id")[10:20], r.text("secret_access_key"))
 	if r.status != 201 || r.body != want || len(key) != 47 {
 		t.Errorf("created: %d %s\nwant %s", r.status, r.body, want)
 	}
 	a.as(key, func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
 	<-a.server.node.(*stateNode).used
+	end := fmt.Sprintf(`"sqs":true,"fingerprint":"%x"}]}`, hash[:16])
 	entry = `{` + entry + `"2027-01-15T08:00:00Z","expired":`
-	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`false,"sqs":true}]}`)
+	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`false,`+end)
 
 	a.node.advance(30 * 24 * time.Hour)
 	a.token = a.adminToken()
 	a.as(key, func() { a.expectError(a.do("POST", "/v1/queues", `{"name":"r"}`), 401, fsm.CodeUnauthenticated) })
-	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`true,"sqs":true}]}`)
+	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[`+entry+`true,`+end)
 	a.expect("DELETE", "/v1/auth/api-keys/"+id, "", 204, "")
 	a.expectError(a.do("DELETE", "/v1/auth/api-keys/"+id, ""), 404, fsm.CodeAPIKeyNotFound)
 	a.expect("GET", "/v1/auth/api-keys", "", 200, `{"api_keys":[]}`)

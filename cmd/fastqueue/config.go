@@ -26,7 +26,7 @@ const (
 // or run something, name a single message, set or time, or hold a secret.
 func isFlagOnly(name string) bool {
 	switch name {
-	case "yes", "at", "can", "cancel", "create", "delete", "exec", "key", "result", "set", "token":
+	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "prune", "result", "set", "token":
 		return true
 	}
 	return false

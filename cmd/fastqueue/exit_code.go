@@ -22,6 +22,7 @@ const (
 	exitDead        = 9
 	exitCancelled   = 10
 	exitTimeout     = 11
+	exitDiffers     = 12
 )
 
 // exitMeaning is one line of "fastqueue help exit-codes".
@@ -45,6 +46,7 @@ func exitMeanings() []exitMeaning {
 		{exitDead, "the job that the command has waited for is dead, or a member of the set is"},
 		{exitCancelled, "that job, set or member was cancelled or has expired"},
 		{exitTimeout, "the time to wait is over; the job or set has not ended, and you can wait again"},
+		{exitDiffers, "apply --dry-run has found differences between the file and the cluster"},
 		{cluster.ExitStorage, "a disk is full or failed"},
 		{cluster.ExitDiverged, "the state of this node differs from that of two others; see its log"},
 	}

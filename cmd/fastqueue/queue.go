@@ -217,25 +217,30 @@ func newQueuePurgeCommand() *cobra.Command {
 }
 
 func newQueueDeleteCommand() *cobra.Command {
-	var yes bool
+	var yes, ifEmpty bool
 	c := newAPICommand(&cobra.Command{
 		Use:   "delete QUEUE",
 		Short: "Delete a queue and its messages",
 		Example: `  fastqueue queue delete jobs
-  fastqueue queue delete jobs --yes`,
+  fastqueue queue delete jobs --yes
+  fastqueue queue delete jobs --if-empty`,
 		Args: cobra.ExactArgs(1),
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
-		if !yes {
+		remove := api.DeleteQueue
+		if ifEmpty {
+			remove = api.DeleteQueueIfEmpty
+		} else if !yes {
 			if err := confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
 				return err
 			}
 		}
-		if err := api.DeleteQueue(c.Context(), args[0]); err != nil {
+		if err := remove(c.Context(), args[0]); err != nil {
 			return fmt.Errorf("delete queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Deleted the queue %s.\n", args[0])
 		return nil
 	})
+	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and do not ask for confirmation")
 	addYesFlag(c, &yes)
 	return c
 }

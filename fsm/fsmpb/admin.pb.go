@@ -1626,6 +1626,7 @@ func (x *UpdateQueue) GetMaxFinished() uint64 {
 type DeleteQueue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	IfEmpty       bool                   `protobuf:"varint,2,opt,name=if_empty,json=ifEmpty,proto3" json:"if_empty,omitempty"` // a queue with a message in any state stays
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1665,6 +1666,13 @@ func (x *DeleteQueue) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DeleteQueue) GetIfEmpty() bool {
+	if x != nil {
+		return x.IfEmpty
+	}
+	return false
 }
 
 // PurgeQueue deletes all messages of a queue.
@@ -5793,7 +5801,8 @@ type APIKey struct {
 	// empty. Empty: the key belongs to nobody. See fsm/deprecated.go.
 	Owner string `protobuf:"bytes,10,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The key has no SQS credential. That follows from the hash, which every backup contains, so a key never gets one later.
-	NoSqs         bool `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`
+	NoSqs         bool   `protobuf:"varint,11,opt,name=no_sqs,json=noSqs,proto3" json:"no_sqs,omitempty"`
+	Fingerprint   string `protobuf:"bytes,12,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"` // only in the result of ListAPIKeys, and never stored
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5903,6 +5912,13 @@ func (x *APIKey) GetNoSqs() bool {
 		return x.NoSqs
 	}
 	return false
+}
+
+func (x *APIKey) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
 }
 
 // TokenFamily is a login of a user, with the refresh tokens that follow each other.
@@ -6329,9 +6345,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x14_deduplicate_contentB\x18\n" +
 	"\x16_deduplicate_per_groupB\x12\n" +
 	"\x10_keep_finished_sB\x0f\n" +
-	"\r_max_finished\"!\n" +
+	"\r_max_finished\"B\n" +
 	"\vDeleteQueue\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\" \n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
+	"\bif_empty\x18\x02 \x01(\bB\x04\x88\xb5\x18\x02R\aifEmpty\" \n" +
 	"\n" +
 	"PurgeQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"(\n" +
@@ -6667,7 +6684,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06logins\x18\x06 \x03(\v2 .fastqueue.fsm.admin.TokenFamilyR\x06logins\x12\x1d\n" +
 	"\n" +
 	"created_ms\x18\a \x01(\x03R\tcreatedMs\x12\x1f\n" +
-	"\bapi_keys\x18\b \x01(\rB\x04\x88\xb5\x18\x02R\aapiKeys\"\xb4\x02\n" +
+	"\bapi_keys\x18\b \x01(\rB\x04\x88\xb5\x18\x02R\aapiKeys\"\xdc\x02\n" +
 	"\x06APIKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -6684,7 +6701,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"lastUsedMs\x12\x1a\n" +
 	"\x05owner\x18\n" +
 	" \x01(\tB\x04\x88\xb5\x18\x02R\x05owner\x12\x1b\n" +
-	"\x06no_sqs\x18\v \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqs\"\xe7\x01\n" +
+	"\x06no_sqs\x18\v \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqs\x12&\n" +
+	"\vfingerprint\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\vfingerprint\"\xe7\x01\n" +
 	"\vTokenFamily\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1e\n" +
 	"\n" +

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest"
+)
+
+func newApplyCommand() *cobra.Command {
+	var out output
+	var paths []string
+	var dryRun bool
+	var file *manifest.File
+	options := manifest.Options{Getenv: os.Getenv}
+	c := newAPICommand(&cobra.Command{
+		Use:   "apply -f FILE",
+		Short: "Make queues, schedules, users and API keys match a YAML file",
+		Long: `Make queues, schedules, users and API keys match a YAML file.
+
+  queues:
+    - name: emails
+      max_attempts: 5
+      visibility_timeout: 2m
+  schedules:
+    - {name: nightly, queue: emails, cron: "0 2 * * *", message: {MessageBody: digest}}
+  users:
+    - {username: ada, can: ["manage emails"], password_env: ADA_PASSWORD}
+  api_keys:
+    - {name: mailer, can: ["receive emails"], key_env: MAILER_KEY}
+
+The fields are those of the API, and a missing setting means its default. A section that the file does not have stays as it is. The
+command checks everything before its first change. After a failure, run it again. It never resumes what an operator has paused.`,
+		Example: `  fastqueue apply -f queues.yaml
+  fastqueue apply -f queues.yaml -f access.yaml --prune --dry-run`,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return errors.New("give each file with -f, such as: fastqueue apply -f queues.yaml")
+			}
+			return nil
+		},
+		PreRunE: func(c *cobra.Command, _ []string) (err error) {
+			file, err = readManifest(c.InOrStdin(), paths)
+			return usage(err)
+		},
+	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
+		plan, err := file.Plan(c.Context(), api, options)
+		if err != nil {
+			return withProblemCode(err)
+		}
+		changes := plan.Changes()
+		planned := len(changes)
+		if !dryRun {
+			changes, err = plan.Apply(c.Context())
+		}
+		err = errors.Join(err, printChanges(c, &out, changes, plan.Notes))
+		switch {
+		case err != nil:
+			return afterSome(len(changes), fmt.Errorf("%w\n%d of %d changes were made. Run the command again to finish", err, len(changes), planned))
+		case dryRun && planned > 0:
+			return exitError{fmt.Errorf("the cluster differs from the file; changes to make: %d", planned), exitDiffers}
+		case len(changes) == 0:
+			c.PrintErrln("Nothing to change.")
+		}
+		return nil
+	})
+	c.Flags().StringArrayVarP(&paths, "file", "f", nil, "YAML file, or - for standard input; can be given several times")
+	c.Flags().BoolVar(&options.Prune, "prune", false, "delete what the sections of the file do not have, but no queue with messages")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, fmt.Sprintf("show the changes without making them; the exit code is %d if there are any", exitDiffers))
+	return c
+}
+
+func readManifest(stdin io.Reader, paths []string) (*manifest.File, error) {
+	if len(paths) == 0 {
+		return nil, errors.New("the file is missing: give it with -f, or use -f - for standard input")
+	}
+	var sources []manifest.Source
+	for _, path := range paths {
+		source, err := readSource(stdin, path)
+		if err != nil {
+			return nil, fmt.Errorf("--file: %w", err)
+		}
+		sources = append(sources, source)
+	}
+	return manifest.Read(sources, didYouMean)
+}
+
+func readSource(in io.Reader, path string) (s manifest.Source, err error) {
+	s.Name = "standard input"
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return s, err
+		}
+		defer f.Close()
+		s.Name, s.Dir, in = path, filepath.Dir(path), f
+	}
+	s.Content, err = io.ReadAll(io.LimitReader(in, manifest.MaxBytes+1))
+	return s, err
+}
+
+// withProblemCode gives the problems of a file their exit code.
+func withProblemCode(err error) error {
+	switch problems, ok := errors.AsType[*manifest.Problems](err); {
+	case !ok:
+		return err
+	case problems.Denied:
+		return exitError{err, exitDenied}
+	case problems.TooOld:
+		return exitError{err, exitConflict}
+	}
+	return usage(err)
+}
+
+func printChanges(c *cobra.Command, out *output, changes []manifest.Change, notes []string) error {
+	if out.json() {
+		return printJSON(c.OutOrStdout(), map[string]any{"changes": changes, "notes": append([]string{}, notes...)})
+	}
+	var lines strings.Builder
+	for _, change := range changes {
+		fmt.Fprintln(&lines, change.Action, change.Kind, change.Name)
+		for _, detail := range change.Details {
+			fmt.Fprintln(&lines, " ", detail)
+		}
+	}
+	_, err := io.WriteString(c.OutOrStdout(), lines.String())
+	for _, note := range notes {
+		c.PrintErrln(note)
+	}
+	return err
+}
+
+func newExportCommand() *cobra.Command {
+	return newAPICommand(&cobra.Command{
+		Use:   "export",
+		Short: "Print queues, schedules, users and API keys as a file for apply",
+		Long: `Print queues, schedules, users and API keys as a file for "fastqueue apply".
+
+The file has no messages, and no settings that have their default. It names variables in place of passwords and keys. Only admins get
+the users and API keys.`,
+		Example: "  fastqueue export > queues.yaml",
+		Args:    cobra.NoArgs,
+	}, nil, func(c *cobra.Command, api *client.Client, _ []string) error {
+		file, notes, err := manifest.Export(c.Context(), api)
+		if err != nil {
+			return err
+		}
+		for _, note := range notes {
+			c.PrintErrln(note)
+		}
+		_, err = c.OutOrStdout().Write(file)
+		return err
+	})
+}

@@ -1,0 +1,120 @@
+package manifest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// exporter is what kinds use to write a file.
+type exporter struct {
+	*cluster
+	notes     []string
+	variables map[string]bool
+}
+
+// Export returns a file with everything that the caller can see, and notes about what it leaves out. It has no defaults, and
+// names variables in place of secrets.
+func Export(ctx context.Context, api *client.Client) (file []byte, notes []string, err error) {
+	c, err := openCluster(ctx, api)
+	if err != nil {
+		return nil, nil, err
+	}
+	x := &exporter{cluster: c, variables: map[string]bool{}}
+	top := &yaml.Node{Kind: yaml.MappingNode}
+	for _, k := range kinds {
+		if !c.mayRead(k) {
+			x.note("The section %s is left out, because only admins can read it.", k.section)
+			continue
+		}
+		if err := c.load(ctx, k); err != nil {
+			return nil, nil, err
+		}
+		section := &yaml.Node{Kind: yaml.SequenceNode}
+		for _, o := range c.lists[k] {
+			if o = k.export(x, o); o != nil {
+				section.Content = append(section.Content, fieldsNode(k.fields, o))
+			}
+		}
+		top.Content = append(top.Content, node(k.section), section)
+	}
+	var b bytes.Buffer
+	e := yaml.NewEncoder(&b)
+	e.SetIndent(2)
+	if err = e.Encode(top); err == nil {
+		err = e.Close()
+	}
+	return b.Bytes(), x.notes, err
+}
+
+func (x *exporter) note(format string, args ...any) {
+	x.notes = append(x.notes, fmt.Sprintf(format, args...))
+}
+
+var notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+
+// variable returns a new name of a variable for a secret.
+func (x *exporter) variable(prefix, name string) string {
+	base := strings.TrimSuffix(notInVariable.ReplaceAllString(strings.ToUpper(prefix+"_"+name), "_"), "_")
+	variable := base
+	for n := 2; x.variables[variable]; n++ {
+		variable = fmt.Sprintf("%s_%d", base, n)
+	}
+	x.variables[variable] = true
+	return variable
+}
+
+// fieldsNode returns the fields that differ from their defaults.
+func fieldsNode(fields []field, o object) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.MappingNode}
+	for _, f := range fields {
+		if !f.required && f.same(o, nil) {
+			continue
+		}
+		var value *yaml.Node
+		switch f.form {
+		case nested:
+			value = fieldsNode(f.fields, o.inner(f.name))
+		case seconds:
+			value = node(inUnits(o.number(f.name)))
+		default:
+			value = node(o[f.name])
+		}
+		n.Content = append(n.Content, node(f.name), value)
+	}
+	return n
+}
+
+// plainText finds texts that need no escapes. The library adds quotes if they look like numbers.
+var plainText = regexp.MustCompile(`^\w[\w./-]*$`)
+
+func node(v any) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode}
+	switch v := v.(type) {
+	case string:
+		if n.Tag, n.Value = "!!str", v; !plainText.MatchString(v) {
+			n.Style = yaml.DoubleQuotedStyle
+		}
+	case []string:
+		n.Kind, n.Style = yaml.SequenceNode, yaml.FlowStyle
+		for _, element := range v {
+			n.Content = append(n.Content, node(element))
+		}
+	case object:
+		n.Kind = yaml.MappingNode
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			n.Content = append(n.Content, node(name), node(v[name]))
+		}
+	default:
+		n.Value = fmt.Sprint(v)
+	}
+	return n
+}

@@ -1,0 +1,204 @@
+package manifest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"iter"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// kinds are the sections of a file. Apply creates and changes them in this order, and deletes in the opposite one.
+var kinds []*kind
+
+var queues, schedules, users, apiKeys *kind
+
+// The functions of the kinds use these variables, so Go cannot initialize them where they are declared.
+func init() {
+	queues, schedules, users, apiKeys = queueKind(), scheduleKind(), userKind(), apiKeyKind()
+	kinds = []*kind{queues, schedules, users, apiKeys}
+}
+
+// kind is a section of a file.
+type kind struct {
+	section, noun string
+	fields        []field // the first one is the name
+	adminOnly     bool
+	parallel      int // requests at the same time
+
+	// list returns what the cluster has, with the names of the API.
+	list func(context.Context, *client.Client) ([]object, error)
+	// check checks an entry by itself. Its error is a sentence that can begin with the name of a field.
+	check func(*entry) error
+	// plan adds the steps for an entry, or reports a problem.
+	plan func(*planner, *entry)
+	// prune adds the step for something that the file does not have, unless it must stay.
+	prune func(*planner, object)
+	// export adapts what list has returned to a file. It returns nil to leave it out.
+	export func(*exporter, object) object
+}
+
+func (k *kind) nameOf(o object) string { return o.text(k.fields[0].name) }
+
+// form is the type of a field.
+type form int
+
+const (
+	text form = iota
+	number
+	seconds
+	size
+	toggle
+	rights     // a list of texts, whose order does not matter
+	labels     // texts by name
+	attributes // texts or nested values by name
+	nested     // has fields
+)
+
+// field is a name in an entry.
+type field struct {
+	name, help string
+	form       form
+	required   bool
+	ownRule    bool // the kind decides what a difference means
+	free       bool // the text can be anything, also an API key
+	min, max   int64
+	initial    any     // what a missing field means; nil: the cluster leaves it out, too
+	fields     []field // of nested values
+}
+
+// object is JSON of the API: strings, int64, bool, []string and objects by name.
+type object map[string]any
+
+func (o object) text(name string) string  { v, _ := o[name].(string); return v }
+func (o object) number(name string) int64 { v, _ := o[name].(int64); return v }
+func (o object) on(name string) bool      { v, _ := o[name].(bool); return v }
+func (o object) list(name string) []string {
+	v, _ := o[name].([]string)
+	return append([]string{}, v...) // the API tells an empty list from none
+}
+func (o object) inner(name string) object { v, _ := o[name].(object); return v }
+
+// only returns some fields.
+func (o object) only(names ...string) object {
+	some := object{}
+	for _, name := range names {
+		if v, ok := o[name]; ok {
+			some[name] = v
+		}
+	}
+	return some
+}
+
+func (o object) json() []byte {
+	b, _ := json.Marshal(o) // all its types have JSON
+	return b
+}
+
+// copyTo copies the fields to a type of package client.
+func (o object) copyTo(target any) error { return json.Unmarshal(o.json(), target) }
+
+// objects converts a list of package client.
+func objects[T any](items iter.Seq2[T, error]) (all []object, _ error) {
+	for item, err := range items {
+		if err != nil {
+			return nil, err
+		}
+		b, err := json.Marshal(item)
+		var fields map[string]any
+		if err == nil {
+			err = json.Unmarshal(b, &fields)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, fromJSON(fields).(object))
+	}
+	return all, nil
+}
+
+func fromJSON(v any) any {
+	switch v := v.(type) {
+	case float64:
+		return int64(v)
+	case []any:
+		list := []string{}
+		for _, element := range v {
+			list = append(list, fmt.Sprint(element))
+		}
+		return list
+	case map[string]any:
+		o := object{}
+		for name, value := range v {
+			if value != nil {
+				o[name] = fromJSON(value)
+			}
+		}
+		return o
+	}
+	return v
+}
+
+// of returns the value of the field, or its default.
+func (f field) of(o object) any {
+	if v, ok := o[f.name]; ok {
+		return v
+	}
+	return f.initial
+}
+
+// same reports whether a field means the same in two objects.
+func (f field) same(a, b object) bool {
+	switch f.form {
+	case rights:
+		sorted := func(o object) []string { return slices.Compact(slices.Sorted(slices.Values(o.list(f.name)))) }
+		return slices.Equal(sorted(a), sorted(b))
+	case nested:
+		return !slices.ContainsFunc(f.fields, func(inner field) bool { return !inner.same(a.inner(f.name), b.inner(f.name)) })
+	}
+	return reflect.DeepEqual(f.of(a), f.of(b))
+}
+
+// shown returns the value for a line of output.
+func (f field) shown(o object) string {
+	v := f.of(o)
+	if f.form == seconds {
+		return fmt.Sprint(inUnits(v.(int64)))
+	}
+	b, _ := json.Marshal(v)
+	return strings.ReplaceAll(string(b), `","`, `", "`)
+}
+
+// differences returns the wanted values of the fields that differ, and a line for each.
+func differences(fields []field, have, want object) (changes object, lines []string) {
+	changes = object{}
+	for _, f := range fields {
+		if f.ownRule || f.same(have, want) {
+			continue
+		}
+		changes[f.name] = f.of(want)
+		if f.form == nested { // messages can be long or private
+			lines = append(lines, f.name+" changes")
+		} else {
+			lines = append(lines, fmt.Sprintf("%s: %s -> %s", f.name, f.shown(have), f.shown(want)))
+		}
+	}
+	return changes, lines
+}
+
+// inUnits returns seconds in the largest unit that gives a whole number.
+func inUnits(n int64) any {
+	for _, unit := range []struct {
+		seconds int64
+		symbol  string
+	}{{86_400, "d"}, {3_600, "h"}, {60, "m"}, {1, "s"}} {
+		if n > 0 && n%unit.seconds == 0 {
+			return fmt.Sprint(n/unit.seconds, unit.symbol)
+		}
+	}
+	return n
+}

@@ -1,0 +1,238 @@
+package manifest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd"
+)
+
+func queueKind() *kind {
+	return &kind{
+		section: "queues", noun: "queue", fields: queueFields(), parallel: 64,
+		list: listQueues, check: checkQueue, plan: planQueue, prune: pruneQueue, export: exportQueue,
+	}
+}
+
+func queueFields() []field {
+	fields := []field{{name: "name", required: true, help: "The name of the queue."}}
+	for _, s := range fsm.QueueSettings {
+		f := field{name: s.Name, form: number, min: s.Min, max: s.Max, initial: s.Default, ownRule: s.Fixed || s.Name == "paused"}
+		switch {
+		case s.Switch:
+			f.form, f.initial = toggle, false
+		case s.Seconds:
+			f.form = seconds
+		case strings.HasSuffix(s.Name, "_bytes"):
+			f.form = size
+		}
+		fields = append(fields, f)
+	}
+	return append(fields,
+		field{name: "dead_letter_queue", initial: "", help: "The queue to which messages move when they die. By default, they stay."},
+		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
+		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
+}
+
+func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
+	all, err := objects(api.EachQueue(ctx, client.QueueFilter{}))
+	for _, q := range all {
+		if q.number("max_finished") == 0 { // older nodes do not have it
+			delete(q, "max_finished")
+		}
+	}
+	return all, err
+}
+
+func checkQueue(e *entry) error {
+	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
+	return httpd.CheckQueue(e.json())
+}
+
+// queueAfter returns the settings that a queue will have, or nil if there is no such queue.
+func (p *planner) queueAfter(name string) object {
+	if e := p.byName[queues][name]; e != nil {
+		return e.object
+	}
+	return p.find(queues, name)
+}
+
+func planQueue(p *planner, e *entry) {
+	have := p.find(queues, e.name)
+	changes, lines := differences(queues.fields, have, e.object)
+	if have != nil {
+		lines = p.pause(e, have, changes, lines)
+		if have.on("fifo") != e.on("fifo") {
+			p.problems.add(e.at("fifo"), "the queue %s exists with fifo: %t, which cannot change: use another name", e.name, have.on("fifo"))
+		}
+	}
+	wave := p.deadLetterChain(e)
+	if have != nil && len(changes) == 0 || !p.require(e.start, fsmpb.Verb_MANAGE, e.name) {
+		return
+	}
+	if target := changes.text("dead_letter_queue"); target != "" {
+		p.checkDeadLetterQueue(e, target)
+	}
+	for _, name := range []string{"keep_finished", "max_finished"} {
+		if changes[name] != nil {
+			p.requireUpgrade(e.at(name), name)
+		}
+	}
+	if have == nil {
+		p.add("create", e.name, nil, wave, func(ctx context.Context) error { return createQueue(ctx, p.api, e) })
+		return
+	}
+	p.add("update", e.name, lines, wave, func(ctx context.Context) error { return updateQueue(ctx, p.api, have, changes) })
+}
+
+// deadLetterChain returns the number of queues through which the dead messages of a queue will pass. Queues with shorter chains
+// change first, so no step closes a circle, even if two queues swap their roles.
+func (p *planner) deadLetterChain(e *entry) int {
+	chain := []string{e.name}
+	for next := e.text("dead_letter_queue"); p.queueAfter(next) != nil; next = p.queueAfter(next).text("dead_letter_queue") {
+		switch {
+		case next == e.name:
+			p.problems.add(e.at("dead_letter_queue"), "the dead-letter queues form a circle: %s -> %s", strings.Join(chain, " -> "), next)
+			return 0
+		case slices.Contains(chain, next): // a circle of other queues, which report it
+			return 0
+		case len(chain) == fsm.MaxDeadLetterChain:
+			p.problems.add(e.at("dead_letter_queue"), "the chain of dead-letter queues has more than %d queues", len(chain))
+			return 0
+		}
+		chain = append(chain, next)
+	}
+	return len(chain) - 1
+}
+
+func (p *planner) checkDeadLetterQueue(e *entry, name string) {
+	at := e.at("dead_letter_queue")
+	if !p.require(at, fsmpb.Verb_SEND, name) {
+		return
+	}
+	if target := p.queueAfter(name); target == nil {
+		p.problems.add(at, "there is no queue %s in the file or in the cluster: correct the name, or add the queue", name)
+	} else if target.on("fifo") != e.on("fifo") {
+		p.problems.add(at, "the queue %s and its dead-letter queue %s must have the same value of fifo", e.name, name)
+	}
+}
+
+func createQueue(ctx context.Context, api *client.Client, e *entry) error {
+	given := maps.Clone(e.object)
+	for name, v := range given {
+		if v == int64(0) {
+			given[name] = -1 // for the client, 0 means the default
+		}
+	}
+	var settings client.QueueSettings
+	if err := given.copyTo(&settings); err != nil {
+		return err
+	}
+	_, err := api.CreateQueue(ctx, e.name, settings)
+	return err
+}
+
+func updateQueue(ctx context.Context, api *client.Client, have, changes object) error {
+	var u client.QueueUpdate
+	if err := changes.copyTo(&u); err != nil {
+		return err
+	}
+	for name := range have.inner("tags") {
+		if _, stays := u.Tags[name]; u.Tags != nil && !stays {
+			u.RemoveTags = append(u.RemoveTags, name)
+		}
+	}
+	for name := range have.inner("sqs_attributes") {
+		if _, stays := u.SQSAttributes[name]; u.SQSAttributes != nil && !stays {
+			u.SQSAttributes[name] = ""
+		}
+	}
+	_, err := api.UpdateQueue(ctx, have.text("name"), u)
+	return err
+}
+
+// isOfCelery reports whether a queue is celery or celery.results, with or without a prefix. The library creates them itself.
+func isOfCelery(name string) bool { return slices.Contains(strings.Split(name, "."), "celery") }
+
+// reasonToKeep returns why a queue that is not in the file stays for its own sake, or nothing.
+func (p *planner) reasonToKeep(q object) string {
+	switch name := q.text("name"); {
+	case !p.may(fsmpb.Verb_MANAGE, name):
+		return "the caller cannot manage it"
+	case q.number("message_count") > 0:
+		return fmt.Sprintf("it has messages (%d)", q.number("message_count"))
+	case isOfCelery(name):
+		return "it belongs to Celery"
+	}
+	return ""
+}
+
+// neededQueues returns the queues to which something sends after the run, with the reason.
+func (p *planner) neededQueues() map[string]string {
+	needed := map[string]string{}
+	keepChain := func(name string) {
+		for {
+			next := p.queueAfter(name).text("dead_letter_queue")
+			if next == "" || needed[next] != "" {
+				return
+			}
+			needed[next], name = "it is the dead-letter queue of "+name, next
+		}
+	}
+	remaining := p.lists[schedules]
+	if p.byName[schedules] != nil {
+		remaining = nil
+		for _, e := range p.sections[schedules] {
+			remaining = append(remaining, e.object)
+		}
+	}
+	for _, s := range remaining {
+		needed[s.text("queue")] = "the schedule " + s.text("name") + " sends to it"
+		keepChain(s.text("queue"))
+	}
+	for _, e := range p.sections[queues] {
+		keepChain(e.name)
+	}
+	for _, q := range p.lists[queues] {
+		if p.reasonToKeep(q) != "" {
+			keepChain(q.text("name"))
+		}
+	}
+	return needed
+}
+
+func pruneQueue(p *planner, q object) {
+	if p.needed == nil {
+		p.needed = p.neededQueues()
+	}
+	name, reason := q.text("name"), p.reasonToKeep(q)
+	if reason == "" {
+		reason = p.needed[name]
+	}
+	switch {
+	case !p.may(fsmpb.Verb_MANAGE, name): // it belongs to another team
+	case reason != "":
+		p.note(name, "is not in the file, but stays, because %s", reason)
+	default:
+		var details []string
+		if n := q.number("finished"); n > 0 {
+			details = []string{fmt.Sprintf("with its finished jobs (%d)", n)}
+		}
+		p.requireUpgrade(p.starts[queues], "--prune for queues")
+		p.remove(name, client.CodeQueueNotFound, details, func(ctx context.Context) error { return p.api.DeleteQueueIfEmpty(ctx, name) })
+	}
+}
+
+func exportQueue(x *exporter, q object) object {
+	if target := q.text("dead_letter_queue"); target != "" && x.find(queues, target) == nil && x.may(fsmpb.Verb_LOOK, target) {
+		x.note("The dead-letter queue of %s is left out, because there is no queue %s.", q.text("name"), target)
+		delete(q, "dead_letter_queue")
+	}
+	return q
+}

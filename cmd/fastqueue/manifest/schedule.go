@@ -1,0 +1,106 @@
+package manifest
+
+import (
+	"context"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd"
+)
+
+func scheduleKind() *kind {
+	return &kind{
+		section: "schedules", noun: "schedule", parallel: 64,
+		fields: []field{
+			{name: "name", required: true, help: "The name of the schedule."},
+			{name: "queue", required: true, help: "The queue that gets the message."},
+			{name: "cron", required: true, help: `Minute, hour, day, month and day of the week, such as "15 2 * * *".`},
+			{name: "time_zone", initial: "UTC", help: "A time zone such as Europe/Berlin."},
+			{name: "paused", form: toggle, initial: false, ownRule: true, help: "true pauses the schedule. Only an operator resumes it."},
+			{name: "message", form: nested, required: true, fields: messageFields, help: "The fields of SendMessage."},
+		},
+		list: func(ctx context.Context, api *client.Client) ([]object, error) {
+			return objects(api.Schedules(ctx))
+		},
+		check: checkSchedule, plan: planSchedule, prune: pruneSchedule, export: exportSchedule,
+	}
+}
+
+var messageFields = []field{
+	{name: "MessageBody", required: true, free: true, help: "The text of the message. Put JSON in quotes."},
+	{name: "MessageAttributes", form: attributes, initial: object{}, help: "Texts or typed values by name.", fields: []field{
+		{name: "DataType", required: true, help: "String, Number or Binary."},
+		{name: "StringValue", free: true, help: "The value of a String or a Number."},
+		{name: "BinaryValue", free: true, help: "The value of a Binary, in base64."},
+	}},
+	{name: "DelaySeconds", form: seconds, max: int64(fsm.MaxDelay.Seconds()), help: "By default, the delay of the queue."},
+	{name: "Priority", form: number, min: -fsm.MaxPriority, max: fsm.MaxPriority, initial: int64(0), help: "Higher ones are delivered first."},
+	{name: "MessageGroupId", help: "The group of the message."},
+	{name: "MessageDeduplicationId", help: "The deduplication key of the message."},
+	{name: "KeepSeconds", form: seconds, max: int64(fsm.MaxKeep.Seconds()), help: "By default, keep_finished of the queue."},
+}
+
+func checkSchedule(e *entry) error { return httpd.CheckSchedule(e.json(), nil) }
+
+func planSchedule(p *planner, e *entry) {
+	have := p.find(schedules, e.name)
+	changes, lines := differences(schedules.fields, have, e.object)
+	if have != nil {
+		lines = p.pause(e, have, changes, lines)
+	}
+	if have != nil && len(changes) == 0 {
+		if p.byName[queues][e.text("queue")] != nil && !have.on("paused") {
+			p.checkMessage(e) // the queue may change
+		}
+		return
+	}
+	if !p.require(e.at("queue"), fsmpb.Verb_MANAGE, e.text("queue")) || have != nil && !p.require(e.start, fsmpb.Verb_MANAGE, have.text("queue")) {
+		return
+	}
+	p.checkMessage(e)
+	if _, ok := e.inner("message")["KeepSeconds"]; ok {
+		p.requireUpgrade(e.at("message.KeepSeconds"), "KeepSeconds")
+	}
+	if have == nil {
+		p.add("create", e.name, nil, 0, func(ctx context.Context) (err error) {
+			var settings client.ScheduleSettings
+			if err = e.copyTo(&settings); err == nil {
+				_, err = p.api.CreateSchedule(ctx, e.name, settings)
+			}
+			return err
+		})
+		return
+	}
+	p.add("update", e.name, lines, 0, func(ctx context.Context) (err error) {
+		var u client.ScheduleUpdate
+		if err = changes.copyTo(&u); err == nil {
+			_, err = p.api.UpdateSchedule(ctx, e.name, u)
+		}
+		return err
+	})
+}
+
+// checkMessage reports a schedule whose queue will not exist, or will reject the message.
+func (p *planner) checkMessage(e *entry) {
+	q := p.queueAfter(e.text("queue"))
+	if q == nil {
+		p.problems.add(e.at("queue"), "there is no queue %s in the file or in the cluster: correct the name, or add the queue", e.text("queue"))
+	} else if err := httpd.CheckSchedule(e.json(), q.only("name", "fifo", "retention", "max_message_bytes").json()); err != nil {
+		p.problems.add(e.at("message"), "the queue %s rejects this message: %v", e.text("queue"), err)
+	}
+}
+
+func pruneSchedule(p *planner, s object) {
+	if name := s.text("name"); p.may(fsmpb.Verb_MANAGE, s.text("queue")) {
+		p.remove(name, client.CodeScheduleNotFound, nil, func(ctx context.Context) error { return p.api.DeleteSchedule(ctx, name) })
+	}
+}
+
+func exportSchedule(x *exporter, s object) object {
+	if x.find(queues, s.text("queue")) == nil {
+		x.note("The schedule %s is left out, because there is no queue %s.", s.text("name"), s.text("queue"))
+		return nil
+	}
+	return s
+}

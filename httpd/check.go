@@ -1,0 +1,71 @@
+package httpd
+
+import (
+	"errors"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// The functions of this file check the JSON of requests without a node, so that "fastqueue apply" can reject a file before its
+// first change. An error is the sentence of the API. If it is about one field, it begins with the name of the field.
+
+// CheckQueue checks the JSON that creates a queue.
+func CheckQueue(body []byte) error {
+	_, err := settingsIn(body)
+	return sentenceOf(err)
+}
+
+func settingsIn(body []byte) (*fsmpb.QueueSettings, error) {
+	var in newQueue
+	if err := decodeStrict(body, in.object().target()); err != nil {
+		return nil, err
+	}
+	settings, err := in.settings()
+	if err != nil {
+		return nil, err
+	}
+	return settings, fsm.CheckSettings(settings, nil)
+}
+
+// CheckSchedule checks the JSON that creates a schedule. Unless queue is nil, it is the JSON of the queue that must accept the
+// message.
+func CheckSchedule(body, queue []byte) error {
+	schedule, err := scheduleIn(body, time.Now())
+	if err != nil || queue == nil || schedule.Paused {
+		return sentenceOf(err)
+	}
+	settings, err := settingsIn(queue)
+	if err != nil {
+		return sentenceOf(err)
+	}
+	return sentenceOf(fsm.CheckSettings(settings, schedule.Message))
+}
+
+// CheckUser checks the JSON that creates a user, but not its password.
+func CheckUser(body []byte) error {
+	var in newUser
+	if err := decodeStrict(body, &in); err != nil {
+		return sentenceOf(err)
+	}
+	return sentenceOf(checkUserName(in.Username))
+}
+
+// CheckAPIKey checks the JSON that creates an API key, but not the key itself.
+func CheckAPIKey(body []byte) error {
+	var in newAPIKey
+	if err := decodeStrict(body, &in); err != nil {
+		return sentenceOf(err)
+	}
+	_, err := in.check()
+	return sentenceOf(err)
+}
+
+func sentenceOf(err error) error {
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
+		_, _, text := explain(e)
+		return errors.New(text)
+	}
+	return err
+}
