@@ -14,12 +14,13 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN mkdir -p /out/ && scripts/licenses.sh >/out/LICENSES.txt
-# scripts/release.sh sets the version. The flags are the same there, so both builds share Go's cache.
+# The flags are the same in scripts/release.sh, so both builds share Go's cache.
 ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -X main.release=$VERSION" -o /out/fastqueue ./cmd/fastqueue
 # A new volume gets the owner of /data. "restore --check" writes to /tmp, as any user. COPY keeps the mode only of subdirectories.
 RUN mkdir -p /out/data /out/root/tmp && chmod 1777 /out/root/tmp
 
+# scripts/release_image.sh builds only this stage, from the files of a release.
 FROM scratch
 COPY --from=build /out/root /
 # For backups to S3.

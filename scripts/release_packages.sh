@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Builds the deb and rpm packages from the binary and the licenses of a release. scripts/release.sh calls it.
+#
+#   scripts/release_packages.sh v1.2.3 dist amd64
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+(($# == 3)) || { echo "usage: scripts/release_packages.sh VERSION DIRECTORY ARCHITECTURE" >&2; exit 2; }
+export VERSION=$1 ARCH=$3
+out=$(realpath "$2")
+binary=$out/fastqueue-$VERSION-linux-$ARCH
+
+files=$(mktemp -d)
+trap 'rm -rf "$files"' EXIT
+cp deploy/packages/* deploy/fastqueue.env.example "$out/LICENSES.txt" "$files"
+cp "$binary" "$files/fastqueue"
+# A package must not write to /usr/local.
+sed 's|/usr/local/bin/|/usr/bin/|' deploy/fastqueue.service >"$files/fastqueue.service"
+
+cd "$files"
+for format in deb rpm; do
+  go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package --packager "$format" --target "$binary.$format" >/dev/null
+done
