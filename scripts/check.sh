@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
-slow_steps=(release django console seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
+slow_steps=(release django console kubernetes seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -39,6 +39,16 @@ need_seaweedfs() {
   [[ ! -x $SEAWEEDFS ]] || return 0
   command -v micromamba >/dev/null || { echo "install SeaweedFS (weed), or micromamba, which then installs it" >&2; return 1; }
   micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge seaweedfs
+}
+
+# Helm and the control plane of Kubernetes also come from conda-forge.
+need_kubernetes() {
+  local prefix=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/kubernetes
+  [[ ! -d $prefix ]] || export PATH=$prefix/bin:$PATH
+  ! hash helm kubectl etcd kube-apiserver kube-controller-manager 2>/dev/null || return 0
+  command -v micromamba >/dev/null || { echo "install helm, etcd and the programs of Kubernetes, or micromamba, which then installs them" >&2; return 1; }
+  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
+  export PATH=$prefix/bin:$PATH
 }
 
 need_python() {
@@ -236,7 +246,14 @@ step_system_slow() {
   command -v google-chrome >/dev/null || need chromium
   need_seaweedfs
   need_libraries
-  system_tests . '^TestSystem(Quick|Journeys$)'
+  system_tests . '^TestSystem(Quick|Kubernetes|Journeys$|Release$)'
+}
+
+# Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
+step_kubernetes() {
+  need openssl
+  need_kubernetes
+  system_tests '^TestSystemKubernetes' '^$'
 }
 
 # The browser runs alone, because it would take the CPUs from the clusters of other tests.

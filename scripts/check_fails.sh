@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -40,6 +40,7 @@ declare -A expected=(
   [system:level]='Result\.mistake is newer than 2e21edc'
   [system:client]='MaxFollowUps: value changed'
   [system:flag]='flag --metrics-open of fastqueue serve'
+  [kubernetes]='kubernetes\.yaml is out of date'
   [fuzz]='FAIL: FuzzMistake'
   [seeded_bugs]='ack-before-commit.*NOT FOUND'
 )
@@ -126,6 +127,10 @@ mistake_system:client() {
 mistake_system:flag() {
   only_system_test TestSystemQuickCommandsAndFlags
   sed -i 's/"metrics-open"/"metrics-public"/' cmd/fastqueue/node_flags.go
+}
+mistake_kubernetes() {
+  sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*_test.go
+  sed -i 's/size: 20Gi/size: 30Gi/' deploy/helm/fastqueue/values.yaml
 }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
