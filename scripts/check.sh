@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
-slow_steps=(release django console kubernetes seeded_bugs sdk fuzz race_slow system_slow) # the shortest first
+slow_steps=(release django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -268,24 +268,14 @@ step_sdk() {
   systemtest/sdk/test.sh
 }
 
-# Builds a release for this platform. The test of the container image has compiled the packages with the same flags.
+# Builds a release for this platform, and installs its files in containers. This needs root.
 step_release() {
   need_python
   need_node
-  local out version
-  out=$(mktemp -d)
-  trap "rm -rf '$out'" EXIT # of the subshell of this step
-  scripts/release.sh v0.0.0 "$out" "$(go env GOHOSTOS)/$(go env GOHOSTARCH)"
-  (cd "$out" && sha256sum --check SHA256SUMS && ls fastqueue-0.0.0-py3-none-any.whl fastqueue-0.0.0.tgz)
-  version=$("$out"/fastqueue-v0.0.0-* version)
-  if [[ $version != "fastqueue v0.0.0 "* ]]; then
-    echo "the binary of v0.0.0 has the version $version" >&2
-    return 1
-  fi
-  if grep --quiet --fixed-strings "$PWD/" "$out"/fastqueue-v0.0.0-*; then
-    echo "the binary contains the path $PWD, so another machine cannot reproduce it" >&2
-    return 1
-  fi
+  need buildah crun rpm debootstrap systemd-nspawn:systemd-container update-ca-certificates:ca-certificates
+  need_kubernetes
+  go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+  system_tests '^TestSystemRelease$' '^$'
 }
 
 # The torture test must find these three bugs. "go run ./cmd/torture seeded-bugs" tries all of them.
