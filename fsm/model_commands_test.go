@@ -150,7 +150,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 11:
 		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
 	case n < 12:
-		c.Op = &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: queue}}
+		c.Op = &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: queue, IfEmpty: s.atLevel2(t, "if empty")}}
 	case n < 13:
 		c.Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}
 	case n < 42:

@@ -325,7 +325,8 @@ func (s *scenario) command(line string) string {
 		s.putSettings(c, a)
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: c}})
 	case "delete-queue":
-		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: &fsmpb.DeleteQueue{Name: args[0]}}})
+		c := &fsmpb.DeleteQueue{Name: args[0], IfEmpty: slices.Contains(args[1:], "if-empty")}
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteQueue{DeleteQueue: c}})
 	case "purge-queue":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: args[0]}}})
 	case "change-visibility":

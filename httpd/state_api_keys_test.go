@@ -210,3 +210,20 @@ func TestLaggingNodesAskTheLeader(t *testing.T) {
 	a.node.err = errNoLeader
 	a.as(key, func() { a.expectError(a.do("GET", "/v1/cluster", ""), 401, fsm.CodeUnauthenticated) })
 }
+
+func TestAdminsCanGiveTheAPIKey(t *testing.T) {
+	a := newStateAPI(t)
+	const key = "fqk_Zm9vYmFyYmF6cXV4Zm9vYmFyYmF6cXV4Zm9vYmFyYmE"
+	request := func(key string) string { return fmt.Sprintf(`{"name":"ci","key":%q}`, key) }
+	a.as(a.keyWith("manage *"), func() { a.expectError(a.do("POST", "/v1/auth/api-keys", request(key)), 403, fsm.CodeForbidden) })
+	if got := a.must("POST", "/v1/auth/api-keys", request(key)).text("key"); got != key {
+		t.Errorf("the key is %s", got)
+	}
+	a.as(key, func() { a.must("POST", "/v1/queues", `{"name":"q"}`) })
+	for wrong, want := range map[string]string{key: "key must differ", key[:46]: "key must be fqk_", key[4:]: "key must be fqk_", "": "key must be fqk_"} {
+		r := a.expectError(a.do("POST", "/v1/auth/api-keys", request(wrong)), 400, fsm.CodeInvalid)
+		if !strings.HasPrefix(r.text("detail"), want) || strings.Contains(r.body, key[4:20]) {
+			t.Errorf("%q: %s", wrong, r.body)
+		}
+	}
+}

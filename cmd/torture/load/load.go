@@ -172,6 +172,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Limits, func(w *worker) func(context.Context) { return w.limit }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.flood }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fillAndPurge }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.deleteWhileSending }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endLogin }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.endOwnedKey }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.useSQS }},

@@ -1,8 +1,10 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/history"
@@ -49,6 +51,37 @@ func (w *worker) fillAndPurge(ctx context.Context) {
 		})
 		s.do(send("d"))
 		s.expect(s.receive(10), "d", history.Redelivered)
+	})
+}
+
+// deleteWhileSending sends a message while it deletes the queue on the condition that it is empty. Only one of both may succeed.
+func (w *worker) deleteWhileSending(ctx context.Context) {
+	s := w.newScenario(ctx, "pruned-")
+	s.do(func(ctx context.Context, api *client.Client) error {
+		_, err := api.CreateQueue(ctx, s.name, client.QueueSettings{})
+		return err
+	})
+	if s.stopped {
+		return
+	}
+	var sent, deleted error
+	producer := w.oneNode[w.random.IntN(len(w.oneNode))]
+	s.do(func(ctx context.Context, api *client.Client) error {
+		var both sync.WaitGroup
+		both.Go(func() { _, sent = producer.Send(ctx, s.name, client.Message{Body: "late"}) })
+		deleted = api.DeleteQueueIfEmpty(ctx, s.name)
+		both.Wait()
+		return cmp.Or(ignoreIf(hasCode(sent, client.CodeQueueNotFound), sent),
+			ignoreIf(hasCode(deleted, client.CodeQueueNotEmpty) || hasCode(deleted, client.CodeUpgradeUnfinished), deleted))
+	})
+	if sent == nil && deleted == nil {
+		s.expect("a deletion", client.CodeQueueNotEmpty, history.Lost)
+	} else if sent == nil {
+		s.expect(s.receive(10), "late", history.Lost)
+	}
+	s.always(func(ctx context.Context, api *client.Client) error {
+		err := api.DeleteQueue(ctx, s.name)
+		return ignoreIf(hasCode(err, client.CodeQueueNotFound), err)
 	})
 }
 
