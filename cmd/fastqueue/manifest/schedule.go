@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
@@ -61,6 +62,9 @@ func planSchedule(p *planner, e *entry) {
 	p.checkMessage(e)
 	if _, ok := e.inner("message")["KeepSeconds"]; ok {
 		p.requireUpgrade(e.at("message.KeepSeconds"), "KeepSeconds")
+	}
+	if cron.IsExtended(e.text("cron")) {
+		p.requireUpgrade(e.at("cron"), "this form of cron")
 	}
 	if have == nil {
 		p.add("create", e.name, nil, 0, func(ctx context.Context) (err error) {

@@ -1,0 +1,95 @@
+//go:build system
+
+package systemtest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+// manyQueues returns a file with n queues, in pairs of a queue and its dead-letter queue.
+func manyQueues(prefix string, n int) string {
+	file := []string{"queues:"}
+	for i := range n / 2 {
+		file = append(file, fmt.Sprintf("  - {name: %s%d, max_attempts: 5, dead_letter_queue: %[1]s%[2]d.dead}\n  - {name: %[1]s%[2]d.dead}", prefix, i))
+	}
+	return strings.Join(file, "\n")
+}
+
+func applierOf(c *testCluster) *applier {
+	a := &applier{newShell(c.t, c.nodes[0]), c.client(0)}
+	a.binary = plainBinary(c.t)
+	return a.with("FASTQUEUE_TOKEN="+c.Token(), "FASTQUEUE_URL="+strings.Join(c.URLs(0), ","))
+}
+
+func TestSystemApplyFinishesAfterAKilledLeader(t *testing.T) {
+	c := startCluster(t, 3)
+	a, leader := applierOf(c), c.waitLeader()
+	began := time.Now()
+	a.ok("apply", "-f", a.file("first.yaml", manyQueues("first", 1_000)))
+	t.Logf("1,000 queues took %v", time.Since(began))
+
+	const n = 3_000
+	file := manyQueues("q", n)
+	first := make(chan said)
+	go func() { first <- a.with("FASTQUEUE_URL="+leader.URL()).run(file, "apply", "-f", "-") }()
+	must(t, nodes.Until(t.Context(), nodes.Timeout, "apply has begun", func() error {
+		_, err := a.api.Queue(t.Context(), "q0.dead")
+		return err
+	}))
+	leader.kill()
+	got := <-first
+	t.Logf("exit code %d: %s", got.code, got.stderr)
+	if got.code != 0 && !strings.Contains(got.stderr, "Run the command again") {
+		t.Error("the error has no advice")
+	}
+	c.waitLeader()
+	a.ok("apply", "-f", a.file("second.yaml", file))
+	a.apply(file, "--dry-run", "", "Nothing to change")
+	count := 0
+	for _, err := range a.api.EachQueue(t.Context(), client.QueueFilter{Prefix: "q"}) {
+		must(t, err)
+		count++
+	}
+	if count != n {
+		t.Errorf("%d queues, want %d", count, n)
+	}
+}
+
+// TestSystemApplyAtLevel1 uses a node of the last release, and then today's program before the level has risen.
+func TestSystemApplyAtLevel1(t *testing.T) {
+	c := startClusterOf(t, release.Program(t, release.Level1), 1)
+	a := applierOf(c)
+	const file = "queues: [{name: a}, {name: b}]\nschedules: [{name: s, queue: a, cron: 0 2 * * *, message: {MessageBody: m}}]"
+	a.apply(file, "", "create queue a\ncreate queue b\ncreate schedule s")
+	a.ok("send", "b", "hello")
+	a.ok("auth", "api-key", "create", "ci", "--can", "backup", "--sqs")
+	check := func() {
+		t.Helper()
+		before := a.ok("export")
+		a.apply(before, "--prune", "", "Nothing to change")
+		a.with("API_KEY_CI="+firstKey).rejects(before, exitConflict, "needs an upgrade")
+		a.rejects("queues: [{name: a, keep_finished: 1h}]", exitConflict, "needs an upgrade")
+		a.refused(exitConflict, "needs an upgrade", "apply", "--prune", "-f", a.file("none.yaml", "{queues: [], schedules: []}"))
+		a.refused(exitConflict, "upgrade_unfinished", "queue", "delete", "b", "--if-empty")
+		if after := a.ok("export"); after != before {
+			t.Errorf("rejected commands have left\n%s", after)
+		}
+	}
+	check()
+	if _, err := a.api.CreateAPIKeyWith(t.Context(), "given", client.APIKeySettings{Can: []string{"backup"}, SQS: true, Key: firstKey}); err == nil {
+		t.Error("the old node has accepted a given key")
+	}
+	n := c.nodes[0]
+	n.kill()
+	n.Binary = plainBinary(t)
+	n.start()
+	n.waitReady()
+	check()
+}
