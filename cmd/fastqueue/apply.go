@@ -21,7 +21,7 @@ func newApplyCommand() *cobra.Command {
 	var file *manifest.File
 	options := manifest.Options{Getenv: os.Getenv}
 	c := newAPICommand(&cobra.Command{
-		Use:   "apply -f FILE",
+		Use:   "apply",
 		Short: "Make queues, schedules, users and API keys match a YAML file",
 		Long: `Make queues, schedules, users and API keys match a YAML file.
 
@@ -40,12 +40,7 @@ The fields are those of the API, and a missing setting means its default. A sect
 command checks everything before its first change. After a failure, run it again. It never resumes what an operator has paused.`,
 		Example: `  fastqueue apply -f queues.yaml
   fastqueue apply -f queues.yaml -f access.yaml --prune --dry-run`,
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return errors.New("give each file with -f, such as: fastqueue apply -f queues.yaml")
-			}
-			return nil
-		},
+		Args: cobra.NoArgs,
 		PreRunE: func(c *cobra.Command, _ []string) (err error) {
 			file, err = readManifest(c.InOrStdin(), paths)
 			return usage(err)

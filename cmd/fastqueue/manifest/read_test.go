@@ -88,6 +88,7 @@ func TestErrorsNameTheirLineAndNoSecret(t *testing.T) {
 		{"x-a: 1\nqueues: &a [*a]", "f:2: the aliases expand"},
 		{bomb, "f:20: the aliases expand"},
 		{strings.Repeat("[", 20_000), "f:1: this is not YAML"},
+		{"queues: [" + strings.Repeat("1,", maxValues+1), "f:1: the file has more than 1000000 lines and commas"},
 		{strings.Repeat("#", MaxBytes+1), "f:1: the file has more than 8 MiB"},
 	} {
 		if _, err := read(c[0]); err == nil || !strings.HasPrefix(err.Error(), c[1]) || strings.Contains(err.Error(), secret[:12]) {

@@ -18,6 +18,8 @@ import (
 const (
 	// MaxBytes is the size of a file.
 	MaxBytes = 8 << 20
+	// maxValues limits the lines and commas of a file, because the library needs seconds for millions of tiny values.
+	maxValues = 1_000_000
 	// maxExpanded is the size of a file with its aliases replaced, where a node counts as nodeBytes and its text.
 	maxExpanded = 64 << 20
 	nodeBytes   = 16
@@ -37,6 +39,10 @@ func (r *reader) documents(content []byte) []*yaml.Node {
 		return nil
 	}
 	plain := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))
+	if strings.Count(plain, "\n")+strings.Count(plain, ",") > maxValues {
+		r.problems.add(position{r.file, 1}, "the file has more than %d lines and commas: split it, and give each part with -f", maxValues)
+		return nil
+	}
 	lines := strings.SplitAfter(strings.ReplaceAll(plain, "\n"+input.ByteOrderMark, "\n"), "\n") // joined files have several marks
 	for i, line := range lines {
 		if utf8.ValidString(line) {
@@ -98,6 +104,10 @@ func (r *reader) syntaxError(lines []string, size int, err error) {
 	switch {
 	case strings.Contains(reason, "anchor"): // the library would quote it
 		reason = "an alias has no anchor before it; put a text that begins with * in quotes"
+	case strings.Contains(lines[line-1]+lines[max(0, line-2)], "\u00a0"):
+		reason += "; replace the no-break space in this line or the one before with a plain space"
+	case strings.HasPrefix(lines[line-1], "```"):
+		reason += "; remove the lines with ```"
 	case strings.Contains(lines[line-1], "\t"):
 		reason += "; indent with spaces instead of tabs"
 	case strings.Contains(lines[line-1], "*"):
