@@ -53,7 +53,7 @@ jobs:
         run: |
           (cd dist && sha256sum --check SHA256SUMS)
           buildah login --username "$GITHUB_ACTOR" --password-stdin "${IMAGE%%/*}" <<<"$GH_TOKEN"
-          scripts/release_push.sh dist "docker://$IMAGE:$GITHUB_REF_NAME"
+          scripts/release_push.sh dist "docker://$IMAGE:$GITHUB_REF_NAME" --format v2s2
       - name: Publish the files
         run: |
           prerelease=false
