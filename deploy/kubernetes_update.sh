@@ -34,6 +34,18 @@ evict() {
   fi
 }
 
+# A node still votes after "kubectl scale" has stopped it, so the pods may be the smallest majority already. Its volume claim shows this.
+state=$(kubectl get statefulset "$name" --output 'jsonpath={.spec.replicas} {.metadata.annotations.fastqueue-removed-nodes}')
+read -r replicas removed <<<"$state"
+claims=$(kubectl get persistentvolumeclaims --selector "app=$name" --output 'jsonpath={.items[*].metadata.name}')
+for claim in $claims; do
+  node=${claim#data-}
+  if [[ $node =~ ^$name-([0-9]+)$ && ,$removed, != *",$node,"* ]] && ((BASH_REMATCH[1] >= replicas)); then
+    echo "$node has no pod, but may still count towards the quorum. Run \"fastqueue cluster remove $node\", and delete the volume claim $claim." >&2
+    exit 1
+  fi
+done
+
 while ((SECONDS - since < limit)); do
   state=$(kubectl get statefulset "$name" --output \
     'jsonpath={.metadata.namespace},{.metadata.generation},{.spec.replicas},{.status.observedGeneration},{.status.updateRevision},{.status.updatedReplicas},{.status.availableReplicas}')

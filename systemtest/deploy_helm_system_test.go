@@ -127,10 +127,14 @@ func TestSystemKubernetesChart(t *testing.T) {
 		maps.Copy(all, k.secret("fastqueue-tls"))
 		return all
 	}
+	k.waitPods("the pods exist", "0:fastqueue 1:fastqueue 2:fastqueue")
 	first := secrets()
 	checkCertificate(t, first, "fastqueue", "fastqueue.default.svc", "fastqueue.default.svc.cluster.local", "fastqueue-4.fastqueue-peers")
 
+	k.Kubectl("create", "secret", "generic", "empty")
 	for values, want := range map[string]string{
+		"existingSecret=empty":                             "needs the keys",
+		"tls.existingSecret=empty,config.queues[0].name=a": "no key ca.crt",
 		"replicas=0": "replicas", "replicas=1": "replicas", "replicas=2": "replicas", "replicas=4": "replicas", "replicas=null": "replicas",
 		"replica=5": "replica", "storage.size=20": "size", "backups.to=/tmp": "/to", "backups.every=daily": "every", "config.queues=emails": "queues",
 		"backups.recipients={AGE-SECRET-KEY-1}":                 "recipients",
@@ -154,7 +158,14 @@ func TestSystemKubernetesChart(t *testing.T) {
 	rejects("cluster remove fastqueue-4", upgrade("replicas=3,removedNodes={fastqueue-3}")...)
 	rejects("still a member", upgrade("replicas=3,removedNodes={fastqueue-3,fastqueue-4}")...)
 	k.setReady(4, false)
+	k.Kubectl("scale", "statefulset/fastqueue", "--replicas=3")
+	if _, err := k.Run("../deploy/kubernetes_update.sh", "fastqueue"); err == nil || !strings.Contains(err.Error(), "cluster remove fastqueue-3") {
+		t.Errorf("the script must stop no pod of a cluster that has lost two voters: %v", err)
+	}
 	k.Helm(upgrade("replicas=3,removedNodes={fastqueue-3,fastqueue-4}")...)
+	script := startProcess(t, "update", "../deploy/kubernetes_update.sh", k.Env, nil)
+	script.says("Waiting: 0 of 3 pods are available")
+	must(t, script.Kill())
 	rejects("delete its volume claim", upgrade("replicas=5,removedNodes={fastqueue-3,fastqueue-4}")...)
 
 	// The volumes outlive the release, so the secrets and the number of nodes must, too.

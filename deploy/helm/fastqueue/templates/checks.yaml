@@ -33,6 +33,16 @@
 {{- fail "a ServiceMonitor needs metrics.serviceMonitor.apiKeySecret or metrics.open" }}
 {{- end }}
 
+{{- /* A pod would wait forever for a missing key. A Secret that does not exist yet can still come from an operator. */}}
+{{- $secret := and $v.existingSecret (lookup "v1" "Secret" .Release.Namespace $v.existingSecret) }}
+{{- if and $secret (not (and (dig "data" "join-token" "" $secret) (dig "data" "admin-password" "" $secret))) }}
+{{- fail (printf "the Secret %s needs the keys join-token and admin-password" $v.existingSecret) }}
+{{- end }}
+{{- $secret = and $v.tls.existingSecret (lookup "v1" "Secret" .Release.Namespace $v.tls.existingSecret) }}
+{{- if and $secret $v.tls.caKey (or $v.config $v.metrics.serviceMonitor.enabled) (not (dig "data" $v.tls.caKey "" $secret)) }}
+{{- fail (printf "the Secret %s has no key %s: add the certificate authority to it, or set tls.caKey to \"\" for a public one" $v.tls.existingSecret $v.tls.caKey) }}
+{{- end }}
+
 {{- /* A node stays a voter when its pod is gone. With three of five voters, the next restart would stop the cluster. */}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- range $i := until 7 }}

@@ -24,6 +24,10 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "fastqueue.labels" . | nindent 4 }}
+  {{- with .Values.removedNodes }}
+  # For kubernetes_update.sh.
+  annotations: {fastqueue-removed-nodes: {{ join "," . | quote }}}
+  {{- end }}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ .Values.replicas }}
