@@ -40,6 +40,7 @@ const (
 	ByPassword    Method = "password"
 	ByToken       Method = "token"
 	ByAPIKey      Method = "api_key"
+	ByIssuer      Method = "issuer" // a token of a trusted issuer, or the login cookie that it has led to
 	ByLocalSecret Method = "local"
 )
 
@@ -47,6 +48,7 @@ const (
 const (
 	CodeTokenExpired       = "token_expired"
 	CodeInvalidCredentials = "invalid_credentials"
+	CodeIssuerUnavailable  = "issuer_unavailable"
 	CodeTooManyAttempts    = "too_many_attempts"
 	CodeBusy               = "busy"
 	CodeOverloaded         = "overloaded"
@@ -59,7 +61,7 @@ const (
 // may do. A Caller without a credential can use only commands that need none, such as a login with
 // a verified password.
 type Caller struct {
-	ID      uint64 // of the user or the API key; 0: the credential is unknown, or there is none
+	ID      uint64 // of the user, the API key or the subject; 0: the credential is unknown, or there is none
 	Method  Method
 	Expires time.Time // of the access token; zero: there is none
 

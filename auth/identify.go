@@ -38,6 +38,7 @@ type Config struct {
 	TrustedProxies []netip.Prefix // whose X-Forwarded-For names the client
 	LocalSecret    LocalSecret    // nil: no secret is accepted
 	Logger         hclog.Logger   // for records of the audit trail; nil: none
+	Kubernetes     Kubernetes
 
 	// UnsignedAs is for development only. SQS clients on this machine then need no valid signature, and have the rights of this
 	// user. Empty: they need one.
@@ -59,6 +60,7 @@ type Authenticator struct {
 	apiKeys    apiKeyCache
 	accessKeys accessKeys
 	lookups    lookups
+	remotes    remotes
 }
 
 // New returns an Authenticator for the users of a cluster.
@@ -70,6 +72,7 @@ func New(cfg Config, cluster Cluster) *Authenticator {
 		cluster: cluster, hasher: cmp.Or(cfg.Hasher, NewHasher()), throttle: NewThrottle(cluster.Now),
 		trustedProxies: cfg.TrustedProxies, localSecret: cfg.LocalSecret, logger: cfg.Logger, unsignedAs: cfg.UnsignedAs,
 		tokens: newTokenCache(maxCachedTokens), lookups: lookups{running: make(chan struct{}, maxLookups)},
+		remotes: remotes{kubernetes: cfg.Kubernetes, logger: cfg.Logger, now: cluster.Now},
 	}
 }
 
@@ -102,7 +105,7 @@ func (a *Authenticator) IdentifyWithoutLeader(ctx context.Context, r *http.Reque
 		if newer, leaderErr := a.askLeader(ctx, lookup(c.principal, right)); leaderErr == nil {
 			found, err = newer, nil
 		}
-	} else if err != nil && c.Method == ByToken && right == nil { // this node has no state yet, but the signature is valid
+	} else if err != nil && c.Method != ByAPIKey && right == nil { // this node has no state yet, but the signature is valid
 		return c, nil
 	}
 	if err != nil {
@@ -132,9 +135,22 @@ func (a *Authenticator) readCredential(ctx context.Context, h http.Header) (Call
 		return c, nil
 	}
 	c.Method = ByToken
-	claims, err := a.claims(ctx, text)
+	claims, cached := a.cachedClaims(ctx, text)
+	if !cached {
+		if url := issuerOf(text); url != "" {
+			c.Method = ByIssuer
+			claims, err = a.subjectClaims(ctx, url, text)
+		} else {
+			claims, err = a.claims(ctx, text)
+		}
+	}
 	if err != nil {
 		return c, err
+	}
+	if claims.Subject != nil {
+		c.Method, c.ID, c.Expires = ByIssuer, fsm.SubjectID(claims.Subject), claims.Expires
+		c.principal = &fsmpb.Principal{Subject: claims.Subject, SigningKey: claims.Key}
+		return c, nil
 	}
 	c.ID, c.Expires = claims.User, claims.Expires
 	c.principal = &fsmpb.Principal{Name: claims.Name, User: claims.User, Version: claims.Version, Family: claims.Family, SigningKey: claims.Key}
@@ -179,14 +195,17 @@ func missingCredential() error {
 		"\"Authorization: Bearer <token or key>\", or the key as \"X-API-Key: <key>\"."}
 }
 
+func (a *Authenticator) cachedClaims(ctx context.Context, text string) (Claims, bool) {
+	keys, err := a.cluster.Keys(ctx)
+	if err != nil {
+		return Claims{}, false
+	}
+	return a.tokens.get(keys, text, a.cluster.Now())
+}
+
 // claims returns the content of an access token.
 func (a *Authenticator) claims(ctx context.Context, text string) (Claims, error) {
 	now := a.cluster.Now()
-	if keys, err := a.cluster.Keys(ctx); err == nil {
-		if c, ok := a.tokens.get(keys, text, now); ok {
-			return c, nil
-		}
-	}
 	c, err := a.withKeys(ctx, func(keys *fsmpb.Keys) (Claims, error) {
 		c, err := ParseAccess(signingKeys(keys), text, now)
 		if err == nil {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // MaxTokenBytes limits tokens. Most have about 300 bytes.
@@ -34,6 +36,8 @@ type Claims struct {
 	// Generation counts the refreshes of the login. A refresh token is valid for one of them.
 	Generation uint64
 	Expires    time.Time // set by the parse functions
+
+	Subject *fsmpb.Subject // of a trusted issuer, in place of a user
 }
 
 // Values of the claim use.
@@ -50,6 +54,7 @@ type wire struct {
 	Version    *uint64 `json:"ver"`
 	Family     *uint64 `json:"fam"`
 	Generation *uint64 `json:"gen"`
+	Encoded    []byte  `json:"who,omitempty"` // an fsmpb.Subject
 	jwt.RegisteredClaims
 }
 
@@ -83,6 +88,7 @@ func sign(key Key, c Claims, use string, issuedMs int64, life time.Duration) (st
 			ExpiresAt: jwt.NewNumericDate(issued.Add(life)),
 		},
 	}
+	w.Encoded, _ = c.Subject.MarshalVT() // never fails, and returns nil for nil
 	if err := w.Validate(); err != nil {
 		return "", fmt.Errorf("%s token: %w", use, err)
 	}
@@ -125,8 +131,15 @@ func parse(keys []Key, text, use string, now time.Time) (Claims, error) {
 	case w.Use != use:
 		return Claims{}, fmt.Errorf("%w: it is no %s token", ErrTokenInvalid, use)
 	}
-	return Claims{Name: w.Subject, User: *w.User, Version: *w.Version, Family: *w.Family,
-		Generation: *w.Generation, Key: token.Header["kid"].(string), Expires: w.ExpiresAt.Time}, nil
+	c := Claims{Name: w.Subject, User: *w.User, Version: *w.Version, Family: *w.Family,
+		Generation: *w.Generation, Key: token.Header["kid"].(string), Expires: w.ExpiresAt.Time}
+	if w.Encoded != nil {
+		c.Subject = &fsmpb.Subject{}
+		if err := c.Subject.UnmarshalVT(w.Encoded); err != nil {
+			return Claims{}, fmt.Errorf("%w: %w", ErrTokenInvalid, err)
+		}
+	}
+	return c, nil
 }
 
 // secretOf returns the key that the token names.

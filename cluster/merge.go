@@ -24,6 +24,7 @@ const (
 // are low.
 type lane struct {
 	apiKey, signingKey    string
+	subject               string // encoded
 	user, version, family uint64
 	sends                 bool
 	numbered              bool // the parts have no client session, so their command needs that of the node
@@ -53,6 +54,10 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.
 	l := lane{
 		apiKey: string(by.GetApiKey()), signingKey: by.GetSigningKey(), user: by.GetUser(), version: by.GetVersion(), family: by.GetFamily(),
 		sends: operations.Operations[0].Send != nil, numbered: operations.Session == "",
+	}
+	if by.GetSubject() != nil {
+		encoded, _ := by.Subject.MarshalVT() // never fails
+		l.subject = string(encoded)
 	}
 	p := part{operations, operations.SizeVT(), deadline, done}
 	m := &n.merger

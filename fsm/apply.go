@@ -148,6 +148,10 @@ func (s *state) applyOfAdmin(by *caller, c *fsmpb.Command) *fsmpb.Result {
 		return s.applyRemoveJoinKey(op.RemoveJoinKey)
 	case *fsmpb.Command_RotateKeys:
 		return s.applyRotateKeys(op.RotateKeys)
+	case *fsmpb.Command_PutIssuer:
+		return s.applyPutIssuer(op.PutIssuer)
+	case *fsmpb.Command_DeleteIssuer:
+		return s.applyDeleteIssuer(op.DeleteIssuer)
 	case *fsmpb.Command_SetRights:
 		return s.applySetRights(op.SetRights)
 	case *fsmpb.Command_CreateApiKey:

@@ -109,6 +109,9 @@ func (s *state) auditRecordOf(c *fsmpb.Command) *fsmpb.AuditRecord {
 		r.By, r.ApiKey = s.keyCaller(k).name, k.Id
 	} else if u := s.userIDs[c.Principal.GetUser()]; u != nil {
 		r.By = u.Name
+	} else if c.Principal.GetSubject() != nil {
+		by, _ := s.caller(c.Principal) // without a rule, the command leaves no record
+		r.By = by.name
 	}
 	s.auditOwnKeys(r, c)
 	r.TimeMs, r.Count = s.now, 1

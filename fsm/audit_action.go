@@ -95,6 +95,10 @@ func adminAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return on("update_api_key", "")
 	case *fsmpb.Command_DeleteApiKey:
 		return on("delete_api_key", "")
+	case *fsmpb.Command_PutIssuer:
+		return on("put_issuer", op.PutIssuer.Name)
+	case *fsmpb.Command_DeleteIssuer:
+		return on("delete_issuer", op.DeleteIssuer.Name)
 
 	case *fsmpb.Command_Tick:
 		if op.Tick.GetLeader() == "" {

@@ -12,12 +12,14 @@ import (
 // access token or hashed an API key. The state machine decides whether the user, the login or the
 // key still exists, and what it may do.
 
-// caller is who sent a command or query: a user or an API key.
+// caller is who sent a command or query: a user, an API key, or the subject of a trusted issuer.
 type caller struct {
 	id   uint64 // of the user or the key
 	name string
 	can  []*fsmpb.Right
-	key  *fsmpb.APIKey // nil: a user
+	key  *fsmpb.APIKey // nil: no API key
+
+	issuer string // of a subject
 }
 
 func userCaller(u *fsmpb.User) caller { return caller{id: u.Id, name: u.Name, can: u.Can} }
@@ -55,6 +57,9 @@ func (s *state) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 			return caller{}, unauthenticated(p)
 		}
 		return s.keyCaller(k), nil
+	}
+	if p.GetSubject() != nil {
+		return subjectCaller(s.issuers, s.keys, p)
 	}
 	if u := s.userOf(p); u != nil {
 		return userCaller(u), nil
@@ -112,6 +117,9 @@ func (v *View) caller(p *fsmpb.Principal) (caller, *fsmpb.Error) {
 		}
 		return caller{}, unauthenticated(p)
 	}
+	if p.GetSubject() != nil {
+		return subjectCaller(v.f.issuers.Load(), v.f.Keys(), p)
+	}
 	u := v.User(p.GetName())
 	if u == nil || u.Id != p.GetUser() || u.Version != p.GetVersion() || !isLoggedIn(u, p.GetFamily()) || !isSigned(v.f.Keys(), p) {
 		return caller{}, unauthenticated(p)
@@ -147,8 +155,8 @@ func (v *View) checkPrincipal(c *caller, q *fsmpb.CheckPrincipal) *fsmpb.QueryRe
 			return &fsmpb.QueryResult{Error: err}
 		}
 	}
-	out := &fsmpb.Caller{Id: c.id, Name: cmp.Or(c.key.GetName(), c.name), IsApiKey: c.key != nil, Can: c.can}
-	if q.Admins && c.key == nil {
+	out := &fsmpb.Caller{Id: c.id, Name: cmp.Or(c.key.GetName(), c.name), IsApiKey: c.key != nil, Can: c.can, Issuer: c.issuer}
+	if q.Admins && c.key == nil && c.issuer == "" {
 		out.Admins = v.admins()
 	}
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Caller{Caller: out}}

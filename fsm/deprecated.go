@@ -36,13 +36,13 @@ func ownedKeyCaller(k *fsmpb.APIKey, owner *fsmpb.User) caller {
 	return caller{id: k.Id, name: k.Owner, can: rightsOfOwner(owner), key: k}
 }
 
-// keyOwner returns the user whose keys are the only ones that the caller may list and delete. It is empty for admins, and for
+// keyOwner returns the user whose keys are the only ones that the caller may list and delete. It is empty for admins, subjects and
 // keys that belong to nobody.
 func (c *caller) keyOwner() string {
 	switch {
 	case c.key != nil:
 		return c.key.Owner
-	case isAdmin(c.can):
+	case isAdmin(c.can), c.issuer != "":
 		return ""
 	}
 	return c.name

@@ -15,6 +15,8 @@ const (
 	CodeInvalid           = "invalid"
 	CodeUnauthenticated   = "unauthenticated"
 	CodeAPIKeyInvalid     = "unauthenticated.api_key"
+	CodeNoRule            = "unauthenticated.issuer" // no rule of a trusted issuer admits the subject
+	CodeIssuerNotFound    = "issuer_not_found"
 	CodeForbidden         = "forbidden"
 	CodeUserExists        = "user_exists"
 	CodeUserNotFound      = "user_not_found"
@@ -75,6 +77,7 @@ const (
 	CodeAttributesTooLong = "limit_reached.sqs_attribute_bytes"
 	CodeTooManyTasks      = "limit_reached.tasks"
 	CodeTooManySchedules  = "limit_reached.schedules"
+	CodeTooManyIssuers    = "limit_reached.issuers"
 	CodeTooManyLongPolls  = "limit_reached.long_polls"
 	CodeAPIKeyNotFound    = "api_key_not_found"
 	CodeJoinTokenNotFound = "join_token_not_found"

@@ -62,6 +62,7 @@ type FSM struct {
 	plan    atomic.Pointer[plan]
 	hashes  hashes
 	keys    atomic.Pointer[fsmpb.Keys]
+	issuers atomic.Pointer[fsmpb.IssuerList]
 	level   atomic.Uint32
 	history atomic.Pointer[history.History]
 
@@ -230,6 +231,7 @@ func (f *FSM) publish(applied uint64) {
 		next = d.At
 	}
 	f.keys.Store(f.state.keys)
+	f.issuers.Store(f.state.issuers)
 	f.nextDue.Store(next)
 	f.publishTasks()
 	f.publishSchedules()

@@ -46,6 +46,8 @@ const (
 	MaxLoginsPerUser  = 100    // another one revokes the oldest
 	MaxAPIKeys        = 10_000 // including expired ones. Users can own as many again
 	MaxRights         = 50     // of a user or an API key
+	MaxIssuers        = 16
+	MaxIssuerRules    = 100 // of an issuer
 	MaxJoinKeys       = 100
 	MaxJoinKeySeconds = 365 * 24 * 3600
 	MaxMembers        = 15      // the leader checks it when a node joins

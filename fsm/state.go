@@ -30,8 +30,9 @@ type state struct {
 	moved      int    // part of maxMovedBytes that the current entry has used
 	hash       uint64 // hash of all indexes and results
 
-	cluster *fsmpb.Cluster // nil before InitCluster
-	keys    *fsmpb.Keys    // nil before InitCluster; never changed, only replaced
+	cluster *fsmpb.Cluster    // nil before InitCluster
+	keys    *fsmpb.Keys       // nil before InitCluster; never changed, only replaced
+	issuers *fsmpb.IssuerList // never changed, only replaced
 	users   map[string]*fsmpb.User
 	userIDs map[uint64]*fsmpb.User
 	admins  int
@@ -116,6 +117,9 @@ func load(r scanner, windowMax int) (*state, error) {
 		}
 	}
 	if err := s.loadUsers(r); err != nil {
+		return nil, err
+	}
+	if err := s.loadIssuers(r); err != nil {
 		return nil, err
 	}
 	if err := s.loadAPIKeys(r); err != nil {

@@ -193,7 +193,7 @@ func ReadsMuch(q *fsmpb.Query) bool {
 // queries read single records and do not freeze the view.
 func (f *FSM) Query(q *fsmpb.Query) *fsmpb.QueryResult {
 	if ReadsMuch(q) {
-		own := &f.peekers[byte(q.Principal.GetUser())+byte(crc32.ChecksumIEEE(q.Principal.GetApiKey()))]
+		own := &f.peekers[byte(q.Principal.GetUser())+byte(crc32.ChecksumIEEE(q.Principal.GetApiKey())^crc32.ChecksumIEEE([]byte(q.Principal.GetSubject().GetId())))]
 		own.Lock()
 		defer own.Unlock()
 		f.peeks.Lock()
@@ -218,6 +218,8 @@ func (v *View) query(q *fsmpb.Query) *fsmpb.QueryResult {
 			return &fsmpb.QueryResult{Error: reject(CodeAPIKeyNotFound)}
 		}
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_ApiKey{ApiKey: k}}
+	case *fsmpb.Query_ListIssuers:
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Issuers{Issuers: v.f.issuers.Load()}}
 	case *fsmpb.Query_GetKeys:
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Keys{Keys: v.Keys()}}
 	}

@@ -62,6 +62,12 @@ func CheckAPIKey(body []byte) error {
 	return sentenceOf(err)
 }
 
+// CheckIssuer checks the JSON of a trusted issuer. It can have the field name.
+func CheckIssuer(body []byte) error {
+	_, err := issuerIn(body, "")
+	return sentenceOf(err)
+}
+
 func sentenceOf(err error) error {
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
 		_, _, text := explain(e)

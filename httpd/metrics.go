@@ -122,7 +122,7 @@ func (m *Metrics) resolve(rejected, attempts, tokens *prometheus.CounterVec) {
 		cluster.CodeDiskLow:    rejected.WithLabelValues("disk_low"),
 	}
 	m.auth = map[authAttempt]prometheus.Counter{}
-	for _, by := range []auth.Method{auth.ByPassword, auth.ByToken, auth.ByAPIKey, auth.ByLocalSecret} {
+	for _, by := range []auth.Method{auth.ByPassword, auth.ByToken, auth.ByAPIKey, auth.ByIssuer, auth.ByLocalSecret} {
 		m.auth[authAttempt{by, true}] = attempts.WithLabelValues(string(by), authOK)
 		m.auth[authAttempt{by, false}] = attempts.WithLabelValues(string(by), authFailed)
 	}
@@ -189,7 +189,7 @@ func rejection(by auth.Method, e *fsm.Error) string {
 		return ""
 	case by == auth.ByAPIKey:
 		return apiKeyInvalid
-	case by != auth.ByToken:
+	case by != auth.ByToken && by != auth.ByIssuer:
 		return ""
 	case errors.Is(e, auth.ErrTokenInvalid), errors.Is(e, auth.ErrTokenKey):
 		return tokenInvalid

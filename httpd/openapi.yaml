@@ -32,6 +32,8 @@ tags:
     description: Log in and manage users. Admins also manage the cluster and other users.
   - name: API keys
     description: Credentials for programs. Each API key has its own rights, never `admin`, and belongs to nobody.
+  - name: Trusted issuers
+    description: Accept the tokens of Kubernetes service accounts and of OpenID Connect providers.
   - name: Queues
     description: Create queues and change their settings.
   - name: Messages
@@ -317,6 +319,78 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         '404': {$ref: '#/components/responses/UserNotFound'}
         '429': {$ref: '#/components/responses/Busy'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/auth/issuers:
+    get:
+      operationId: listIssuers
+      tags: [Trusted issuers]
+      summary: List the trusted issuers (admins only)
+      responses:
+        '200':
+          description: All issuers, sorted by name.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Issuers'}
+              example:
+                issuers:
+                  - &issuer
+                    name: company
+                    url: https://login.example.com
+                    audience: fastqueue
+                    rules: [{claims: {groups: operations}, can: ['manage *']}]
+                    name_claim: email
+                    kubernetes: false
+                    login: true
+                    scopes: [email, groups]
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/auth/issuers/{name}:
+    put:
+      operationId: putIssuer
+      tags: [Trusted issuers]
+      summary: Create or replace a trusted issuer (admins only)
+      description: |
+        Clients then send a token of the issuer as `Authorization: Bearer`. Changed rights apply at once. If you change `url`,
+        `audience` or the claims of a rule, their streams and console logins end. A cluster can have 16 issuers, from level 2.
+      parameters: [{$ref: '#/components/parameters/IssuerInPath'}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewIssuer'}
+            example: {url: 'https://login.example.com', audience: fastqueue, rules: [{claims: {groups: operations}, can: ['manage *']}]}
+      responses:
+        '200':
+          description: The issuer.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Issuer'}
+              example: *issuer
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409':
+          description: |
+            - `limit_reached`: The cluster has too many issuers.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: deleteIssuer
+      tags: [Trusted issuers]
+      summary: Delete a trusted issuer (admins only)
+      description: Its tokens stop working at once.
+      parameters: [{$ref: '#/components/parameters/IssuerInPath'}]
+      responses:
+        '204': {description: The issuer is deleted.}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '404':
+          description: |
+            - `issuer_not_found`: There is no trusted issuer with this name.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/auth/api-keys:
@@ -1844,6 +1918,13 @@ components:
       deprecated: true
       description: Only an API key that this user has created. Only admins can name another user.
       schema: {type: string, maxLength: 128}
+    IssuerInPath:
+      name: name
+      in: path
+      required: true
+      description: The name of the issuer.
+      schema: {type: string, pattern: '^[A-Za-z0-9_-]{1,64}$'}
+      example: company
     APIKeyInPath:
       name: id
       in: path
@@ -1965,6 +2046,7 @@ components:
           without credentials).
         - `unsupported_encoding` (415): The body is compressed. Send it without `Content-Encoding`.
         - `internal` (500): The node has a problem. Its log has the reason under the `request_id`.
+        - `issuer_unavailable` (503): The node cannot fetch the key of a token from its issuer.
         - `no_leader` (503): The cluster has no leader at the moment. Retry later.
         - `overloaded` (503): The node or the leader has too many requests. Retry later.
         - `timeout` (503): The cluster did not respond in time. Check `outcome` before you retry a write.
@@ -2112,11 +2194,64 @@ components:
       type: object
       required: [can]
       properties:
-        username: {type: string, description: Only for users.}
+        username: {type: string, description: 'Of a user, or `ISSUER:NAME` for the token of a trusted issuer.'}
+        issuer: {type: string, description: The name of the trusted issuer.}
         api_key: {type: string, description: The name of the API key.}
         api_key_id: {type: string, description: The ID of the API key.}
         can: {$ref: '#/components/schemas/Rights'}
         admins: {type: array, items: {type: string}, description: 'Whom to ask for more rights. Only for users.'}
+
+    NewIssuer:
+      type: object
+      additionalProperties: false
+      required: [url, audience, rules]
+      properties:
+        name: {type: string, description: The name in the path.}
+        url: &issuerURL {type: string, description: 'The claim `iss` of its tokens. It needs HTTPS, except on loopback.'}
+        audience: &audience {type: string, description: 'The claim `aud` of its tokens, and the client ID for the console.'}
+        rules: &rules
+          type: array
+          items: {$ref: '#/components/schemas/IssuerRule'}
+          description: A token has the rights of all rules that it matches, and is rejected without one. An issuer can have 100 rules.
+        name_claim: &nameClaim {type: string, description: 'The claim that names the caller in the audit trail. The default is `sub`.'}
+        kubernetes: &kubernetes {type: boolean, description: Each node gets the keys from the API server of its pod.}
+        ca: &issuerCA {type: string, description: 'Certificate authorities for its HTTPS, in PEM format. The default is those of the system.'}
+        login: &login {type: boolean, description: The console offers a login with it.}
+        scopes: &scopes {type: array, items: {type: string}, description: The console asks for them in addition to `openid`.}
+        client_secret:
+          type: string
+          description: For the console. If it is missing, the stored one stays, unless `url` or `audience` changes. An empty one removes it.
+    IssuerRule:
+      type: object
+      additionalProperties: false
+      required: [claims, can]
+      properties:
+        claims:
+          type: object
+          additionalProperties: {type: string}
+          description: |
+            Claims with patterns, which must all match. A pattern can have one `*`. A list matches if one of its items does, and
+            `a.b` names a nested claim. `email` does not match if `email_verified` is false.
+        can: {$ref: '#/components/schemas/Rights'}
+    Issuer:
+      type: object
+      required: [name, url, audience, rules, name_claim, kubernetes, login, scopes]
+      properties:
+        name: {type: string}
+        url: *issuerURL
+        audience: *audience
+        rules: *rules
+        name_claim: *nameClaim
+        kubernetes: *kubernetes
+        ca: *issuerCA
+        login: *login
+        scopes: *scopes
+        client_secret_fingerprint: {type: string, description: Changes with `client_secret`.}
+    Issuers:
+      type: object
+      required: [issuers]
+      properties:
+        issuers: {type: array, items: {$ref: '#/components/schemas/Issuer'}}
 
     NewAPIKey:
       type: object

@@ -21,6 +21,7 @@ var requestTypes = map[string]any{
 	"TaskChange": taskChange{}, "PeekMessage": peekRequest{}, "MessageFilter": messageFilter{},
 	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": messageFields{}, "FollowUp": followUp{},
 	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": returnBatch{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
+	"NewIssuer": newIssuer{},
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
@@ -34,6 +35,7 @@ var responseTypes = map[string]any{
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
+	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
 }

@@ -1,8 +1,10 @@
 package httpd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -27,6 +29,9 @@ type permission struct {
 type statuses [7]int
 
 var callers = [...]string{"nobody", "a forged key", "an expired token", "a deleted user", "exactly the right", "another right", "an admin"}
+
+// subjects are tokens of a trusted issuer. Each gets the status of a column.
+var subjects = map[string]int{"a token for another audience": 1, "a token with exactly the right": 4, "a token with another right": 5}
 
 var (
 	everyone = statuses{200, 200, 200, 200, 200, 200, 200}
@@ -56,6 +61,9 @@ var permissions = []permission{
 	{"GET /v1/auth/users", "admin", "", allowed},
 	{"PATCH /v1/auth/users/:name", "admin", `{"can":["admin"]}`, allowed},
 	{"DELETE /v1/auth/users/:name", "admin", "", done},
+	{"GET /v1/auth/issuers", "admin", "", allowed},
+	{"PUT /v1/auth/issuers/:name", "admin", `{"url":"https://other.invalid","audience":"a","rules":[]}`, allowed},
+	{"DELETE /v1/auth/issuers/:name", "admin", "", done},
 	{"GET /v1/auth/me", "", "", known},
 	{"POST /v1/auth/reset-password", "admin", `{"username":"bob","new_password":"12345678"}`, allowed},
 
@@ -129,13 +137,22 @@ var permissions = []permission{
 
 // TestPermissions sends every request as every kind of caller. A new route or Action needs a row.
 func TestPermissions(t *testing.T) {
+	issuer := newTestIssuer(t)
 	rows := map[string]bool{"POST " + messagePath: true} // it has the Actions
 	for _, p := range permissions {
 		rows[p.request] = true
 		t.Run(p.request+" "+p.right, func(t *testing.T) {
+			columns := maps.Clone(subjects)
 			for i, caller := range callers {
+				columns[caller] = i
+			}
+			for caller, i := range columns {
 				a, values := newPermissionAPI(t)
-				a.token = a.caller(i, p.right)
+				if _, isSubject := subjects[caller]; isSubject {
+					a.token = a.subject(issuer, i, p.right)
+				} else {
+					a.token = a.caller(i, p.right)
+				}
 				method, path, isRoute := strings.Cut(p.request, " ")
 				body := p.body
 				if !isRoute {
@@ -216,6 +233,7 @@ func newPermissionAPI(t *testing.T) (*api, *strings.Replacer) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	a.must("PUT", "/v1/auth/issuers/q", `{"url":"https://issuer.invalid","audience":"a","rules":[]}`)
 	return a, strings.NewReplacer("{id}", id, "{handle}", received, "{refresh}", refresh, "{password}", bobsPassword)
 }
 
@@ -254,7 +272,6 @@ func (a *api) rights(texts []string) (can []*fsmpb.Right) {
 // caller returns the credential for a column of the table.
 func (a *api) caller(column int, right string) string {
 	a.t.Helper()
-	verb, queue, _ := strings.Cut(right, " ")
 	switch callers[column] {
 	case "nobody":
 		return ""
@@ -272,15 +289,34 @@ func (a *api) caller(column int, right string) string {
 			return a.keyWith(right)
 		}
 	case "another right":
-		switch {
-		case right == "" || right == "admin":
-			return a.keyWith("manage *", "backup")
-		case right == "backup":
-			return a.keyWith("manage *")
-		case queue == "*":
-			return a.keyWith(verb + " q*")
-		}
-		return a.keyWith(fmt.Sprintf("%s %sq", verb, queue))
+		return a.keyWith(otherRights(right)...)
 	}
 	return a.adminToken()
+}
+
+func otherRights(right string) []string {
+	switch verb, queue, _ := strings.Cut(right, " "); {
+	case right == "" || right == "admin":
+		return []string{"manage *", "backup"}
+	case right == "backup":
+		return []string{"manage *"}
+	case queue == "*":
+		return []string{verb + " q*"}
+	default:
+		return []string{fmt.Sprintf("%s %sq", verb, queue)}
+	}
+}
+
+// subject returns the token of a trusted issuer for a column of the table.
+func (a *api) subject(issuer *testIssuer, column int, right string) string {
+	a.t.Helper()
+	can, audience := []string{cmp.Or(right, "look none")}, "fastqueue"
+	switch callers[column] {
+	case "a forged key":
+		audience = "other"
+	case "another right":
+		can = otherRights(right)
+	}
+	a.must("PUT", "/v1/auth/issuers/test", issuer.trusting(can...))
+	return issuer.token(a.node.Now(), map[string]any{"aud": audience})
 }

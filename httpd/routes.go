@@ -69,6 +69,9 @@ func routes() []route {
 		{http.MethodGet, "/v1/auth/users", admin, read, http.StatusOK, (*Server).listUsers},
 		{http.MethodPatch, "/v1/auth/users/:name", admin, write, http.StatusOK, (*Server).setRights},
 		{http.MethodDelete, "/v1/auth/users/:name", admin, write, http.StatusNoContent, (*Server).removeUser},
+		{http.MethodGet, "/v1/auth/issuers", admin, read, http.StatusOK, (*Server).listIssuers},
+		{http.MethodPut, "/v1/auth/issuers/:name", admin, write, http.StatusOK, (*Server).putIssuer},
+		{http.MethodDelete, "/v1/auth/issuers/:name", admin, write, http.StatusNoContent, (*Server).deleteIssuer},
 		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, (*Server).showCaller},
 		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, (*Server).resetPassword},
 

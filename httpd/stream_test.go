@@ -34,6 +34,7 @@ func TestStream(t *testing.T) {
 		{"HTTPS", (*rig).https},
 		{"revoked credentials", (*rig).revokedCredentials},
 		{"lost rights", (*rig).lostRights},
+		{"tokens of an issuer", (*rig).tokensOfAnIssuer},
 		{"expired token", (*rig).expiredToken},
 		{"invalid frames", (*rig).invalidFrames},
 		{"invalid operations", (*rig).invalidOperations},

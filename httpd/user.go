@@ -182,6 +182,7 @@ type callerView struct {
 	Username string   `json:"username,omitempty"`
 	APIKey   string   `json:"api_key,omitempty"`    // name
 	APIKeyID string   `json:"api_key_id,omitempty"` // several keys can have the same name
+	Issuer   string   `json:"issuer,omitempty"`     // that has signed the token; username then names its subject
 	Can      rights   `json:"can"`
 	Admins   []string `json:"admins,omitempty"` // whom to ask for more rights; not for API keys
 }
@@ -195,7 +196,7 @@ func (s *Server) showCaller(ctx context.Context, r *request) (any, error) {
 	if c.GetIsApiKey() {
 		return callerView{APIKey: c.GetName(), APIKeyID: idOf(c.GetId()), Can: c.GetCan()}, nil
 	}
-	return callerView{Username: c.GetName(), Can: c.GetCan(), Admins: c.GetAdmins()}, nil
+	return callerView{Username: c.GetName(), Issuer: c.GetIssuer(), Can: c.GetCan(), Admins: c.GetAdmins()}, nil
 }
 
 // passwordChange is the JSON of change-password.

@@ -67,7 +67,7 @@ func openDaemon(ctx context.Context, o nodeOptions) (*daemon, error) {
 	if err != nil {
 		return nil, err
 	}
-	callers := auth.Config{LocalSecret: d.secret, TrustedProxies: o.proxyNetworks, Logger: log}
+	callers := auth.Config{LocalSecret: d.secret, TrustedProxies: o.proxyNetworks, Logger: log, Kubernetes: o.kubernetes}
 	if o.sqsAnyKey {
 		callers.UnsignedAs = adminName
 		log.Warn("every program on this machine can use all queues through the SQS API (--sqs-any-key)")

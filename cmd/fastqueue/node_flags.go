@@ -43,6 +43,7 @@ type nodeOptions struct {
 	tls              httpd.TLSFiles
 	plainHTTP        bool
 	sqsAnyKey        bool
+	kubernetes       auth.Kubernetes
 	cpuProfile       string
 	levelDelay       time.Duration
 	tuning           replica.Tuning
@@ -69,6 +70,8 @@ func (o *nodeOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.tls.ClientCA, "tls-client-ca", "", "PEM file with an authority; other machines then need a client certificate from it, in addition to their credentials")
 	f.BoolVar(&o.plainHTTP, "plain-http", false, "serve other machines without HTTPS; only for a load balancer or service mesh that encrypts")
 	f.BoolVar(&o.sqsAnyKey, "sqs-any-key", false, "accept Amazon SQS requests of this machine with any access key and signature; only for development")
+	f.StringVar(&o.kubernetes.URL, "kubernetes-url", "", "API server with the keys of trusted issuers that have \"kubernetes\" (default: that of the pod)")
+	f.StringVar(&o.kubernetes.Credentials, "kubernetes-credentials", "/var/run/secrets/kubernetes.io/serviceaccount", "directory with the files token and ca.crt for --kubernetes-url")
 	o.backups.addFlags(f)
 	f.BoolVar(&o.metricsOpen, "metrics-open", false, "serve /metrics to other machines without credentials")
 	f.StringVar(&o.cpuProfile, "cpu-profile", "", "file for a CPU profile of the node until it stops, for \"go tool pprof\"")
@@ -114,7 +117,18 @@ func (o *nodeOptions) checkValues() (err error) {
 	}
 	return cmp.Or(checkListen("--http-addr", o.httpAddr), checkListen("--cluster-addr", o.clusterAddr),
 		checkAdvertised("--advertise-http", o.advertiseHTTP), checkAdvertised("--advertise-cluster", o.advertiseCluster),
-		err, checkAddresses("--peers", o.peers), o.completeProxies(), o.backups.complete(), checkTuning(&o.tuning))
+		err, checkAddresses("--peers", o.peers), o.completeProxies(), o.completeKubernetes(), o.backups.complete(), checkTuning(&o.tuning))
+}
+
+// completeKubernetes finds the API server of a pod.
+func (o *nodeOptions) completeKubernetes() error {
+	if host := os.Getenv("KUBERNETES_SERVICE_HOST"); o.kubernetes.URL == "" && host != "" {
+		o.kubernetes.URL = "https://" + net.JoinHostPort(host, cmp.Or(os.Getenv("KUBERNETES_SERVICE_PORT"), "443"))
+	}
+	if o.kubernetes.URL != "" && !strings.HasPrefix(o.kubernetes.URL, "https://") {
+		return fmt.Errorf("--kubernetes-url %s: use an address that begins with https://", o.kubernetes.URL)
+	}
+	return nil
 }
 
 // completeTogether does the rest of complete, which depends on several options or on this machine.

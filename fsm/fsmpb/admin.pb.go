@@ -2315,6 +2315,7 @@ type Query struct {
 	//	*Query_CheckLeases
 	//	*Query_ListSets
 	//	*Query_GetSet
+	//	*Query_ListIssuers
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2533,6 +2534,15 @@ func (x *Query) GetGetSet() *GetSet {
 	return nil
 }
 
+func (x *Query) GetListIssuers() *ListIssuers {
+	if x != nil {
+		if x, ok := x.Op.(*Query_ListIssuers); ok {
+			return x.ListIssuers
+		}
+	}
+	return nil
+}
+
 type isQuery_Op interface {
 	isQuery_Op()
 }
@@ -2609,6 +2619,10 @@ type Query_GetSet struct {
 	GetSet *GetSet `protobuf:"bytes,27,opt,name=get_set,json=getSet,proto3,oneof"`
 }
 
+type Query_ListIssuers struct {
+	ListIssuers *ListIssuers `protobuf:"bytes,28,opt,name=list_issuers,json=listIssuers,proto3,oneof"`
+}
+
 func (*Query_GetUser) isQuery_Op() {}
 
 func (*Query_ListQueues) isQuery_Op() {}
@@ -2644,6 +2658,8 @@ func (*Query_CheckLeases) isQuery_Op() {}
 func (*Query_ListSets) isQuery_Op() {}
 
 func (*Query_GetSet) isQuery_Op() {}
+
+func (*Query_ListIssuers) isQuery_Op() {}
 
 type GetUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3171,6 +3187,7 @@ type Caller struct {
 	IsApiKey      bool                   `protobuf:"varint,3,opt,name=is_api_key,json=isApiKey,proto3" json:"is_api_key,omitempty"`
 	Can           []*Right               `protobuf:"bytes,4,rep,name=can,proto3" json:"can,omitempty"`
 	Admins        []string               `protobuf:"bytes,5,rep,name=admins,proto3" json:"admins,omitempty"` // names of the first admins
+	Issuer        string                 `protobuf:"bytes,6,opt,name=issuer,proto3" json:"issuer,omitempty"` // Issuer.name. Empty: a user or an API key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3238,6 +3255,13 @@ func (x *Caller) GetAdmins() []string {
 		return x.Admins
 	}
 	return nil
+}
+
+func (x *Caller) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
 }
 
 // ListUsers lists users by name, without password hashes. The principal must be an admin.
@@ -3901,6 +3925,7 @@ type QueryResult struct {
 	//	*QueryResult_LostLeases
 	//	*QueryResult_Sets
 	//	*QueryResult_Set
+	//	*QueryResult_Issuers
 	Value         isQueryResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4112,6 +4137,15 @@ func (x *QueryResult) GetSet() *Set {
 	return nil
 }
 
+func (x *QueryResult) GetIssuers() *IssuerList {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Issuers); ok {
+			return x.Issuers
+		}
+	}
+	return nil
+}
+
 type isQueryResult_Value interface {
 	isQueryResult_Value()
 }
@@ -4188,6 +4222,10 @@ type QueryResult_Set struct {
 	Set *Set `protobuf:"bytes,27,opt,name=set,proto3,oneof"`
 }
 
+type QueryResult_Issuers struct {
+	Issuers *IssuerList `protobuf:"bytes,28,opt,name=issuers,proto3,oneof"`
+}
+
 func (*QueryResult_User) isQueryResult_Value() {}
 
 func (*QueryResult_Queues) isQueryResult_Value() {}
@@ -4223,6 +4261,8 @@ func (*QueryResult_LostLeases) isQueryResult_Value() {}
 func (*QueryResult_Sets) isQueryResult_Value() {}
 
 func (*QueryResult_Set) isQueryResult_Value() {}
+
+func (*QueryResult_Issuers) isQueryResult_Value() {}
 
 type UserList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5921,6 +5961,317 @@ func (x *APIKey) GetFingerprint() string {
 	return ""
 }
 
+// Issuer signs tokens that the cluster accepts. As a command, it creates or replaces the issuer with its name.
+type Issuer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // stays while url, audience and kubernetes do
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Url           string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
+	Audience      string                 `protobuf:"bytes,4,opt,name=audience,proto3" json:"audience,omitempty"`
+	Rules         []*IssuerRule          `protobuf:"bytes,5,rep,name=rules,proto3" json:"rules,omitempty"`
+	NameClaim     string                 `protobuf:"bytes,6,opt,name=name_claim,json=nameClaim,proto3" json:"name_claim,omitempty"`
+	Kubernetes    bool                   `protobuf:"varint,7,opt,name=kubernetes,proto3" json:"kubernetes,omitempty"` // its keys come from the API server of each node
+	Ca            string                 `protobuf:"bytes,8,opt,name=ca,proto3" json:"ca,omitempty"`                  // PEM
+	Login         bool                   `protobuf:"varint,9,opt,name=login,proto3" json:"login,omitempty"`           // the console offers it
+	Scopes        []string               `protobuf:"bytes,10,rep,name=scopes,proto3" json:"scopes,omitempty"`
+	ClientSecret  *string                `protobuf:"bytes,11,opt,name=client_secret,json=clientSecret,proto3,oneof" json:"client_secret,omitempty"` // absent in a command: the stored one stays with the ID
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Issuer) Reset() {
+	*x = Issuer{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Issuer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Issuer) ProtoMessage() {}
+
+func (x *Issuer) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
+func (*Issuer) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *Issuer) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Issuer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Issuer) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Issuer) GetAudience() string {
+	if x != nil {
+		return x.Audience
+	}
+	return ""
+}
+
+func (x *Issuer) GetRules() []*IssuerRule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *Issuer) GetNameClaim() string {
+	if x != nil {
+		return x.NameClaim
+	}
+	return ""
+}
+
+func (x *Issuer) GetKubernetes() bool {
+	if x != nil {
+		return x.Kubernetes
+	}
+	return false
+}
+
+func (x *Issuer) GetCa() string {
+	if x != nil {
+		return x.Ca
+	}
+	return ""
+}
+
+func (x *Issuer) GetLogin() bool {
+	if x != nil {
+		return x.Login
+	}
+	return false
+}
+
+func (x *Issuer) GetScopes() []string {
+	if x != nil {
+		return x.Scopes
+	}
+	return nil
+}
+
+func (x *Issuer) GetClientSecret() string {
+	if x != nil && x.ClientSecret != nil {
+		return *x.ClientSecret
+	}
+	return ""
+}
+
+// IssuerRule gives rights to the tokens that match all of its claims.
+type IssuerRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`        // stays while the claims do
+	Claims        []*Tag                 `protobuf:"bytes,2,rep,name=claims,proto3" json:"claims,omitempty"` // names and patterns, sorted by name
+	Can           []*Right               `protobuf:"bytes,3,rep,name=can,proto3" json:"can,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IssuerRule) Reset() {
+	*x = IssuerRule{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IssuerRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IssuerRule) ProtoMessage() {}
+
+func (x *IssuerRule) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
+func (*IssuerRule) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *IssuerRule) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *IssuerRule) GetClaims() []*Tag {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
+func (x *IssuerRule) GetCan() []*Right {
+	if x != nil {
+		return x.Can
+	}
+	return nil
+}
+
+type DeleteIssuer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteIssuer) Reset() {
+	*x = DeleteIssuer{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteIssuer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteIssuer) ProtoMessage() {}
+
+func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
+func (*DeleteIssuer) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *DeleteIssuer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+// ListIssuers needs no principal, and returns the client secrets. So a node checks the rights of a client itself.
+type ListIssuers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListIssuers) Reset() {
+	*x = ListIssuers{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListIssuers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListIssuers) ProtoMessage() {}
+
+func (x *ListIssuers) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
+func (*ListIssuers) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+}
+
+type IssuerList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Issuers       []*Issuer              `protobuf:"bytes,1,rep,name=issuers,proto3" json:"issuers,omitempty"` // by name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IssuerList) Reset() {
+	*x = IssuerList{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IssuerList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IssuerList) ProtoMessage() {}
+
+func (x *IssuerList) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
+func (*IssuerList) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *IssuerList) GetIssuers() []*Issuer {
+	if x != nil {
+		return x.Issuers
+	}
+	return nil
+}
+
 // TokenFamily is a login of a user, with the refresh tokens that follow each other.
 type TokenFamily struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5937,7 +6288,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5949,7 +6300,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5962,7 +6313,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -6025,7 +6376,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6037,7 +6388,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6050,7 +6401,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -6088,7 +6439,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6100,7 +6451,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6113,7 +6464,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -6394,8 +6745,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xb8\n" +
-	"\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\x85\v\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x1d\n" +
 	"\await_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x02R\x06waitMs\x129\n" +
@@ -6423,7 +6773,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"findApiKey\x12K\n" +
 	"\fcheck_leases\x18\x19 \x01(\v2 .fastqueue.fsm.admin.CheckLeasesB\x04\x88\xb5\x18\x02H\x00R\vcheckLeases\x12B\n" +
 	"\tlist_sets\x18\x1a \x01(\v2\x1d.fastqueue.fsm.admin.ListSetsB\x04\x88\xb5\x18\x02H\x00R\blistSets\x12<\n" +
-	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetB\x04\x88\xb5\x18\x02H\x00R\x06getSetB\x04\n" +
+	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetB\x04\x88\xb5\x18\x02H\x00R\x06getSet\x12K\n" +
+	"\flist_issuers\x18\x1c \x01(\v2 .fastqueue.fsm.admin.ListIssuersB\x04\x88\xb5\x18\x02H\x00R\vlistIssuersB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
@@ -6456,14 +6807,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vCheckBackup\"T\n" +
 	"\x0eCheckPrincipal\x12*\n" +
 	"\x05right\x18\x01 \x01(\v2\x14.fastqueue.fsm.RightR\x05right\x12\x16\n" +
-	"\x06admins\x18\x02 \x01(\bR\x06admins\"\x8a\x01\n" +
+	"\x06admins\x18\x02 \x01(\bR\x06admins\"\xa8\x01\n" +
 	"\x06Caller\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1c\n" +
 	"\n" +
 	"is_api_key\x18\x03 \x01(\bR\bisApiKey\x12&\n" +
 	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\x12\x16\n" +
-	"\x06admins\x18\x05 \x03(\tR\x06admins\"7\n" +
+	"\x06admins\x18\x05 \x03(\tR\x06admins\x12\x1c\n" +
+	"\x06issuer\x18\x06 \x01(\tB\x04\x88\xb5\x18\x02R\x06issuer\"7\n" +
 	"\tListUsers\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\"X\n" +
@@ -6516,7 +6868,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x1f\n" +
-	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xb2\b\n" +
+	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xf5\b\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
 	"\x04user\x18\n" +
@@ -6538,7 +6890,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vlost_leases\x18\x19 \x01(\v2\x1f.fastqueue.fsm.admin.LostLeasesB\x04\x88\xb5\x18\x02H\x00R\n" +
 	"lostLeases\x128\n" +
 	"\x04sets\x18\x1a \x01(\v2\x1c.fastqueue.fsm.admin.SetListB\x04\x88\xb5\x18\x02H\x00R\x04sets\x122\n" +
-	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03setB\a\n" +
+	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12A\n" +
+	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListB\x04\x88\xb5\x18\x02H\x00R\aissuersB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -6702,7 +7055,35 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05owner\x18\n" +
 	" \x01(\tB\x04\x88\xb5\x18\x02R\x05owner\x12\x1b\n" +
 	"\x06no_sqs\x18\v \x01(\bB\x04\x88\xb5\x18\x02R\x05noSqs\x12&\n" +
-	"\vfingerprint\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\vfingerprint\"\xe7\x01\n" +
+	"\vfingerprint\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\vfingerprint\"\xca\x02\n" +
+	"\x06Issuer\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
+	"\x03url\x18\x03 \x01(\tR\x03url\x12\x1a\n" +
+	"\baudience\x18\x04 \x01(\tR\baudience\x125\n" +
+	"\x05rules\x18\x05 \x03(\v2\x1f.fastqueue.fsm.admin.IssuerRuleR\x05rules\x12\x1d\n" +
+	"\n" +
+	"name_claim\x18\x06 \x01(\tR\tnameClaim\x12\x1e\n" +
+	"\n" +
+	"kubernetes\x18\a \x01(\bR\n" +
+	"kubernetes\x12\x0e\n" +
+	"\x02ca\x18\b \x01(\tR\x02ca\x12\x14\n" +
+	"\x05login\x18\t \x01(\bR\x05login\x12\x16\n" +
+	"\x06scopes\x18\n" +
+	" \x03(\tR\x06scopes\x12(\n" +
+	"\rclient_secret\x18\v \x01(\tH\x00R\fclientSecret\x88\x01\x01B\x10\n" +
+	"\x0e_client_secret\"p\n" +
+	"\n" +
+	"IssuerRule\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
+	"\x06claims\x18\x02 \x03(\v2\x12.fastqueue.fsm.TagR\x06claims\x12&\n" +
+	"\x03can\x18\x03 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"\"\n" +
+	"\fDeleteIssuer\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\r\n" +
+	"\vListIssuers\"C\n" +
+	"\n" +
+	"IssuerList\x125\n" +
+	"\aissuers\x18\x01 \x03(\v2\x1b.fastqueue.fsm.admin.IssuerR\aissuers\"\xe7\x01\n" +
 	"\vTokenFamily\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1e\n" +
 	"\n" +
@@ -6756,7 +7137,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 88)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -6839,51 +7220,56 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*Member)(nil),            // 78: fastqueue.fsm.admin.Member
 	(*User)(nil),              // 79: fastqueue.fsm.admin.User
 	(*APIKey)(nil),            // 80: fastqueue.fsm.admin.APIKey
-	(*TokenFamily)(nil),       // 81: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 82: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 83: fastqueue.fsm.admin.AuditRecord
-	(*Right)(nil),             // 84: fastqueue.fsm.Right
-	(*Principal)(nil),         // 85: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 86: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 87: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 88: fastqueue.fsm.MessageReturn
-	(*ListSets)(nil),          // 89: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 90: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 91: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 92: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 93: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 94: fastqueue.fsm.Error
-	(*SetList)(nil),           // 95: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 96: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 97: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 98: fastqueue.fsm.Message
-	(*Failure)(nil),           // 99: fastqueue.fsm.Failure
-	(*Burst)(nil),             // 100: fastqueue.fsm.Burst
+	(*Issuer)(nil),            // 81: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 82: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 83: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 84: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 85: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 86: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 87: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 88: fastqueue.fsm.admin.AuditRecord
+	(*Right)(nil),             // 89: fastqueue.fsm.Right
+	(*Principal)(nil),         // 90: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 91: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 92: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 93: fastqueue.fsm.MessageReturn
+	(*ListSets)(nil),          // 94: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 95: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 96: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 97: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 98: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 99: fastqueue.fsm.Error
+	(*SetList)(nil),           // 100: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 101: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 102: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 103: fastqueue.fsm.Message
+	(*Failure)(nil),           // 104: fastqueue.fsm.Failure
+	(*Burst)(nil),             // 105: fastqueue.fsm.Burst
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	75,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
 	72,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
 	78,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
 	78,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	84,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	89,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
 	76,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
 	77,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
 	76,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	84,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	85,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	85,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	85,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	84,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	84,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	84,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	86,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	87,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	87,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	89,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	90,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	90,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	90,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	89,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	89,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	89,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	92,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	92,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	57,  // 18: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	88,  // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	93,  // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
 	67,  // 20: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
 	67,  // 21: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	85,  // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	90,  // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	39,  // 23: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	42,  // 24: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	46,  // 25: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -6900,65 +7286,71 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	44,  // 36: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	54,  // 37: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	40,  // 38: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	89,  // 39: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	90,  // 40: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	91,  // 41: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	87,  // 42: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	84,  // 43: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	84,  // 44: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	57,  // 45: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	58,  // 46: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	92,  // 47: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	93,  // 48: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	92,  // 49: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	94,  // 50: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	79,  // 51: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	71,  // 52: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	72,  // 53: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	73,  // 54: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	60,  // 55: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	61,  // 56: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	62,  // 57: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	69,  // 58: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	63,  // 59: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	49,  // 60: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	68,  // 61: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	64,  // 62: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	66,  // 63: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	80,  // 64: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	41,  // 65: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	95,  // 66: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	96,  // 67: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	79,  // 68: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	80,  // 69: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	76,  // 70: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	74,  // 71: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	65,  // 72: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	67,  // 73: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	97,  // 74: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	83,  // 75: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	70,  // 76: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	58,  // 77: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	98,  // 78: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	92,  // 79: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	99,  // 80: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	73,  // 81: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	77,  // 82: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	76,  // 83: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	86,  // 84: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	0,   // 85: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	29,  // 86: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	100, // 87: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	94,  // 88: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	84,  // 89: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	81,  // 90: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	84,  // 91: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	82,  // 92: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	93,  // [93:93] is the sub-list for method output_type
-	93,  // [93:93] is the sub-list for method input_type
-	93,  // [93:93] is the sub-list for extension type_name
-	93,  // [93:93] is the sub-list for extension extendee
-	0,   // [0:93] is the sub-list for field type_name
+	94,  // 39: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	95,  // 40: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	84,  // 41: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	96,  // 42: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	92,  // 43: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	89,  // 44: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	89,  // 45: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	57,  // 46: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	58,  // 47: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	97,  // 48: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	98,  // 49: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	97,  // 50: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	99,  // 51: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	79,  // 52: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	71,  // 53: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	72,  // 54: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	73,  // 55: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	60,  // 56: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	61,  // 57: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	62,  // 58: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	69,  // 59: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	63,  // 60: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	49,  // 61: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	68,  // 62: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	64,  // 63: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	66,  // 64: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	80,  // 65: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	41,  // 66: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	100, // 67: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	101, // 68: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	85,  // 69: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	79,  // 70: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	80,  // 71: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	76,  // 72: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	74,  // 73: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	65,  // 74: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	67,  // 75: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	102, // 76: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	88,  // 77: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	70,  // 78: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	58,  // 79: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	103, // 80: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	97,  // 81: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	104, // 82: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	73,  // 83: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	77,  // 84: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	76,  // 85: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	91,  // 86: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	0,   // 87: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	29,  // 88: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	105, // 89: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	99,  // 90: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	89,  // 91: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	86,  // 92: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	89,  // 93: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	82,  // 94: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	92,  // 95: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	89,  // 96: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	81,  // 97: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	87,  // 98: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	99,  // [99:99] is the sub-list for method output_type
+	99,  // [99:99] is the sub-list for method input_type
+	99,  // [99:99] is the sub-list for extension type_name
+	99,  // [99:99] is the sub-list for extension extendee
+	0,   // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -6991,6 +7383,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_CheckLeases)(nil),
 		(*Query_ListSets)(nil),
 		(*Query_GetSet)(nil),
+		(*Query_ListIssuers)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[56].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[58].OneofWrappers = []any{
@@ -7012,15 +7405,17 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_LostLeases)(nil),
 		(*QueryResult_Sets)(nil),
 		(*QueryResult_Set)(nil),
+		(*QueryResult_Issuers)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[72].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[80].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   83,
+			NumMessages:   88,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -102,6 +102,8 @@ type Command struct {
 	//	*Command_DeleteApiKey
 	//	*Command_UpdateApiKey
 	//	*Command_RecordKeyUse
+	//	*Command_PutIssuer
+	//	*Command_DeleteIssuer
 	//	*Command_CreateQueue
 	//	*Command_UpdateQueue
 	//	*Command_DeleteQueue
@@ -381,6 +383,24 @@ func (x *Command) GetRecordKeyUse() *RecordKeyUse {
 	if x != nil {
 		if x, ok := x.Op.(*Command_RecordKeyUse); ok {
 			return x.RecordKeyUse
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutIssuer() *Issuer {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutIssuer); ok {
+			return x.PutIssuer
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteIssuer() *DeleteIssuer {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteIssuer); ok {
+			return x.DeleteIssuer
 		}
 	}
 	return nil
@@ -685,6 +705,14 @@ type Command_RecordKeyUse struct {
 	RecordKeyUse *RecordKeyUse `protobuf:"bytes,51,opt,name=record_key_use,json=recordKeyUse,proto3,oneof"`
 }
 
+type Command_PutIssuer struct {
+	PutIssuer *Issuer `protobuf:"bytes,60,opt,name=put_issuer,json=putIssuer,proto3,oneof"`
+}
+
+type Command_DeleteIssuer struct {
+	DeleteIssuer *DeleteIssuer `protobuf:"bytes,61,opt,name=delete_issuer,json=deleteIssuer,proto3,oneof"`
+}
+
 type Command_CreateQueue struct {
 	CreateQueue *CreateQueue `protobuf:"bytes,30,opt,name=create_queue,json=createQueue,proto3,oneof"`
 }
@@ -821,6 +849,10 @@ func (*Command_UpdateApiKey) isCommand_Op() {}
 
 func (*Command_RecordKeyUse) isCommand_Op() {}
 
+func (*Command_PutIssuer) isCommand_Op() {}
+
+func (*Command_DeleteIssuer) isCommand_Op() {}
+
 func (*Command_CreateQueue) isCommand_Op() {}
 
 func (*Command_UpdateQueue) isCommand_Op() {}
@@ -950,6 +982,7 @@ type Result struct {
 	//	*Result_Schedule
 	//	*Result_Merged
 	//	*Result_Set
+	//	*Result_Issuer
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1148,6 +1181,15 @@ func (x *Result) GetSet() *Set {
 	return nil
 }
 
+func (x *Result) GetIssuer() *Issuer {
+	if x != nil {
+		if x, ok := x.Value.(*Result_Issuer); ok {
+			return x.Issuer
+		}
+	}
+	return nil
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1212,6 +1254,10 @@ type Result_Set struct {
 	Set *Set `protobuf:"bytes,24,opt,name=set,proto3,oneof"`
 }
 
+type Result_Issuer struct {
+	Issuer *Issuer `protobuf:"bytes,25,opt,name=issuer,proto3,oneof"`
+}
+
 func (*Result_User) isResult_Value() {}
 
 func (*Result_Family) isResult_Value() {}
@@ -1242,11 +1288,13 @@ func (*Result_Merged) isResult_Value() {}
 
 func (*Result_Set) isResult_Value() {}
 
+func (*Result_Issuer) isResult_Value() {}
+
 var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\x8a\x1a\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\x9e\x1b\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1279,7 +1327,10 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0ecreate_api_key\x18\x1c \x01(\v2!.fastqueue.fsm.admin.CreateAPIKeyH\x00R\fcreateApiKey\x12I\n" +
 	"\x0edelete_api_key\x18\x1d \x01(\v2!.fastqueue.fsm.admin.DeleteAPIKeyH\x00R\fdeleteApiKey\x12I\n" +
 	"\x0eupdate_api_key\x182 \x01(\v2!.fastqueue.fsm.admin.UpdateAPIKeyH\x00R\fupdateApiKey\x12I\n" +
-	"\x0erecord_key_use\x183 \x01(\v2!.fastqueue.fsm.admin.RecordKeyUseH\x00R\frecordKeyUse\x12E\n" +
+	"\x0erecord_key_use\x183 \x01(\v2!.fastqueue.fsm.admin.RecordKeyUseH\x00R\frecordKeyUse\x12B\n" +
+	"\n" +
+	"put_issuer\x18< \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\tputIssuer\x12N\n" +
+	"\rdelete_issuer\x18= \x01(\v2!.fastqueue.fsm.admin.DeleteIssuerB\x04\x88\xb5\x18\x02H\x00R\fdeleteIssuer\x12E\n" +
 	"\fcreate_queue\x18\x1e \x01(\v2 .fastqueue.fsm.admin.CreateQueueH\x00R\vcreateQueue\x12E\n" +
 	"\fupdate_queue\x18\x1f \x01(\v2 .fastqueue.fsm.admin.UpdateQueueH\x00R\vupdateQueue\x12E\n" +
 	"\fdelete_queue\x18  \x01(\v2 .fastqueue.fsm.admin.DeleteQueueH\x00R\vdeleteQueue\x12B\n" +
@@ -1314,7 +1365,7 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\x8a\b\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\xc7\b\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
@@ -1334,7 +1385,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x04task\x18\x15 \x01(\v2\x19.fastqueue.fsm.admin.TaskH\x00R\x04task\x12;\n" +
 	"\bschedule\x18\x16 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleH\x00R\bschedule\x12;\n" +
 	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06merged\x122\n" +
-	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03setB\a\n" +
+	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12;\n" +
+	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\x06issuerB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1385,44 +1437,46 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*DeleteAPIKey)(nil),      // 25: fastqueue.fsm.admin.DeleteAPIKey
 	(*UpdateAPIKey)(nil),      // 26: fastqueue.fsm.admin.UpdateAPIKey
 	(*RecordKeyUse)(nil),      // 27: fastqueue.fsm.admin.RecordKeyUse
-	(*CreateQueue)(nil),       // 28: fastqueue.fsm.admin.CreateQueue
-	(*UpdateQueue)(nil),       // 29: fastqueue.fsm.admin.UpdateQueue
-	(*DeleteQueue)(nil),       // 30: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),        // 31: fastqueue.fsm.admin.PurgeQueue
-	(*CreateTask)(nil),        // 32: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 33: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 34: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 35: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 36: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 37: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 38: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 39: fastqueue.fsm.admin.FireSchedule
-	(*CreateSet)(nil),         // 40: fastqueue.fsm.admin.CreateSet
-	(*SealSet)(nil),           // 41: fastqueue.fsm.admin.SealSet
-	(*DeleteSet)(nil),         // 42: fastqueue.fsm.admin.DeleteSet
-	(*TrimFinished)(nil),      // 43: fastqueue.fsm.admin.TrimFinished
-	(*SendMessage)(nil),       // 44: fastqueue.fsm.SendMessage
-	(*ReceiveMessage)(nil),    // 45: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),     // 46: fastqueue.fsm.DeleteMessage
-	(*ReturnMessage)(nil),     // 47: fastqueue.fsm.ReturnMessage
-	(*ChangeVisibility)(nil),  // 48: fastqueue.fsm.ChangeVisibility
-	(*Merged)(nil),            // 49: fastqueue.fsm.Merged
-	(*Error)(nil),             // 50: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 51: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 52: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 53: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 54: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 55: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 56: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 57: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 58: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 59: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 60: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 61: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 62: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 63: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 64: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 65: fastqueue.fsm.admin.Set
+	(*Issuer)(nil),            // 28: fastqueue.fsm.admin.Issuer
+	(*DeleteIssuer)(nil),      // 29: fastqueue.fsm.admin.DeleteIssuer
+	(*CreateQueue)(nil),       // 30: fastqueue.fsm.admin.CreateQueue
+	(*UpdateQueue)(nil),       // 31: fastqueue.fsm.admin.UpdateQueue
+	(*DeleteQueue)(nil),       // 32: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),        // 33: fastqueue.fsm.admin.PurgeQueue
+	(*CreateTask)(nil),        // 34: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 35: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 36: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 37: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 38: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 39: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 40: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 41: fastqueue.fsm.admin.FireSchedule
+	(*CreateSet)(nil),         // 42: fastqueue.fsm.admin.CreateSet
+	(*SealSet)(nil),           // 43: fastqueue.fsm.admin.SealSet
+	(*DeleteSet)(nil),         // 44: fastqueue.fsm.admin.DeleteSet
+	(*TrimFinished)(nil),      // 45: fastqueue.fsm.admin.TrimFinished
+	(*SendMessage)(nil),       // 46: fastqueue.fsm.SendMessage
+	(*ReceiveMessage)(nil),    // 47: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),     // 48: fastqueue.fsm.DeleteMessage
+	(*ReturnMessage)(nil),     // 49: fastqueue.fsm.ReturnMessage
+	(*ChangeVisibility)(nil),  // 50: fastqueue.fsm.ChangeVisibility
+	(*Merged)(nil),            // 51: fastqueue.fsm.Merged
+	(*Error)(nil),             // 52: fastqueue.fsm.Error
+	(*AuditRecord)(nil),       // 53: fastqueue.fsm.admin.AuditRecord
+	(*User)(nil),              // 54: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 55: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 56: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 57: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 58: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 59: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 60: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 61: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 62: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 63: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 64: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 65: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 66: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 67: fastqueue.fsm.admin.Set
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1450,52 +1504,55 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	25, // 22: fastqueue.fsm.Command.delete_api_key:type_name -> fastqueue.fsm.admin.DeleteAPIKey
 	26, // 23: fastqueue.fsm.Command.update_api_key:type_name -> fastqueue.fsm.admin.UpdateAPIKey
 	27, // 24: fastqueue.fsm.Command.record_key_use:type_name -> fastqueue.fsm.admin.RecordKeyUse
-	28, // 25: fastqueue.fsm.Command.create_queue:type_name -> fastqueue.fsm.admin.CreateQueue
-	29, // 26: fastqueue.fsm.Command.update_queue:type_name -> fastqueue.fsm.admin.UpdateQueue
-	30, // 27: fastqueue.fsm.Command.delete_queue:type_name -> fastqueue.fsm.admin.DeleteQueue
-	31, // 28: fastqueue.fsm.Command.purge_queue:type_name -> fastqueue.fsm.admin.PurgeQueue
-	32, // 29: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
-	33, // 30: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
-	34, // 31: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
-	35, // 32: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
-	36, // 33: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
-	37, // 34: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
-	38, // 35: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
-	39, // 36: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
-	40, // 37: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
-	41, // 38: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
-	42, // 39: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
-	43, // 40: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
-	44, // 41: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
-	45, // 42: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
-	46, // 43: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
-	47, // 44: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
-	48, // 45: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
-	49, // 46: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
-	49, // 47: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	50, // 48: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 49: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	51, // 50: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	52, // 51: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	53, // 52: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	54, // 53: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	55, // 54: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	56, // 55: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	57, // 56: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	57, // 57: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	58, // 58: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	59, // 59: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	60, // 60: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	61, // 61: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	62, // 62: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	63, // 63: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	64, // 64: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	65, // 65: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	66, // [66:66] is the sub-list for method output_type
-	66, // [66:66] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	28, // 25: fastqueue.fsm.Command.put_issuer:type_name -> fastqueue.fsm.admin.Issuer
+	29, // 26: fastqueue.fsm.Command.delete_issuer:type_name -> fastqueue.fsm.admin.DeleteIssuer
+	30, // 27: fastqueue.fsm.Command.create_queue:type_name -> fastqueue.fsm.admin.CreateQueue
+	31, // 28: fastqueue.fsm.Command.update_queue:type_name -> fastqueue.fsm.admin.UpdateQueue
+	32, // 29: fastqueue.fsm.Command.delete_queue:type_name -> fastqueue.fsm.admin.DeleteQueue
+	33, // 30: fastqueue.fsm.Command.purge_queue:type_name -> fastqueue.fsm.admin.PurgeQueue
+	34, // 31: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
+	35, // 32: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
+	36, // 33: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
+	37, // 34: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
+	38, // 35: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
+	39, // 36: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
+	40, // 37: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
+	41, // 38: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
+	42, // 39: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
+	43, // 40: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
+	44, // 41: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
+	45, // 42: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
+	46, // 43: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
+	47, // 44: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
+	48, // 45: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
+	49, // 46: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
+	50, // 47: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
+	51, // 48: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
+	51, // 49: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
+	52, // 50: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 51: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	53, // 52: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	54, // 53: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	55, // 54: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	56, // 55: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	57, // 56: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	58, // 57: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	59, // 58: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	59, // 59: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	60, // 60: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	61, // 61: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	62, // 62: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	63, // 63: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	64, // 64: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	65, // 65: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	66, // 66: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	67, // 67: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	28, // 68: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	69, // [69:69] is the sub-list for method output_type
+	69, // [69:69] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1531,6 +1588,8 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_DeleteApiKey)(nil),
 		(*Command_UpdateApiKey)(nil),
 		(*Command_RecordKeyUse)(nil),
+		(*Command_PutIssuer)(nil),
+		(*Command_DeleteIssuer)(nil),
 		(*Command_CreateQueue)(nil),
 		(*Command_UpdateQueue)(nil),
 		(*Command_DeleteQueue)(nil),
@@ -1571,6 +1630,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Result_Schedule)(nil),
 		(*Result_Merged)(nil),
 		(*Result_Set)(nil),
+		(*Result_Issuer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -162,6 +162,7 @@ type Principal struct {
 	Family        uint64                 `protobuf:"varint,4,opt,name=family,proto3" json:"family,omitempty"`                          // TokenFamily.id of the login. 0: no token
 	ApiKey        []byte                 `protobuf:"bytes,5,opt,name=api_key,json=apiKey,proto3" json:"api_key,omitempty"`             // SHA-256 of an API key. If it is set, only signing_key has an effect
 	SigningKey    string                 `protobuf:"bytes,6,opt,name=signing_key,json=signingKey,proto3" json:"signing_key,omitempty"` // SigningKey.id of the token, or "sqs" for the SQS credential of api_key. Empty: neither
+	Subject       *Subject               `protobuf:"bytes,7,opt,name=subject,proto3" json:"subject,omitempty"`                         // if it is set without api_key, only signing_key has an effect
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,6 +239,82 @@ func (x *Principal) GetSigningKey() string {
 	return ""
 }
 
+func (x *Principal) GetSubject() *Subject {
+	if x != nil {
+		return x.Subject
+	}
+	return nil
+}
+
+// Subject is a program or a person whose token a trusted issuer has signed. The node has checked the token.
+type Subject struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Issuer        uint64                 `protobuf:"varint,1,opt,name=issuer,proto3" json:"issuer,omitempty"`      // Issuer.id
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`               // the claim sub
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`           // the value of Issuer.name_claim
+	Rules         []uint64               `protobuf:"varint,4,rep,packed,name=rules,proto3" json:"rules,omitempty"` // IssuerRule.id of the rules that its claims match
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subject) Reset() {
+	*x = Subject{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subject) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subject) ProtoMessage() {}
+
+func (x *Subject) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subject.ProtoReflect.Descriptor instead.
+func (*Subject) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Subject) GetIssuer() uint64 {
+	if x != nil {
+		return x.Issuer
+	}
+	return 0
+}
+
+func (x *Subject) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Subject) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Subject) GetRules() []uint64 {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
 // Right allows an action on queues, or on the whole cluster. See fsm/right.go.
 type Right struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -249,7 +326,7 @@ type Right struct {
 
 func (x *Right) Reset() {
 	*x = Right{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[1]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -261,7 +338,7 @@ func (x *Right) String() string {
 func (*Right) ProtoMessage() {}
 
 func (x *Right) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[1]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -274,7 +351,7 @@ func (x *Right) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Right.ProtoReflect.Descriptor instead.
 func (*Right) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{1}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Right) GetVerb() Verb {
@@ -303,7 +380,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[2]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -315,7 +392,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[2]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -328,7 +405,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{2}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SendMessage) GetQueue() string {
@@ -370,7 +447,7 @@ type IdempotencyKey struct {
 
 func (x *IdempotencyKey) Reset() {
 	*x = IdempotencyKey{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -382,7 +459,7 @@ func (x *IdempotencyKey) String() string {
 func (*IdempotencyKey) ProtoMessage() {}
 
 func (x *IdempotencyKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[3]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -395,7 +472,7 @@ func (x *IdempotencyKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyKey.ProtoReflect.Descriptor instead.
 func (*IdempotencyKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{3}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *IdempotencyKey) GetKey() string {
@@ -427,7 +504,7 @@ type NewMessage struct {
 
 func (x *NewMessage) Reset() {
 	*x = NewMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -439,7 +516,7 @@ func (x *NewMessage) String() string {
 func (*NewMessage) ProtoMessage() {}
 
 func (x *NewMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[4]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -452,7 +529,7 @@ func (x *NewMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewMessage.ProtoReflect.Descriptor instead.
 func (*NewMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{4}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *NewMessage) GetContent() []byte {
@@ -515,7 +592,7 @@ type QueuedMessage struct {
 
 func (x *QueuedMessage) Reset() {
 	*x = QueuedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -527,7 +604,7 @@ func (x *QueuedMessage) String() string {
 func (*QueuedMessage) ProtoMessage() {}
 
 func (x *QueuedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[5]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -540,7 +617,7 @@ func (x *QueuedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedMessage.ProtoReflect.Descriptor instead.
 func (*QueuedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{5}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *QueuedMessage) GetQueue() string {
@@ -573,7 +650,7 @@ type ReceiveMessage struct {
 
 func (x *ReceiveMessage) Reset() {
 	*x = ReceiveMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +662,7 @@ func (x *ReceiveMessage) String() string {
 func (*ReceiveMessage) ProtoMessage() {}
 
 func (x *ReceiveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +675,7 @@ func (x *ReceiveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveMessage.ProtoReflect.Descriptor instead.
 func (*ReceiveMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{6}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReceiveMessage) GetQueue() string {
@@ -664,7 +741,7 @@ type DeleteMessage struct {
 
 func (x *DeleteMessage) Reset() {
 	*x = DeleteMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +753,7 @@ func (x *DeleteMessage) String() string {
 func (*DeleteMessage) ProtoMessage() {}
 
 func (x *DeleteMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +766,7 @@ func (x *DeleteMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessage.ProtoReflect.Descriptor instead.
 func (*DeleteMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{7}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeleteMessage) GetQueue() string {
@@ -738,7 +815,7 @@ type ChangeVisibility struct {
 
 func (x *ChangeVisibility) Reset() {
 	*x = ChangeVisibility{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +827,7 @@ func (x *ChangeVisibility) String() string {
 func (*ChangeVisibility) ProtoMessage() {}
 
 func (x *ChangeVisibility) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +840,7 @@ func (x *ChangeVisibility) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVisibility.ProtoReflect.Descriptor instead.
 func (*ChangeVisibility) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{8}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeVisibility) GetQueue() string {
@@ -792,7 +869,7 @@ type VisibilityChange struct {
 
 func (x *VisibilityChange) Reset() {
 	*x = VisibilityChange{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -804,7 +881,7 @@ func (x *VisibilityChange) String() string {
 func (*VisibilityChange) ProtoMessage() {}
 
 func (x *VisibilityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -817,7 +894,7 @@ func (x *VisibilityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisibilityChange.ProtoReflect.Descriptor instead.
 func (*VisibilityChange) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *VisibilityChange) GetReceipt() *Receipt {
@@ -861,7 +938,7 @@ type ReturnMessage struct {
 
 func (x *ReturnMessage) Reset() {
 	*x = ReturnMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -873,7 +950,7 @@ func (x *ReturnMessage) String() string {
 func (*ReturnMessage) ProtoMessage() {}
 
 func (x *ReturnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -886,7 +963,7 @@ func (x *ReturnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnMessage.ProtoReflect.Descriptor instead.
 func (*ReturnMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ReturnMessage) GetQueue() string {
@@ -916,7 +993,7 @@ type MessageReturn struct {
 
 func (x *MessageReturn) Reset() {
 	*x = MessageReturn{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -928,7 +1005,7 @@ func (x *MessageReturn) String() string {
 func (*MessageReturn) ProtoMessage() {}
 
 func (x *MessageReturn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -941,7 +1018,7 @@ func (x *MessageReturn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageReturn.ProtoReflect.Descriptor instead.
 func (*MessageReturn) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MessageReturn) GetReceipt() *Receipt {
@@ -996,7 +1073,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1008,7 +1085,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1021,7 +1098,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -1082,7 +1159,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1094,7 +1171,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1107,7 +1184,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Error) GetCode() string {
@@ -1173,7 +1250,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1262,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1275,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -1248,7 +1325,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1260,7 +1337,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1273,7 +1350,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -1310,7 +1387,7 @@ type ReceiveResult struct {
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1322,7 +1399,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1335,7 +1412,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -1396,7 +1473,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1485,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1498,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -1518,7 +1595,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1607,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1620,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -1569,7 +1646,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1658,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1671,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -1616,7 +1693,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1628,7 +1705,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1641,7 +1718,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -1691,7 +1768,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1780,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1793,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -1803,7 +1880,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +1892,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +1905,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -1864,7 +1941,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1876,7 +1953,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1889,7 +1966,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -1950,7 +2027,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2039,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2052,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -2142,7 +2219,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2231,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2244,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Tag) GetName() string {
@@ -2219,7 +2296,7 @@ type Queue struct {
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2231,7 +2308,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2244,7 +2321,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -2452,7 +2529,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2464,7 +2541,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2477,7 +2554,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -2540,7 +2617,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2629,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2642,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -2602,7 +2679,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2614,7 +2691,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2627,7 +2704,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Group) GetName() string {
@@ -2713,7 +2790,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2802,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2815,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -2821,7 +2898,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2833,7 +2910,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2846,7 +2923,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -2870,7 +2947,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2882,7 +2959,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2895,7 +2972,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -2954,7 +3031,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3043,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3056,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Content) GetBody() string {
@@ -3018,7 +3095,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3107,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3120,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Attribute) GetName() string {
@@ -3105,7 +3182,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\x9f\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xd7\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -3113,7 +3190,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06family\x18\x04 \x01(\x04R\x06family\x12\x17\n" +
 	"\aapi_key\x18\x05 \x01(\fR\x06apiKey\x12\x1f\n" +
 	"\vsigning_key\x18\x06 \x01(\tR\n" +
-	"signingKey\"J\n" +
+	"signingKey\x126\n" +
+	"\asubject\x18\a \x01(\v2\x16.fastqueue.fsm.SubjectB\x04\x88\xb5\x18\x02R\asubject\"[\n" +
+	"\aSubject\x12\x16\n" +
+	"\x06issuer\x18\x01 \x01(\x04R\x06issuer\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05rules\x18\x04 \x03(\x04R\x05rules\"J\n" +
 	"\x05Right\x12'\n" +
 	"\x04verb\x18\x01 \x01(\x0e2\x13.fastqueue.fsm.VerbR\x04verb\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\"\xc1\x01\n" +
@@ -3418,85 +3501,87 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(MessageState)(0),        // 1: fastqueue.fsm.MessageState
 	(*Principal)(nil),        // 2: fastqueue.fsm.Principal
-	(*Right)(nil),            // 3: fastqueue.fsm.Right
-	(*SendMessage)(nil),      // 4: fastqueue.fsm.SendMessage
-	(*IdempotencyKey)(nil),   // 5: fastqueue.fsm.IdempotencyKey
-	(*NewMessage)(nil),       // 6: fastqueue.fsm.NewMessage
-	(*QueuedMessage)(nil),    // 7: fastqueue.fsm.QueuedMessage
-	(*ReceiveMessage)(nil),   // 8: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),    // 9: fastqueue.fsm.DeleteMessage
-	(*ChangeVisibility)(nil), // 10: fastqueue.fsm.ChangeVisibility
-	(*VisibilityChange)(nil), // 11: fastqueue.fsm.VisibilityChange
-	(*ReturnMessage)(nil),    // 12: fastqueue.fsm.ReturnMessage
-	(*MessageReturn)(nil),    // 13: fastqueue.fsm.MessageReturn
-	(*Receipt)(nil),          // 14: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 15: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 16: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 17: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 18: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 19: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 20: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 21: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 22: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 23: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 24: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 25: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 26: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 27: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 28: fastqueue.fsm.Queue
-	(*FinishedJobs)(nil),     // 29: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 30: fastqueue.fsm.Burst
-	(*Group)(nil),            // 31: fastqueue.fsm.Group
-	(*Message)(nil),          // 32: fastqueue.fsm.Message
-	(*Failures)(nil),         // 33: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 34: fastqueue.fsm.Failure
-	(*Content)(nil),          // 35: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 36: fastqueue.fsm.Attribute
+	(*Subject)(nil),          // 3: fastqueue.fsm.Subject
+	(*Right)(nil),            // 4: fastqueue.fsm.Right
+	(*SendMessage)(nil),      // 5: fastqueue.fsm.SendMessage
+	(*IdempotencyKey)(nil),   // 6: fastqueue.fsm.IdempotencyKey
+	(*NewMessage)(nil),       // 7: fastqueue.fsm.NewMessage
+	(*QueuedMessage)(nil),    // 8: fastqueue.fsm.QueuedMessage
+	(*ReceiveMessage)(nil),   // 9: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),    // 10: fastqueue.fsm.DeleteMessage
+	(*ChangeVisibility)(nil), // 11: fastqueue.fsm.ChangeVisibility
+	(*VisibilityChange)(nil), // 12: fastqueue.fsm.VisibilityChange
+	(*ReturnMessage)(nil),    // 13: fastqueue.fsm.ReturnMessage
+	(*MessageReturn)(nil),    // 14: fastqueue.fsm.MessageReturn
+	(*Receipt)(nil),          // 15: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 16: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 17: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 18: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 19: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 20: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 21: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 22: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 23: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 24: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 25: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 26: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 27: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 28: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 29: fastqueue.fsm.Queue
+	(*FinishedJobs)(nil),     // 30: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 31: fastqueue.fsm.Burst
+	(*Group)(nil),            // 32: fastqueue.fsm.Group
+	(*Message)(nil),          // 33: fastqueue.fsm.Message
+	(*Failures)(nil),         // 34: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 35: fastqueue.fsm.Failure
+	(*Content)(nil),          // 36: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 37: fastqueue.fsm.Attribute
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
-	0,  // 0: fastqueue.fsm.Right.verb:type_name -> fastqueue.fsm.Verb
-	6,  // 1: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
-	5,  // 2: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	6,  // 3: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	14, // 4: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	14, // 5: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
-	7,  // 6: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
-	5,  // 7: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	11, // 8: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	14, // 9: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	13, // 10: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	14, // 11: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	3,  // 12: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	15, // 13: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	17, // 14: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	15, // 15: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	19, // 16: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	15, // 17: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	32, // 18: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	15, // 19: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	16, // 20: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	22, // 21: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	15, // 22: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	1,  // 23: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	25, // 24: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	27, // 25: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	27, // 26: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	26, // 27: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	31, // 28: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	30, // 29: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	29, // 30: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	34, // 31: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	36, // 32: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	33, // [33:33] is the sub-list for method output_type
-	33, // [33:33] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	3,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
+	0,  // 1: fastqueue.fsm.Right.verb:type_name -> fastqueue.fsm.Verb
+	7,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
+	6,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	7,  // 4: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
+	15, // 5: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	15, // 6: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	8,  // 7: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
+	6,  // 8: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	12, // 9: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	15, // 10: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	14, // 11: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	15, // 12: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	4,  // 13: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	16, // 14: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	18, // 15: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	16, // 16: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	20, // 17: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	16, // 18: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	33, // 19: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	16, // 20: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	17, // 21: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	23, // 22: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	16, // 23: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	1,  // 24: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	26, // 25: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	28, // 26: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	28, // 27: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	27, // 28: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	32, // 29: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	31, // 30: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	30, // 31: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	35, // 32: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	37, // 33: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	34, // [34:34] is the sub-list for method output_type
+	34, // [34:34] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -3505,12 +3590,12 @@ func file_fsm_fsmpb_message_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_level_proto_init()
-	file_fsm_fsmpb_message_proto_msgTypes[4].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[6].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[9].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[30].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[34].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[7].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[10].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[12].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[31].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[35].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -3520,7 +3605,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

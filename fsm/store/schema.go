@@ -7,6 +7,7 @@ import "encoding/binary"
 // Package fsm writes all others.
 //
 //	table  key                              value                  written by
+//	'I'    -                                fsmpb.IssuerList       every command on a trusted issuer
 //	'M'    set ID                           fsmpb.NewMessage       the creation of a set, until the set has sent it
 //	'S'    set name                         fsmpb.Set              every command on the set or its members, once per batch
 //	'a'    SHA-256 of the key               fsmpb.APIKey           every command on the API key, and its use once an hour
@@ -51,6 +52,7 @@ import "encoding/binary"
 const (
 	tableHead      = 'B'
 	tableValues    = 'C'
+	tableIssuers   = 'I'
 	tableSetSend   = 'M'
 	tableSet       = 'S'
 	tableAPIKey    = 'a'
@@ -82,6 +84,9 @@ const (
 
 // ClusterKey returns the key of the cluster record.
 func ClusterKey() []byte { return []byte{tableCluster} }
+
+// IssuersKey returns the key of all trusted issuers.
+func IssuersKey() []byte { return []byte{tableIssuers} }
 
 // ClockKey returns the key of the clock, the next ID and the state hash.
 func ClockKey() []byte { return []byte{tableClock} }
