@@ -91,6 +91,9 @@ func (m *model) auditRecord(c *fsmpb.Command) *fsmpb.AuditRecord {
 	if u := m.byID(c.Principal.GetUser()); u != nil && r.ApiKey == 0 {
 		r.By = u.Name
 	}
+	if by := m.identify(c.Principal); by != nil && by.isSubject {
+		r.By = by.name
+	}
 	if by := m.identify(c.Principal); by != nil && (c.GetCreateApiKey() != nil && m.createsOwnKey(by, c.GetCreateApiKey()) || c.GetDeleteApiKey() != nil && m.ownsKeys(by)) {
 		r.Target = by.name
 	}
@@ -128,6 +131,10 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		if op.DeleteUser.User == nil {
 			return "delete_user", op.DeleteUser.Name
 		}
+	case *fsmpb.Command_PutIssuer:
+		return "put_issuer", op.PutIssuer.Name
+	case *fsmpb.Command_DeleteIssuer:
+		return "delete_issuer", op.DeleteIssuer.Name
 	case *fsmpb.Command_SetRights:
 		return "set_rights", op.SetRights.Name
 	case *fsmpb.Command_CreateApiKey:

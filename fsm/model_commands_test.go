@@ -21,6 +21,7 @@ type speaker struct {
 	families []*fsmpb.TokenFamily
 	hashes   [][]byte // of API keys
 	users    []*fsmpb.Principal
+	subjects []*fsmpb.Subject
 	epochs   []uint64 // of sessions
 	number   uint64   // highest number so far
 	said     []*fsmpb.Command
@@ -72,7 +73,9 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 		return latest(t, "which", s.said)
 	}
 	var c *fsmpb.Command
-	switch draw(t, "about", 0, map[bool]int{false: 21, true: 24}[s.model.level >= ResultsLevel]) {
+	switch draw(t, "about", 0, map[bool]int{false: 21, true: 25}[s.model.level >= ResultsLevel]) {
+	case 25:
+		c = s.issuerCommand(t)
 	case 22, 23, 24:
 		c = s.setCommand(t, one(t, "queue", []string{"a", "b", "c"}))
 	case 20, 21:
@@ -325,6 +328,8 @@ func (s *speaker) principal(t *rapid.T) *fsmpb.Principal {
 		return &fsmpb.Principal{User: f.User, Version: f.UserVersion, Family: f.Id}
 	case n < 9:
 		return latest(t, "user", s.users[max(0, len(s.users)-5):])
+	case n > 16 && len(s.model.issuers) > 0:
+		return s.subject(t)
 	case n == 9:
 		return &fsmpb.Principal{ApiKey: []byte("nobody's")}
 	}

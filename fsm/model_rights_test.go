@@ -16,6 +16,8 @@ type modelCaller struct {
 	can   []*fsmpb.Right
 	isKey bool
 	owner string // of the key
+
+	isSubject bool
 }
 
 // modelVerbs lists what each right on queues allows.

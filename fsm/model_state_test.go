@@ -86,6 +86,9 @@ func (m *model) state() string {
 	for _, k := range m.keys {
 		lines = append(lines, fmt.Sprintf("API key %x", encode(k)))
 	}
+	for _, issuer := range m.issuers {
+		lines = append(lines, fmt.Sprintf("issuer %x", encode(issuer)))
+	}
 	for _, t := range m.tasks {
 		lines = append(lines, fmt.Sprintf("task %x", encode(t)))
 	}
@@ -156,6 +159,10 @@ func (s *stored) add(key, value []byte) {
 			s.note("set %d has %d open members in %d", set.Id, open.Count, open.Queue)
 		}
 		s.note("set %v", withPublicErrors(&fsmpb.Result{Value: &fsmpb.Result_Set{Set: withoutQueues(set)}}).GetSet())
+	case 'I':
+		for _, issuer := range decoded(s.t, value, &fsmpb.IssuerList{}).Issuers {
+			s.note("issuer %x", encode(issuer))
+		}
 	case 'M':
 		s.note("message of set %d: %x", bigEndian(key[1:]), value)
 	case 'e':

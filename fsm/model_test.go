@@ -24,6 +24,7 @@ type model struct {
 	tasks  []*fsmpb.Task        // oldest first
 	rates  map[uint64]modelRate // of tasks, by ID
 
+	issuers   map[string]*fsmpb.Issuer   // by name
 	schedules map[string]*fsmpb.Schedule // by name
 
 	promises map[uint64]modelPromise // by the number of the job

@@ -73,6 +73,10 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_Merged, *fsmpb.Command_MergedSends:
 		return m.merged(c.Principal, by, mergedOf(c))
+	case *fsmpb.Command_PutIssuer:
+		return m.putIssuer(by, op.PutIssuer)
+	case *fsmpb.Command_DeleteIssuer:
+		return m.deleteIssuer(by, op.DeleteIssuer.Name)
 	case *fsmpb.Command_SetRights:
 		return m.setRights(by, op.SetRights)
 	case *fsmpb.Command_CreateApiKey:
@@ -160,6 +164,9 @@ func (m *model) identify(p *fsmpb.Principal) *modelCaller {
 		}
 		k := m.keys[i]
 		return &modelCaller{id: k.Id, name: cmp.Or(k.Owner, k.Name), can: m.rightsOfKey(k), isKey: true, owner: k.Owner}
+	}
+	if p.GetSubject() != nil {
+		return m.subject(p.Subject)
 	}
 	if u := m.user(p); u != nil {
 		return &modelCaller{id: u.Id, name: u.Name, can: u.Can}

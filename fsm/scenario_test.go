@@ -159,6 +159,8 @@ func firstDifference(got, want string) string {
 
 // scenario runs the commands of one file on a state machine.
 type scenario struct {
+	subjects map[string]*fsmpb.Subject // of trusted issuers, by the option as
+
 	t        *testing.T
 	fsm      *FSM
 	logs     []*raft.Log

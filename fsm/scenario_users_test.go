@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -61,6 +62,16 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_ResetPassword{ResetPassword: &fsmpb.ResetPassword{
 			Name: args[0], PasswordHash: "h3", Local: a.options["local"] == "true",
 		}}})
+	case "put-issuer": // NAME GROUP/RIGHTS... has a rule for each group
+		issuer := &fsmpb.Issuer{Name: args[0], Url: cmp.Or(a.options["url"], "u"), Audience: "a"}
+		for _, rule := range args[1:] {
+			group, can, _ := strings.Cut(rule, "/")
+			rights := s.rights(arguments{options: map[string]string{"can": can}}, "")
+			issuer.Rules = append(issuer.Rules, &fsmpb.IssuerRule{Claims: []*fsmpb.Tag{{Name: "groups", Value: group}}, Can: rights})
+		}
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_PutIssuer{PutIssuer: issuer}})
+	case "delete-issuer":
+		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_DeleteIssuer{DeleteIssuer: &fsmpb.DeleteIssuer{Name: args[0]}}})
 	case "create-api-key":
 		return s.createAPIKey(args[0], a)
 	case "delete-api-key":
@@ -185,6 +196,9 @@ func (s *scenario) index(name, letter string, present int) int {
 func (s *scenario) principal(name string) *fsmpb.Principal {
 	if key, ok := strings.CutPrefix(name, "sqs:"); ok {
 		return SQSPrincipal(s.principal(key).ApiKey)
+	}
+	if id, groups, ok := strings.Cut(name, "@"); ok {
+		return s.subject(name, id, strings.Split(groups, ","))
 	}
 	if _, err := strconv.Atoi(name[1:]); err != nil {
 		return s.user(name)
@@ -319,4 +333,22 @@ func (s *scenario) describe(r *fsmpb.QueryResult) string {
 		out.WriteString("and more\n")
 	}
 	return out.String()
+}
+
+// subject returns the subject of ID@GROUP,GROUP with the rules that the first issuer had at its first use, as on a stream.
+func (s *scenario) subject(name, id string, groups []string) *fsmpb.Principal {
+	if s.subjects[name] == nil {
+		issuer := s.fsm.issuers.Load().Issuers[0]
+		subject := &fsmpb.Subject{Issuer: issuer.Id, Id: id, Name: id}
+		for _, rule := range issuer.Rules {
+			if slices.Contains(groups, rule.Claims[0].Value) {
+				subject.Rules = append(subject.Rules, rule.Id)
+			}
+		}
+		if s.subjects == nil {
+			s.subjects = map[string]*fsmpb.Subject{}
+		}
+		s.subjects[name] = subject
+	}
+	return &fsmpb.Principal{Subject: s.subjects[name]}
 }
