@@ -39,7 +39,7 @@ func (a *Authenticator) issuers(context.Context) ([]*fsmpb.Issuer, error) {
 // subjectClaims checks a token that names an issuer. This node may not have the newest issuers and rules, so it asks the leader
 // before it rejects a token for that reason.
 func (a *Authenticator) subjectClaims(ctx context.Context, url, text string) (c Claims, err error) {
-	own, unready := a.issuers(ctx)
+	own, _ := a.issuers(ctx) // without a state, the leader has them
 	a.remotes.keepOnly(own)
 	if c, err = a.firstAdmitting(ctx, own, url, text); !errors.Is(err, errNotConfigured) {
 		return c, err
@@ -47,8 +47,11 @@ func (a *Authenticator) subjectClaims(ctx context.Context, url, text string) (c 
 	short, cancel := context.WithTimeout(ctx, shortLookupTimeout)
 	defer cancel()
 	newest, leaderErr := a.askLeader(short, listIssuers())
-	if leaderErr != nil {
-		return c, cmp.Or(unready, err)
+	switch {
+	case fsm.HasCode(leaderErr, fsm.CodeUnauthenticated), fsm.HasCode(leaderErr, fsm.CodeUpgradeUnfinished): // an older leader has no issuers
+		return c, err
+	case leaderErr != nil: // a rejection would end a worker whose token may be valid
+		return c, leaderErr
 	}
 	return a.firstAdmitting(ctx, newest.GetIssuers().GetIssuers(), url, text)
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/coder/websocket"
 	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // testIssuer publishes one key, and signs tokens with it.
@@ -253,5 +256,14 @@ func (r *rig) tokensOfAnIssuer() {
 		if got := p.result(i + 1).Error.Status; got != step.status {
 			t.Errorf("with %s, a send has the error %d, want %d", step.issuer, got, step.status)
 		}
+	}
+}
+
+// A node that has just started may not know the rule yet, and a 401 would end a worker.
+func TestTokenWithoutKnownRuleNeedsTheLeader(t *testing.T) {
+	a, issuer, status := newIssuerAPI(t, "look *")
+	a.node.err = &fsm.Error{Code: cluster.CodeNoLeader}
+	if got := status(issuer.token(a.node.Now(), map[string]any{"groups": "new"})); got != 503 {
+		t.Errorf("without a leader, the token gets %d", got)
 	}
 }
