@@ -27,6 +27,10 @@ type Config struct {
 	Ordered bool
 	// APIKey is sent with every request. The client then ignores the other credentials.
 	APIKey string
+	// APIKeyFile is a file with an API key or a token, such as that of a Kubernetes service account.
+	// The client reads it for each request and each new stream, so it can change at any time. New
+	// fails if it cannot read the file, unless APIKey has the key to begin with.
+	APIKeyFile string
 	// Username and Password are used to log in. They can be empty if there are other credentials,
 	// or to call only Register.
 	Username, Password string
@@ -92,6 +96,12 @@ func New(c Config) (*Client, error) {
 			return nil, err
 		}
 		bases = append(bases, base)
+	}
+	if c.APIKeyFile != "" && c.APIKey == "" {
+		var err error
+		if c.APIKey, err = readKey(c.APIKeyFile); err != nil {
+			return nil, fmt.Errorf("APIKeyFile: %w", err)
+		}
 	}
 	timeout := c.Timeout
 	if timeout == 0 {

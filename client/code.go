@@ -27,6 +27,7 @@ const (
 	CodeUserChanged        = "user_changed" // by another request during the password check
 	CodeLastAdmin          = "last_admin"   // the last admin must stay an admin
 	CodeAPIKeyNotFound     = "api_key_not_found"
+	CodeIssuerNotFound     = "issuer_not_found"
 	CodeMemberNotFound     = "member_not_found"
 	CodeUnauthenticated    = "unauthenticated"     // no credentials, or they have expired
 	CodeInvalidCredentials = "invalid_credentials" // wrong user name or password

@@ -48,7 +48,8 @@
 // # Credentials
 //
 // A Client uses an API key, a user name and password, or the tokens of an earlier login. With a
-// password it logs in when necessary, and renews its tokens.
+// password it logs in when necessary, and renews its tokens. With Config.APIKeyFile, it follows a
+// key or token that changes, such as that of a Kubernetes service account.
 //
 // A Client is safe for concurrent use and keeps its connections open.
 package client

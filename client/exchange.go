@@ -89,10 +89,19 @@ func (c *Client) tryAsUser(ctx context.Context, r *call) error {
 	if e, ok := errors.AsType[*Error](err); !ok || e.Status != http.StatusUnauthorized || c.sessions.fixed {
 		return err
 	}
-	if token, err = c.Renew(ctx, token); err != nil {
+	if token, err = c.renewAfter(ctx, token, err); err != nil {
 		return err
 	}
 	return c.retry(ctx, r, body, bearer(token))
+}
+
+// renewAfter is Renew, but returns the error of the node if the file has no other credential.
+func (c *Client) renewAfter(ctx context.Context, stale string, rejection error) (string, error) {
+	token, err := c.Renew(ctx, stale)
+	if errors.Is(err, errSameKey) {
+		return "", rejection
+	}
+	return token, err
 }
 
 func bearer(token string) string { return "Bearer " + token }

@@ -51,7 +51,8 @@ func (s *memoryStore) Update(ctx context.Context, renew func(Tokens) (Tokens, er
 // session holds the credentials of a client.
 type session struct {
 	username, password string
-	fixed              bool // an API key, or a token that cannot be renewed
+	fixed              bool   // an API key, or a token that cannot be renewed
+	file               string // has the current API key or token; empty: none
 	store              TokenStore
 
 	mu     sync.Mutex
@@ -61,6 +62,8 @@ type session struct {
 func newSession(c *Config) *session {
 	s := &session{username: c.Username, password: c.Password, store: c.Tokens}
 	switch {
+	case c.APIKeyFile != "":
+		s.access, s.file = c.APIKey, c.APIKeyFile
 	case c.APIKey != "":
 		s.access, s.fixed = c.APIKey, true
 	case c.Username == "" && c.Tokens == nil:
@@ -90,18 +93,27 @@ func (s *session) keep(access string) {
 
 // Token returns the API key or an access token. It logs in if necessary.
 func (c *Client) Token(ctx context.Context) (string, error) {
+	if c.sessions.file != "" {
+		c.sessions.reload()
+	}
 	if token := c.sessions.token(); token != "" {
 		return token, nil
 	}
 	return c.Renew(ctx, "")
 }
 
-// Renew returns another access token than stale, which was rejected. It uses the refresh token, or
-// logs in. Concurrent callers share one renewal.
+// Renew returns another access token than stale, which was rejected. It reads APIKeyFile, uses the
+// refresh token, or logs in. Concurrent callers share one renewal.
 func (c *Client) Renew(ctx context.Context, stale string) (string, error) {
 	s := c.sessions
 	if s.fixed {
 		return "", errors.New("no credentials: set APIKey, Username and Password, or Token")
+	}
+	if s.file != "" {
+		if s.reload(); s.token() == stale {
+			return "", errSameKey
+		}
+		return s.token(), nil
 	}
 	var access string
 	err := s.store.Update(ctx, func(t Tokens) (Tokens, error) {
@@ -180,7 +192,7 @@ func (c *Client) Login(ctx context.Context) error {
 // nothing.
 func (c *Client) Logout(ctx context.Context) error {
 	s := c.sessions
-	if s.fixed {
+	if s.fixed || s.file != "" {
 		return errors.New("not logged in: an API key or access token has no login to end")
 	}
 	err := s.store.Update(ctx, func(t Tokens) (Tokens, error) {

@@ -180,7 +180,7 @@ func (s *streams) dialAsUser() (*link, error) {
 	if e, ok := errors.AsType[*Error](err); !ok || e.Status != http.StatusUnauthorized || s.c.sessions.fixed {
 		return l, err
 	}
-	if token, err = s.c.Renew(ctx, token); err != nil {
+	if token, err = s.c.renewAfter(ctx, token, err); err != nil {
 		return nil, err
 	}
 	return s.dialNodes(ctx, token)

@@ -23,11 +23,12 @@ type User struct {
 	APIKeys int64 `json:"api_keys"`
 }
 
-// Caller is the user or the API key whose credential a client has.
+// Caller is the user, the API key or the subject of a token whose credential a client has.
 type Caller struct {
 	Username string   `json:"username,omitempty"`   // empty for an API key
 	APIKey   string   `json:"api_key,omitempty"`    // name of the key; empty for a user
 	APIKeyID string   `json:"api_key_id,omitempty"` // empty for a user
+	Issuer   string   `json:"issuer,omitempty"`     // the trusted issuer of the token; Username is then ISSUER:NAME
 	Can      []string `json:"can"`                  // rights, such as "manage orders-*"
 	Admins   []string `json:"admins,omitempty"`     // whom to ask for more rights; empty for an API key
 }

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+// maxKeyFileBytes is far more than a node accepts in a header.
+const maxKeyFileBytes = 1 << 20
+
+// errSameKey means that a request needs no second attempt, because the file still has the rejected credential.
+var errSameKey = errors.New("the file of the API key or token has not changed since it was rejected")
+
+// reload reads the file again. The last key stays while the file is being replaced, and if it is a pipe, which can be read only once.
+func (s *session) reload() {
+	if info, err := os.Stat(s.file); err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	if key, err := readKey(s.file); err == nil {
+		s.keep(key)
+	}
+}
+
+// encoding removes what editors add to ASCII text in UTF-8 and UTF-16: byte-order marks and zero bytes.
+var encoding = strings.NewReplacer("\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
+
+// readKey returns the API key or token in a file. Errors never quote its content.
+func readKey(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxKeyFileBytes))
+	if err != nil {
+		return "", err
+	}
+	key := strings.TrimSpace(encoding.Replace(string(content)))
+	if key == "" || len(content) == maxKeyFileBytes || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", fmt.Errorf("%s must contain one line with an API key or token, and nothing else", path)
+	}
+	return key, nil
+}

@@ -1,0 +1,58 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// Issuer is a trusted issuer of tokens: a Kubernetes cluster or an OpenID Connect provider.
+type Issuer struct {
+	Name string `json:"name"`
+	IssuerSettings
+
+	// ClientSecretFingerprint identifies the client secret without revealing it. It is empty if there is none.
+	ClientSecretFingerprint string `json:"client_secret_fingerprint,omitempty"`
+}
+
+// IssuerSettings say which tokens a cluster accepts, and what they allow.
+type IssuerSettings struct {
+	URL        string       `json:"url"`      // the claim iss
+	Audience   string       `json:"audience"` // must be in the claim aud; for the console also the OAuth client ID
+	Rules      []IssuerRule `json:"rules"`
+	NameClaim  string       `json:"name_claim,omitempty"` // names the caller; empty: sub
+	Kubernetes bool         `json:"kubernetes,omitzero"`  // each node gets the keys from its own API server
+	CA         string       `json:"ca,omitempty"`         // certificate authorities of URL, in PEM format; empty: those of the nodes' system
+	Login      bool         `json:"login,omitzero"`       // the console offers it
+	Scopes     []string     `json:"scopes,omitempty"`     // that the console asks for, in addition to openid
+
+	// ClientSecret is the OAuth client secret of the console, and is never returned. nil keeps the stored one if URL and Audience
+	// stay the same. An empty one removes it.
+	ClientSecret *string `json:"client_secret,omitzero"`
+}
+
+// IssuerRule gives rights to the tokens that have all of its claims. The rights of all matching rules add up.
+type IssuerRule struct {
+	Claims map[string]string `json:"claims"` // patterns with at most one *, by the name of the claim
+	Can    []string          `json:"can"`    // rights, such as "receive orders-*"
+}
+
+// SetIssuer creates or replaces a trusted issuer (admins only).
+func (c *Client) SetIssuer(ctx context.Context, name string, s IssuerSettings) (issuer Issuer, err error) {
+	err = c.do(ctx, call{method: http.MethodPut, path: "/auth/issuers/" + url.PathEscape(name), in: s, out: &issuer, repeatable: true})
+	return issuer, err
+}
+
+// Issuers returns all trusted issuers, sorted by name (admins only).
+func (c *Client) Issuers(ctx context.Context) ([]Issuer, error) {
+	var list struct {
+		Issuers []Issuer `json:"issuers"`
+	}
+	err := c.do(ctx, call{method: http.MethodGet, path: "/auth/issuers", out: &list, repeatable: true})
+	return list.Issuers, err
+}
+
+// DeleteIssuer deletes a trusted issuer, whose tokens stop working at once (admins only).
+func (c *Client) DeleteIssuer(ctx context.Context, name string) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: "/auth/issuers/" + url.PathEscape(name)})
+}
