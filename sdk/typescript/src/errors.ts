@@ -86,6 +86,7 @@ export class JobFailedError extends FastQueueError {
 
 const advice: Record<string, string> = {
   unauthenticated: "Set FASTQUEUE_API_KEY or the option apiKey to a key from `fastqueue auth api-key create`.",
+  token_expired: "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE or the option apiKeyFile, and replace it in time.",
   queue_not_found: "Create it with queue.create() or `fastqueue queue create`.",
   queue_full: "Send again later, or raise max_length of the queue.",
   upgrade_unfinished: "Upgrade all nodes, and wait until the cluster has level 2.",
@@ -94,7 +95,8 @@ const advice: Record<string, string> = {
 
 export function describe({ status, code, detail, outcome }: Failure): string {
   const doubt = outcome === "unknown" && "The outcome is unknown: an attempt may have had an effect.";
-  return [status, `${code}:`, detail, advice[code], doubt].filter(Boolean).join(" ");
+  const isAboutIssuer = code === "unauthenticated" && detail.includes("issuer"); // an API key is not what is missing
+  return [status, `${code}:`, detail, !isAboutIssuer && advice[code], doubt].filter(Boolean).join(" ");
 }
 
 export function invalid(detail: string, code = "invalid"): InvalidError {

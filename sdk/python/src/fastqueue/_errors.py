@@ -91,6 +91,7 @@ _BY_CODE = {"queue_full": QueueFullError, "upgrade_unfinished": UpgradeError, "h
 _STATUS_OF_ENTRY = {"queue_full": 429, "forbidden": 403, "set_not_found": 404, "set_sealed": 409, "set_expired": 409, "limit_reached": 409}
 _ADVICE = {
     "unauthenticated": 'Set FASTQUEUE_API_KEY to a key from "fastqueue auth api-key create".',
+    "token_expired": "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE, and replace it in time.",
     "queue_not_found": 'Create it with queue.create() or "fastqueue queue create".',
     "certificate_required": "Set FASTQUEUE_CERT_FILE.",
 }
@@ -98,9 +99,11 @@ _ADVICE = {
 
 def from_fields(status: int, fields: Mapping[str, Any]) -> FastQueueError:
     """Returns the error for the fields of an error response."""
-    code = fields["code"]
+    code, detail = fields["code"], fields.get("detail", "")
+    is_about_issuer = code == "unauthenticated" and "issuer" in str(detail)  # an API key is not what is missing
+    advice = "" if is_about_issuer else _ADVICE.get(code, "")
     return (_BY_CODE.get(code) or _BY_STATUS.get(status, UnavailableError))(
-        f"{fields.get('detail', '')} {_ADVICE.get(code, '')}".strip(),
+        f"{detail} {advice}".strip(),
         code=code,
         status=status,
         outcome="unknown" if fields.get("outcome") == "unknown" else "not_applied",
