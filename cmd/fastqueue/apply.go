@@ -22,8 +22,8 @@ func newApplyCommand() *cobra.Command {
 	options := manifest.Options{Getenv: os.Getenv}
 	c := newAPICommand(&cobra.Command{
 		Use:   "apply",
-		Short: "Make queues, schedules, users and API keys match a YAML file",
-		Long: `Make queues, schedules, users and API keys match a YAML file.
+		Short: "Make queues, schedules, users, API keys and issuers match a YAML file",
+		Long: `Make queues, schedules, users, API keys and trusted issuers match a YAML file.
 
   queues:
     - name: emails
@@ -35,6 +35,7 @@ func newApplyCommand() *cobra.Command {
     - {username: ada, can: ["manage emails"], password_env: ADA_PASSWORD}
   api_keys:
     - {name: mailer, can: ["receive emails"], key_env: MAILER_KEY}
+  issuers: []   # "fastqueue auth issuer --help" has an example
 
 The fields are those of the API, and a missing setting means its default. A section that the file does not have stays as it is. The
 command checks everything before its first change. After a failure, run it again. It never resumes what an operator has paused.`,
@@ -135,11 +136,11 @@ func printChanges(c *cobra.Command, out *output, changes []manifest.Change, note
 func newExportCommand() *cobra.Command {
 	return newAPICommand(&cobra.Command{
 		Use:   "export",
-		Short: "Print queues, schedules, users and API keys as a file for apply",
-		Long: `Print queues, schedules, users and API keys as a file for "fastqueue apply".
+		Short: "Print queues, schedules, users, API keys and issuers as a file for apply",
+		Long: `Print queues, schedules, users, API keys and trusted issuers as a file for "fastqueue apply".
 
 The file has no messages, and no settings that have their default. It names variables in place of passwords and keys. Only admins get
-the users and API keys.`,
+the users, API keys and issuers.`,
 		Example: "  fastqueue export > queues.yaml",
 		Args:    cobra.NoArgs,
 	}, nil, func(c *cobra.Command, api *client.Client, _ []string) error {

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -48,7 +49,7 @@ func (c *connection) addFlags(f *pflag.FlagSet) {
 	addURLFlag(f, &c.urls, "address of a node; give several, and the command tries them in turn")
 	f.StringVar(&c.username, "username", "", "user to log in as, with --password-file or $"+passwordVariable)
 	f.StringVar(&c.passwordFile, "password-file", "", "file with the password of --username")
-	f.StringVar(&c.apiKeyFile, "api-key-file", "", "file with an API key (or $"+apiKeyVariable+"), instead of --username")
+	f.StringVar(&c.apiKeyFile, "api-key-file", "", "file with an API key (or $"+apiKeyVariable+") or a token, instead of --username; it can change at any time")
 	f.StringVar(&c.dataDir, "data-dir", defaultDataDir, "data directory of a node on this machine; its admin password is used if there are no other credentials")
 	c.trust.addFlags(f)
 }
@@ -99,7 +100,11 @@ func hasCredential(c *client.Config) bool {
 func (c *connection) credentials() (config client.Config, description string, err error) {
 	key, source, err := c.apiKey()
 	if key != "" || err != nil {
-		return client.Config{APIKey: key}, "API key of " + source, err
+		what := "API key of "
+		if tokenForm.MatchString(key) {
+			what = "token of "
+		}
+		return client.Config{APIKey: key, APIKeyFile: c.apiKeyFile}, what + source, err
 	}
 	password, source, err := c.password()
 	switch {
@@ -130,8 +135,11 @@ func (c *connection) credentials() (config client.Config, description string, er
 	return config, "", nil
 }
 
-// apiKey returns the API key that was given, if any, and where it comes from. A text that can't be
-// a key is never sent to a node.
+// tokenForm matches a JSON Web Token.
+var tokenForm = regexp.MustCompile(`^ey[\w-]+\.[\w-]+\.[\w-]*$`)
+
+// apiKey returns the API key or token that was given, if any, and where it comes from. A text that
+// can't be one is never sent to a node.
 func (c *connection) apiKey() (key, source string, err error) {
 	if c.apiKeyFile == "" {
 		source = "$" + apiKeyVariable
@@ -140,8 +148,8 @@ func (c *connection) apiKey() (key, source string, err error) {
 		source = "--api-key-file " + c.apiKeyFile
 		key = strings.TrimSpace(key)
 	}
-	if key != "" && !strings.HasPrefix(key, auth.APIKeyPrefix) {
-		return "", source, usage(fmt.Errorf("%s is not an API key, because those begin with %s: create one with `fastqueue auth api-key create`, or give a password with --username and --password-file", source, auth.APIKeyPrefix))
+	if key != "" && !strings.HasPrefix(key, auth.APIKeyPrefix) && !tokenForm.MatchString(key) {
+		return "", source, usage(fmt.Errorf("%s is not an API key, because those begin with %s, and not a token (JWT): create a key with `fastqueue auth api-key create`, or give a password with --username and --password-file", source, auth.APIKeyPrefix))
 	}
 	if err == nil {
 		key, err = asKey(source, key)

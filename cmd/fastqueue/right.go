@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -266,6 +267,8 @@ func missingRight(me *client.Caller, right string) string {
 		return "Only admins can do this, and API keys are never admins. Use the login of an admin"
 	case right == "" || right == "admin":
 		return fmt.Sprintf("Only admins can do this, and %s is not one. Ask %s", me.Username, admins)
+	case me.Issuer != "":
+		return fmt.Sprintf("%s lacks the right %q. %s %s to add it to a rule of the issuer %s", me.Username, right, ask, cmp.Or(admins, "an admin"), me.Issuer)
 	case isKey:
 		return fmt.Sprintf("The API key %s lacks the right %q. %s an admin to grant it:\n  fastqueue auth api-key update %s --can %s",
 			me.APIKey, right, ask, me.APIKeyID, strings.Join(wanted, " --can "))

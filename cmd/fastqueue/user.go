@@ -30,6 +30,7 @@ func newAuthCommand() *cobra.Command {
 		newChangePasswordCommand(),
 		newResetPasswordCommand(),
 		newAPIKeyCommand(),
+		newIssuerCommand(),
 	)
 	return c
 }

@@ -63,3 +63,4 @@ api_keys:
     expires_in_days: 90
     sqs: true
     key_env: API_KEY_WORKER_1
+issuers: []

@@ -83,6 +83,11 @@ func fieldsNode(fields []field, o object) *yaml.Node {
 		switch f.form {
 		case nested:
 			value = fieldsNode(f.fields, o.inner(f.name))
+		case nestedList:
+			value = &yaml.Node{Kind: yaml.SequenceNode}
+			for _, inner := range o.inners(f.name) {
+				value.Content = append(value.Content, fieldsNode(f.fields, inner))
+			}
 		case seconds:
 			value = node(inUnits(o.number(f.name)))
 		default:

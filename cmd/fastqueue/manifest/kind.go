@@ -15,12 +15,12 @@ import (
 // kinds are the sections of a file. Apply creates and changes them in this order, and deletes in the opposite one.
 var kinds []*kind
 
-var queues, schedules, users, apiKeys *kind
+var queues, schedules, users, apiKeys, issuers *kind
 
 // The functions of the kinds use these variables, so Go cannot initialize them where they are declared.
 func init() {
-	queues, schedules, users, apiKeys = queueKind(), scheduleKind(), userKind(), apiKeyKind()
-	kinds = []*kind{queues, schedules, users, apiKeys}
+	queues, schedules, users, apiKeys, issuers = queueKind(), scheduleKind(), userKind(), apiKeyKind(), issuerKind()
+	kinds = []*kind{queues, schedules, users, apiKeys, issuers}
 }
 
 // kind is a section of a file.
@@ -54,9 +54,11 @@ const (
 	size
 	toggle
 	rights     // a list of texts, whose order does not matter
+	words      // the same for texts that are no rights
 	labels     // texts by name
 	attributes // texts or nested values by name
 	nested     // has fields
+	nestedList // a list of nested values
 )
 
 // field is a name in an entry.
@@ -71,7 +73,7 @@ type field struct {
 	fields     []field // of nested values
 }
 
-// object is JSON of the API: strings, int64, bool, []string and objects by name.
+// object is JSON of the API: strings, int64, bool, []string, objects and []object by name.
 type object map[string]any
 
 func (o object) text(name string) string  { v, _ := o[name].(string); return v }
@@ -81,7 +83,8 @@ func (o object) list(name string) []string {
 	v, _ := o[name].([]string)
 	return append([]string{}, v...) // the API tells an empty list from none
 }
-func (o object) inner(name string) object { v, _ := o[name].(object); return v }
+func (o object) inner(name string) object    { v, _ := o[name].(object); return v }
+func (o object) inners(name string) []object { v, _ := o[name].([]object); return v }
 
 // only returns some fields.
 func (o object) only(names ...string) object {
@@ -126,9 +129,16 @@ func fromJSON(v any) any {
 	case float64:
 		return int64(v)
 	case []any:
-		list := []string{}
+		list, inners := []string{}, []object(nil)
 		for _, element := range v {
-			list = append(list, fmt.Sprint(element))
+			if o, ok := fromJSON(element).(object); ok {
+				inners = append(inners, o)
+			} else {
+				list = append(list, fmt.Sprint(element))
+			}
+		}
+		if inners != nil {
+			return inners
 		}
 		return list
 	case map[string]any:
@@ -154,13 +164,20 @@ func (f field) of(o object) any {
 // same reports whether a field means the same in two objects.
 func (f field) same(a, b object) bool {
 	switch f.form {
-	case rights:
+	case rights, words:
 		sorted := func(o object) []string { return slices.Compact(slices.Sorted(slices.Values(o.list(f.name)))) }
 		return slices.Equal(sorted(a), sorted(b))
 	case nested:
-		return !slices.ContainsFunc(f.fields, func(inner field) bool { return !inner.same(a.inner(f.name), b.inner(f.name)) })
+		return f.sameInner(a.inner(f.name), b.inner(f.name))
+	case nestedList:
+		return slices.EqualFunc(a.inners(f.name), b.inners(f.name), f.sameInner)
 	}
 	return reflect.DeepEqual(f.of(a), f.of(b))
+}
+
+// sameInner reports whether two nested values of the field mean the same.
+func (f field) sameInner(a, b object) bool {
+	return !slices.ContainsFunc(f.fields, func(inner field) bool { return !inner.same(a, b) })
 }
 
 // shown returns the value for a line of output.
@@ -181,13 +198,33 @@ func differences(fields []field, have, want object) (changes object, lines []str
 			continue
 		}
 		changes[f.name] = f.of(want)
-		if f.form == nested { // messages can be long or private
+		switch {
+		case f.form == nested || f.free: // messages and certificates can be long or private
 			lines = append(lines, f.name+" changes")
-		} else {
+		case f.form == nestedList:
+			lines = append(lines, f.listDifferences(have.inners(f.name), want.inners(f.name))...)
+		default:
 			lines = append(lines, fmt.Sprintf("%s: %s -> %s", f.name, f.shown(have), f.shown(want)))
 		}
 	}
 	return changes, lines
+}
+
+// listDifferences returns a line for each value that only one of two different lists has.
+func (f field) listDifferences(have, want []object) (lines []string) {
+	missing := func(action string, these, others []object) {
+		for _, o := range these {
+			if !slices.ContainsFunc(others, func(other object) bool { return f.sameInner(o, other) }) {
+				lines = append(lines, fmt.Sprintf("%s: %s %s", f.name, action, f.shown(object{f.name: o})))
+			}
+		}
+	}
+	missing("remove", have, want)
+	missing("add", want, have)
+	if lines == nil {
+		return []string{f.name + ": the order changes"}
+	}
+	return lines
 }
 
 // inUnits returns seconds in the largest unit that gives a whole number.

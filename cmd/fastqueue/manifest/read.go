@@ -48,9 +48,11 @@ func (e *entry) at(path string) position {
 // blame returns the line of the first field that a sentence of the API mentions.
 func (e *entry) blame(err error) position {
 	for word := range strings.FieldsSeq(err.Error()) {
-		word, _, _ = strings.Cut(strings.Trim(word, `.,:;"`), "[")
-		if at := e.at(word); at != e.start || e.lines[word] != 0 {
-			return at
+		word = strings.Trim(word, `.,:;"`)
+		for end := len(word); end > 0; end = strings.LastIndexByte(word[:end], '[') { // rules[1].can[0], rules[1].can, rules
+			if at := e.at(word[:end]); at != e.start || e.lines[word[:end]] != 0 {
+				return at
+			}
 		}
 	}
 	return e.start
@@ -191,11 +193,25 @@ func (r *reader) value(e *entry, n *yaml.Node, path string, f field) any {
 	case f.form == rights && n.Kind != yaml.SequenceNode:
 		r.fail(n, "%s must be a list, such as [\"send emails\"]", f.name)
 		return nil
-	case f.form == rights:
-		list := []string{}
+	case (f.form == words || f.form == nestedList) && n.Kind != yaml.SequenceNode:
+		r.fail(n, "%s must be a list whose entries begin with \"- \", or [] for none", f.name)
+		return nil
+	case f.form == rights || f.form == words:
+		list, inner := []string{}, field{name: "a right"}
+		if f.form == words {
+			inner.name = "an entry of " + f.name
+		}
 		for _, element := range n.Content {
-			right, _ := r.value(e, resolved(element), path, field{name: "a right"}).(string)
-			list = append(list, right)
+			word, _ := r.value(e, resolved(element), path, inner).(string)
+			list = append(list, word)
+		}
+		return list
+	case f.form == nestedList:
+		list := []object{}
+		for i, element := range n.Content {
+			inner := fmt.Sprintf("%s[%d]", path, i)
+			e.lines[inner] = element.Line
+			list = append(list, r.object(e, element, inner+".", f.name, f.fields))
 		}
 		return list
 	case n.Kind != yaml.ScalarNode:

@@ -44,6 +44,7 @@ func TestErrorsNameTheirLineAndNoSecret(t *testing.T) {
 		schedule = "schedules:\n  - name: s\n    queue: a\n"
 		user     = "users:\n  - username: ada\n    can: []\n"
 		key      = "api_keys:\n  - name: k\n    can: [backup]\n"
+		issuer   = "issuers:\n  - name: i\n    url: https://issuer.example\n    audience: a\n"
 		secret   = "Zm9vYmFyYmF6cXV4Zm9vYmFyYmF6cXV4Zm9vYmFyYmE"
 	)
 	bomb := "x-0: &a0 [x, x]\n"
@@ -85,6 +86,12 @@ func TestErrorsNameTheirLineAndNoSecret(t *testing.T) {
 		{key + "    key_env: fqk_" + secret, "f:4: key_env: the value looks like an API key"},
 		{key + "    expires_in_days: " + secret, "f:4: expires_in_days"},
 		{key + "    key_env: A\n    key_file: b", "f:5: key_file and key_env exclude each other"},
+		{issuer + "    rules: {claims: {sub: a}}", "f:5: rules must be a list"},
+		{issuer + "    rules:\n      - {claims: {sub: a}, can: [admin]}\n      - {claims: {sub: a**}, can: [admin]}", "f:7: rules[1].claims must"},
+		{issuer + "    rules:\n      - {claims: {sub: a}, can: [admin]}\n      - {claims: {sub: a}, can: [write a]}", "f:7: rules[1].can must"},
+		{issuer + "    rules:\n      - {claims: {sub: a}}", "f:6: can is missing"},
+		{issuer + "    rules: []\n    scopes: email", "f:6: scopes must be a list"},
+		{issuer + "    rules: []\n    client_secret: " + secret, `f:6: "client_secret" is not a field of issuers: keep secrets out`},
 		{"x-a: 1\nqueues: &a [*a]", "f:2: the aliases expand"},
 		{bomb, "f:20: the aliases expand"},
 		{strings.Repeat("[", 20_000), "f:1: this is not YAML"},

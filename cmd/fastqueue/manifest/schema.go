@@ -48,6 +48,10 @@ func (f field) schema(helps map[string]string) object {
 		return object{"type": "boolean"}
 	case rights:
 		return object{"type": "array", "items": object{"type": "string", "pattern": `^(admin|backup|(look|send|receive|manage) [A-Za-z0-9._-]*\*?)$`}}
+	case words:
+		return object{"type": "array", "items": object{"type": "string"}}
+	case nestedList:
+		return object{"type": "array", "items": objectSchema(f.fields, helps)}
 	case labels:
 		return object{"type": "object", "additionalProperties": scalar}
 	case attributes:

@@ -9,7 +9,8 @@ import (
 	"github.com/fastqueue/fastqueue/httpd"
 )
 
-// The caller is an admin and stays one, so a cluster never loses its last admin. The state machine checks that, too.
+// A cluster never loses the last user who is an admin: the caller stays one, and for a caller with the token of an issuer, the file must
+// have one. The state machine checks that, too.
 
 func userKind() *kind {
 	return &kind{
@@ -39,12 +40,27 @@ func planUser(p *planner, e *entry) {
 		planNewUser(p, e)
 		return
 	}
-	if e.name == p.caller.Username && !slices.Contains(e.list("can"), "admin") {
+	if e.name == p.caller.Username && !isAdmin(e.object) {
 		p.problems.add(e.at("can"), "%s is the caller and must keep the right admin: apply the file as another admin", e.name)
 	}
-	if _, lines := differences(users.fields, have, e.object); len(lines) > 0 {
-		p.add("update", e.name, lines, 0, func(ctx context.Context) error { return p.api.SetRights(ctx, e.name, e.list("can")) })
+	if p.caller.Issuer != "" && isAdmin(have) && !p.hasAdmin() {
+		p.problems.add(e.at("can"), "%s must keep the right admin, because the file has no other user with it", e.name)
 	}
+	if _, lines := differences(users.fields, have, e.object); len(lines) > 0 {
+		wave := 0
+		if p.caller.Issuer != "" && isAdmin(have) { // after the new admins
+			wave = 1
+		}
+		p.add("update", e.name, lines, wave, func(ctx context.Context) error { return p.api.SetRights(ctx, e.name, e.list("can")) })
+	}
+}
+
+// isAdmin reports whether a user or a rule has the right admin.
+func isAdmin(o object) bool { return slices.Contains(o.list("can"), "admin") }
+
+// hasAdmin reports whether a user of the file is an admin.
+func (p *planner) hasAdmin() bool {
+	return slices.ContainsFunc(p.sections[users], func(e *entry) bool { return isAdmin(e.object) })
 }
 
 func planNewUser(p *planner, e *entry) {
@@ -63,6 +79,10 @@ func pruneUser(p *planner, u object) {
 	name := u.text("username")
 	if name == p.caller.Username {
 		p.note(name, "is not in the file, but stays, because it is the caller")
+		return
+	}
+	if p.caller.Issuer != "" && isAdmin(u) && !p.hasAdmin() {
+		p.note(name, "is not in the file, but stays, because the file has no user who is an admin")
 		return
 	}
 	p.remove(name, client.CodeUserNotFound, nil, func(ctx context.Context) error { return p.api.RemoveUser(ctx, name) })

@@ -1,0 +1,79 @@
+package systemtest
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// startIssuer starts an issuer on loopback. It returns a token of ada, who is in the group ops.
+func startIssuer(t *testing.T) (url, token string) {
+	public, private, err := ed25519.GenerateKey(nil)
+	must(t, err)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // both documents in one
+		fmt.Fprintf(w, `{"issuer": "http://%s", "jwks_uri": "http://%[1]s/keys", "keys": [{"kty": "OKP", "crv": "Ed25519", "x": %q}]}`,
+			r.Host, base64.RawURLEncoding.EncodeToString(public))
+	}))
+	t.Cleanup(server.Close)
+	token, err = jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
+		"iss": server.URL, "aud": "queue", "sub": "ada", "groups": []string{"ops"}, "exp": time.Now().Add(time.Hour).Unix(),
+	}).SignedString(private)
+	must(t, err)
+	return server.URL, token
+}
+
+func TestApplyIssuers(t *testing.T) {
+	t.Parallel()
+	a := newApplier(t)
+	url, token := startIssuer(t)
+	file := `issuers:
+  - name: company
+    url: "` + url + `"
+    audience: queue
+    name_claim: email
+    login: true
+    scopes: [email, groups]
+    rules:
+      - claims:
+          groups: ops
+        can: [admin]
+      - claims:
+          groups: "dev*"
+          level: "1"
+        can: ["look *", "send a"]
+    client_secret_env: CLIENT_SECRET_COMPANY
+`
+	changed := func(old, text string) string { return strings.Replace(file, old, text, 1) }
+	a.rejects(file, exitUsage, "the variable CLIENT_SECRET_COMPANY is not set")
+	a.with("CLIENT_SECRET_COMPANY=hunter2").apply(file, "", "create issuer company")
+	if got := a.ok("export"); !strings.HasSuffix(got, file) {
+		t.Errorf("export writes\n%s", got)
+	}
+	a.with("CLIENT_SECRET_COMPANY=hunter2\r\n").apply(file, "", "", "Nothing to change")
+	a.with("CLIENT_SECRET_COMPANY=hunter22").apply(file, "", "update issuer company\n  the client secret changes")
+	a.rejects(changed("audience: queue", "audience: other"), exitUsage, "needs its client secret")
+
+	ada := a.with("FASTQUEUE_API_KEY_FILE=" + a.file("token", token+"\n"))
+	ada.apply(changed(`"send a"`, "admin"), "", `update issuer company
+  rules: remove {"can":["look *", "send a"],"claims":{"groups":"dev*", "level":"1"}}
+  rules: add {"can":["look *", "admin"],"claims":{"groups":"dev*", "level":"1"}}`)
+	ada.rejects(changed("groups: ops", "groups: other"), exitUsage, "company:ada is the caller and must keep the right admin")
+	ada.apply("{issuers: [], users: []}", "--prune", "", "stays, because it admits the caller", "The user admin is not in the file, but stays")
+	if got := ada.ok("auth", "issuer", "show", "company"); !strings.Contains(got, `if groups is "ops": admin`) || !strings.Contains(got, "Client secret") {
+		t.Errorf("show prints\n%s", got)
+	}
+	a.refused(exitNotFound, "company", "auth", "issuer", "show", "compny")
+	a.apply("issuers: [{name: next, url: '"+url+"', audience: next, rules: []}]", "--prune", "create issuer next\ndelete issuer company")
+	ada.refused(exitDenied, "401", "queue", "list")
+	a.ok("auth", "issuer", "delete", "next")
+	if got := a.ok("auth", "issuer", "list", "-o", "json"); !strings.Contains(got, "[]") {
+		t.Errorf("list prints\n%s", got)
+	}
+}
