@@ -104,13 +104,13 @@ metrics:
     enabled: false
     labels: {grafana_dashboard: "1"}
 
-# The file for "fastqueue apply", with its sections such as queues, schedules, users and api_keys. A Job applies it as the
-# admin after each install and upgrade.
+# The file for "fastqueue apply", with its sections such as queues, schedules, users, api_keys and issuers. A Job applies it
+# as the admin after each install and upgrade.
 config: {}
 apply:
   # Deletes what config does not have.
   prune: false
-  # A Secret with the variables that config names, such as the secrets of API keys.
+  # A Secret with the variables that config names, such as API keys and client secrets.
   existingSecret: ""
   # An address that the certificate is valid for. Default: https://NAME:9080.
   url: ""
@@ -125,6 +125,8 @@ extraArgs: []
 extraEnv: []
 
 serviceAccountName: ""
+# The nodes need their token for an issuer with "kubernetes: true". They get it without this value if config has that issuer.
+mountServiceAccountToken: false
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}

@@ -1,6 +1,11 @@
 {{- $name := include "fastqueue.name" . }}
 {{- $selector := printf "{%s}" (include "fastqueue.selector" .) }}
 {{- $backups := .Values.backups }}
+{{- /* The nodes read the keys of an issuer with "kubernetes: true" from the API server, which allows that to each service account. */}}
+{{- $needsToken := .Values.mountServiceAccountToken }}
+{{- range .Values.config.issuers }}
+{{- $needsToken = or $needsToken (has (lower (toString .kubernetes)) (list "true" "t" "yes" "y" "on" "1")) }}
+{{- end }}
 {{- $peers := list }}
 {{- range until (int .Values.replicas) }}
 {{- $peers = append $peers (printf "%s-%d.%s-peers:9081" $name . $name) }}
@@ -79,7 +84,7 @@ spec:
           {{- end }}
           labelSelector:
             matchLabels: {{ $selector }}
-      automountServiceAccountToken: false
+      automountServiceAccountToken: {{ $needsToken }}
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
