@@ -53,7 +53,7 @@ func newRootCommand() *cobra.Command {
 	root.PersistentFlags().String(configFlag, "", "configuration file (default: $"+configVariable+", or fastqueue/config.yaml in your configuration directory)")
 	addGroup(root, "Commands for nodes:", newServeCommand(), newJoinCommand(), newDevCommand(), newClusterCommand(), newBackupCommand(), newRestoreCommand())
 	addGroup(root, "Commands for messages:", newSendCommand(), newWaitCommand(), newReceiveCommand(), newPeekCommand(), newReturnCommand(), newDeleteCommand(), newTaskCommand(),
-		newQueueCommand(), newScheduleCommand(), newSetCommand(), newApplyCommand(), newExportCommand())
+		newQueueCommand(), newScheduleCommand(), newSetCommand(), newApplyCommand(), newExportCommand(), newRelayCommand())
 	root.AddCommand(newAuthCommand(), newAuditCommand(), newBenchCommand(), newConfigCommand(), newVersionCommand())
 	root.AddCommand(newHelpTopics()...)
 	addDeprecated(root)

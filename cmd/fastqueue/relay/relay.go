@@ -1,0 +1,256 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+const (
+	pollInterval = 100 * time.Millisecond // while no row can be sent
+	retryDelay   = time.Second            // after an error of a queue or the database
+
+	sendTimeout        = 30 * time.Second // for all requests of a batch
+	transactionTimeout = time.Minute
+	// After a stop, the current batch has this long for its requests, and twice as long until its commit.
+	stopTimeout = 4 * time.Second
+
+	// A batch locks at least minRows, and at most growth times as many as the last one has finished. So a full queue or
+	// large rows cause few locks, each of which is a write.
+	minRows = 16
+	growth  = 8
+)
+
+// ErrRowsLeft is the error of a run with Once after which the table is not empty.
+var ErrRowsLeft = errors.New("rows are left in the table")
+
+// Options configure a relay.
+type Options struct {
+	Database *Database
+	Table    Table
+	Cluster  Cluster
+	Log      hclog.Logger
+	Once     bool // return when no more rows can be sent, and do not wait for the database or the cluster
+}
+
+// Relay sends the rows of a table.
+type Relay struct {
+	Options
+	report *report
+
+	conn    *pgx.Conn // nil: not connected
+	started bool      // the table has passed its check once
+	queues  map[string]*queue
+	problem error // the first temporary error of the last round
+}
+
+// queue is what the relay remembers of a queue while the table has rows for it.
+type queue struct {
+	name      string
+	limit     int       // rows to lock
+	notBefore time.Time // of the next batch
+	doubt     time.Time // of the first send that may have stored rows which are still in the table
+}
+
+// New returns a relay. It does not connect.
+func New(o Options) *Relay { return &Relay{Options: o, report: newReport(o.Log)} }
+
+// Run sends rows until ctx ends, and then finishes the current batch. It returns an error if the credentials of the database
+// or the table are wrong at the start. It logs all other errors, and tries again.
+func (r *Relay) Run(ctx context.Context) error {
+	defer r.disconnect()
+	for ctx.Err() == nil {
+		progress, err := r.round(ctx)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && (r.Once || !r.started && isSetupError(err)):
+			return fmt.Errorf("PostgreSQL: %w", withAdvice(err))
+		case err != nil:
+			r.report.databaseFailed(withAdvice(err))
+			r.disconnect()
+			pause(ctx, retryDelay)
+		case progress:
+		case r.Once:
+			return r.finish(ctx)
+		default:
+			pause(ctx, pollInterval)
+		}
+	}
+	r.Log.Info("stopped")
+	return nil
+}
+
+// finish returns the result of a run with Once.
+func (r *Relay) finish(ctx context.Context) error {
+	if err := r.look(ctx, true); err != nil {
+		return fmt.Errorf("PostgreSQL: %w", err)
+	}
+	r.report.logStatus()
+	if rejected := r.report.rejectedRows.Load(); r.problem == nil && (rejected > 0 || len(r.queues) > 0) {
+		return fmt.Errorf("%w: %d are rejected (see their column error), and %d queues have waiting rows", ErrRowsLeft, rejected, len(r.queues))
+	}
+	return r.problem
+}
+
+// round sends one batch for each queue, and reports whether a row got a result. An error is one of the database.
+func (r *Relay) round(ctx context.Context) (progress bool, err error) {
+	if err := r.connect(ctx); err != nil {
+		return false, err
+	}
+	if err := r.look(ctx, r.report.isCountDue()); err != nil {
+		return false, err
+	}
+	r.problem = nil
+	r.report.logStatusIfDue()
+	for _, q := range r.queues { // in random order, so a queue whose rows break the connection cannot starve the others
+		if ctx.Err() != nil || !r.Once && time.Now().Before(q.notBefore) {
+			continue
+		}
+		began := time.Now()
+		finished, err := r.visit(ctx, q)
+		if r.conn.IsClosed() || stateOf(err) == stateReadOnly {
+			return progress, cmp.Or(err, errors.New("the connection is closed"))
+		}
+		progress = progress || finished > 0
+		q.limit = min(max(minRows, growth*finished), client.MaxBatch)
+		switch {
+		case err != nil && ctx.Err() == nil:
+			r.problem = cmp.Or(r.problem, fmt.Errorf("rows for the queue %s are still waiting: %w", q.name, withAdvice(err)))
+			r.report.queueFailed(q.name, withAdvice(err))
+			q.notBefore = time.Now().Add(retryDelay)
+			if finished > 0 { // a full queue whose workers are running
+				q.notBefore = time.Now().Add(pollInterval)
+			}
+		case finished == 0: // it is expensive to read past many rows that are held up
+			q.notBefore = time.Now().Add(min(10*time.Since(began), 10*retryDelay))
+		}
+		r.report.logStatusIfDue()
+	}
+	return progress, nil
+}
+
+func (r *Relay) connect(ctx context.Context) (err error) {
+	if r.conn != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
+	defer cancel()
+	if r.conn, err = r.Database.connect(ctx); err != nil {
+		return err
+	}
+	if err := r.Table.transact(ctx, r.conn, func(t transaction) error { return t.check(ctx) }); err != nil {
+		return err
+	}
+	r.started = true
+	r.report.connected(r.conn.PgConn().Conn().RemoteAddr().String(), r.Table.quoted)
+	return nil
+}
+
+func (r *Relay) disconnect() {
+	if r.conn != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = r.conn.Close(ctx) // the socket is closed in any case
+		r.conn = nil
+	}
+}
+
+// look finds the queues that have rows, and counts the rejected rows if asked.
+func (r *Relay) look(ctx context.Context, count bool) error {
+	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
+	defer cancel()
+	return r.Table.transact(ctx, r.conn, func(t transaction) error {
+		heads, err := t.heads(ctx)
+		if err != nil {
+			return err
+		}
+		queues := make(map[string]*queue, len(heads))
+		for _, h := range heads {
+			queues[h.queue] = cmp.Or(r.queues[h.queue], &queue{name: h.queue, limit: growth * minRows})
+		}
+		r.queues = queues
+		r.report.waiting(heads)
+		if !count {
+			return nil
+		}
+		rejected, err := t.countRejected(ctx)
+		if err == nil {
+			r.report.counted(rejected)
+		}
+		return err
+	})
+}
+
+// visit sends one batch, and returns the number of rows that were deleted or rejected. It can return both rows and an error.
+func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) {
+	reading, cancel := context.WithTimeout(stop, sendTimeout)
+	defer cancel()
+	b, err := newBatch(reading, r.Cluster, q.name) // before the transaction, so that nothing is locked while the cluster is down
+	if err != nil {
+		return 0, err
+	}
+	window := time.Duration(b.queue.DeduplicationWindow) * time.Second
+	r.report.window(q.name, window)
+	ctx, cancel := outlasting(stop, 2*stopTimeout, transactionTimeout)
+	defer cancel()
+	var rows []*row
+	var temporary error
+	doubt := q.doubt
+	err = r.Table.transact(ctx, r.conn, func(t transaction) (err error) {
+		if b.isExclusive() {
+			if locked, err := t.lockQueue(ctx, q.name); !locked {
+				return err
+			}
+		}
+		if rows, err = t.lock(ctx, q.name, b.inOrder(), q.limit); err != nil || len(rows) == 0 {
+			return err
+		}
+		sending, cancel := outlasting(stop, stopTimeout, sendTimeout)
+		defer cancel()
+		q.doubt = cmp.Or(q.doubt, time.Now())
+		temporary = b.send(sending, rows)
+		return t.settle(ctx, rows)
+	})
+	if err != nil || len(rows) == 0 {
+		return 0, err
+	}
+	finished = r.report.settled(q.name, rows)
+	switch {
+	case client.OutcomeOf(temporary) == client.Unknown:
+	case finished == 0: // this batch has stored nothing
+		q.doubt = doubt
+	default:
+		if late := time.Since(doubt); !doubt.IsZero() && window > 0 && late > window {
+			r.Log.Warn("rows were sent again after the deduplication window, so some may have become two jobs", "queue", q.name, "after", late.Round(time.Second))
+		}
+		q.doubt = time.Time{}
+	}
+	return finished, temporary
+}
+
+// outlasting returns a context that ends after limit, or some time after stop.
+func outlasting(stop context.Context, after, limit time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(stop), limit)
+	release := context.AfterFunc(stop, func() {
+		pause(ctx, after)
+		cancel()
+	})
+	return ctx, func() {
+		release()
+		cancel()
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,81 @@
+package relay
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// maxRejectionBytes limits the error in a row, which can quote the names of its attributes.
+const maxRejectionBytes = 1000
+
+// row is a locked row of the table.
+type row struct {
+	id           string
+	size         int64 // of body and attributes, which are left out above maxRowBytes
+	body         string
+	attributes   []byte // JSON, or nil
+	group        string
+	priority     int
+	delaySeconds *int32 // nil: the delay of the queue
+
+	message   client.Message
+	confirmed bool
+	rejection string
+}
+
+func (r *row) reject(reason string) {
+	r.rejection = strings.ToValidUTF8(reason[:min(len(reason), maxRejectionBytes)], "?")
+}
+
+// parse sets the message. It checks only what cannot be put into a request, and the nodes check the rest.
+func (r *row) parse() (err error) {
+	switch {
+	case r.size > maxRowBytes:
+		return fmt.Errorf("%s: body and attributes have %d bytes, and the limit is %d", fsm.CodeMessageTooLong, r.size, fsm.MaxMessageBytes)
+	case !utf8.ValidString(r.body) || !utf8.ValidString(r.group):
+		return errors.New("invalid: body and message_group must be UTF-8")
+	case r.delaySeconds != nil && *r.delaySeconds < 0:
+		return fmt.Errorf("invalid: delay_seconds must be 0 or more; this is %d", *r.delaySeconds)
+	}
+	r.message = client.Message{Body: r.body, Key: r.id, Group: r.group, Priority: r.priority}
+	if r.delaySeconds != nil {
+		if r.message.Delay = time.Duration(*r.delaySeconds) * time.Second; r.message.Delay == 0 {
+			r.message.Delay = -1 // not the delay of the queue
+		}
+	}
+	if r.attributes != nil {
+		r.message.Attributes, err = parseAttributes(r.attributes)
+	}
+	return err
+}
+
+func parseAttributes(text []byte) (map[string]client.Attribute, error) {
+	var values map[string]jsontext.Value
+	if json.Unmarshal(text, &values) != nil {
+		return nil, errors.New(`invalid: attributes must be a JSON object, such as {"source": "shop"}`)
+	}
+	attributes := make(map[string]client.Attribute, len(values))
+	for name, value := range values {
+		var a client.Attribute
+		// The client would send any other object as an empty string.
+		if a.UnmarshalJSON(value) != nil || value.Kind() != '"' && (a.DataType == "" || a.StringValue == "" && a.BinaryValue == nil) {
+			return nil, fmt.Errorf("invalid: the attribute %+q must be a string, or an object with a DataType and a StringValue or BinaryValue", name)
+		}
+		attributes[name] = a
+	}
+	return attributes, nil
+}
+
+// mayFailAlone reports whether a FIFO queue may reject the row and store the later ones of its batch.
+func (r *row) mayFailAlone(q *client.QueueDetails) bool {
+	return r.group == "" || r.priority != 0 || r.delaySeconds != nil || int64(len(r.body)+len(r.attributes)) > q.MaxMessageBytes
+}
