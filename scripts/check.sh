@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
-slow_steps=(release django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
+slow_steps=(relay release django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -49,6 +49,18 @@ need_kubernetes() {
   command -v micromamba >/dev/null || { echo "install helm, etcd and the programs of Kubernetes, or micromamba, which then installs them" >&2; return 1; }
   micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge kubernetes-helm=4 kubernetes-server=1.34 kubernetes-client=1.34 etcd
   export PATH=$prefix/bin:$PATH
+}
+
+# The tests start their own PostgreSQL. Without this setting, Debian's package would create a database and start a server.
+need_postgresql() {
+  local sudo=() setting=/etc/postgresql-common/createcluster.d/fastqueue-check.conf
+  ! command -v initdb >/dev/null && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || return 0
+  ((EUID == 0)) || sudo=(sudo)
+  need pg_createcluster:postgresql-common
+  "${sudo[@]}" mkdir -p "${setting%/*}"
+  echo 'create_main_cluster = false' | "${sudo[@]}" tee "$setting" >/dev/null
+  need initdb:postgresql
+  "${sudo[@]}" rm "$setting"
 }
 
 need_python() {
@@ -246,14 +258,21 @@ step_system_slow() {
   command -v google-chrome >/dev/null || need chromium
   need_seaweedfs
   need_libraries
-  system_tests . '^TestSystem(Quick|Kubernetes|Journeys$|Release$)'
+  system_tests . '^TestSystem(Quick|Kubernetes|Relay|Journeys$|Release$)'
 }
 
 # Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
 step_kubernetes() {
   need openssl
   need_kubernetes
+  need_libraries
   system_tests '^TestSystemKubernetes' '^$'
+}
+
+# Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
+step_relay() {
+  need_postgresql
+  system_tests '^TestSystemRelay' '^$'
 }
 
 # The browser runs alone, because it would take the CPUs from the clusters of other tests.

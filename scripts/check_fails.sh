@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -41,6 +41,7 @@ declare -A expected=(
   [system:client]='MaxFollowUps: value changed'
   [system:flag]='flag --metrics-open of fastqueue serve'
   [kubernetes]='kubernetes\.yaml is out of date'
+  [relay]='the row has become 2 jobs'
   [fuzz]='FAIL: FuzzMistake'
   [seeded_bugs]='ack-before-commit.*NOT FOUND'
 )
@@ -131,6 +132,10 @@ mistake_system:flag() {
 mistake_kubernetes() {
   sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*_test.go
   sed -i 's/size: 20Gi/size: 30Gi/' deploy/helm/fastqueue/values.yaml
+}
+mistake_relay() {
+  sed -i '/^func TestSystemRelayKilledBeforeDelete(/!s/^func TestSystemRelay/func TestSystemLeftOut/' systemtest/*_test.go
+  sed -i 's/ Key: r.id,//' cmd/fastqueue/relay/row.go
 }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
