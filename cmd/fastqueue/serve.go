@@ -57,7 +57,12 @@ func serve(ctx context.Context, o nodeOptions) error {
 func (d *daemon) start(ctx context.Context) error {
 	switch {
 	case d.member:
-		return d.node.Start()
+		err := d.node.Start()
+		if err == nil && len(d.options.peers) > 1 && len(d.node.Cluster().Members) == 1 {
+			d.log.Warn("this node is the only member of its cluster, and --peers does not make it join another one; " +
+				"to join, stop it and empty its data directory, which deletes its messages")
+		}
+		return err
 	case len(d.options.peers) > 0:
 		return d.joinOrFound(ctx)
 	}
