@@ -22,7 +22,7 @@ import (
 // The key set of go-oidc asks the issuer for each token with an unknown key, and keeps withdrawn keys until then. So a node has its own.
 const (
 	fetchPause = 5 * time.Second // between two fetches, so that forged tokens cannot flood the issuer
-	keysLife   = 5 * time.Minute // after which the next token starts a fetch in the background
+	keysLife   = 5 * time.Minute // after which the next token starts a fetch in the background. After twice as long, it waits for it
 	maxKeys    = 100
 )
 
@@ -96,7 +96,9 @@ func (all *remotes) keepOnly(issuers []*fsmpb.Issuer) {
 func (r *remote) get(ctx context.Context, enough func(fetched) bool) (fetched, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now, lacking := r.all.now(), !enough(r.known)
+	now := r.all.now()
+	isDown := r.err != nil && now.Sub(r.began) < keysLife
+	lacking := !enough(r.known) || now.Sub(r.known.at) > 2*keysLife && !isDown // a key may have been withdrawn since
 	if (lacking || now.Sub(r.known.at) > keysLife) && r.fetching == nil && now.Sub(r.began).Abs() >= fetchPause {
 		r.began, r.fetching = now, make(chan struct{})
 		go r.refresh()

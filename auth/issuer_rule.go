@@ -7,6 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -30,6 +32,19 @@ func subjectOf(issuer *fsmpb.Issuer, claims map[string]any) (*fsmpb.Subject, err
 		return nil, rejectToken(errNotConfigured, "No rule of the trusted issuer "+issuer.Name+" matches the claims of "+subject.Name+". Ask an admin for one.")
 	}
 	return subject, nil
+}
+
+// TokenMatches reports whether the claims of a token match the patterns of a rule. It does not check the token, so it only predicts
+// what a node would decide.
+func TokenMatches(token string, patterns map[string]string) bool {
+	claims := jwt.MapClaims{}
+	_, _, _ = jwt.NewParser().ParseUnverified(token, claims) // a damaged token has no claims
+	for name, pattern := range patterns {
+		if !matchesClaim(claimOf(claims, name), pattern) {
+			return false
+		}
+	}
+	return true
 }
 
 func isSubjectText(text string) bool {

@@ -178,6 +178,12 @@ func TestKeysOfAnIssuerRotate(t *testing.T) {
 	if n := issuer.fetched(); n != 2 {
 		t.Errorf("the issuer got %d requests for its keys, want 2", n)
 	}
+	leaked := issuer.token(a.node.Now(), nil)
+	issuer.rotate()
+	a.node.advance(30 * time.Minute)
+	if got := status(leaked); got != 401 {
+		t.Errorf("the first token after a long pause has a withdrawn key, and gets %d", got)
+	}
 }
 
 func TestKnownKeysOutliveTheirIssuer(t *testing.T) {
