@@ -41,7 +41,7 @@ func (s *Server) identifyBrowser(r *request) {
 // serveConsole renders a page or carries out its form.
 func (s *Server) serveConsole(ctx context.Context, r *request) (any, error) {
 	in := &console.Request{
-		HTTP: r.http, Body: r.body, Address: addressOf(r.http), Node: s.node, API: s.Handler(), Explain: statusAndText,
+		HTTP: r.http, Body: r.body, Address: addressOf(r.http), Node: s.node, API: s.Handler(), Explain: statusAndText, Issuers: s.auth,
 		Login: func(name, password string) (string, error) {
 			user, err := s.verify(ctx, r, name, password)
 			if err != nil {

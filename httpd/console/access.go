@@ -27,8 +27,8 @@ var auditWords = map[string]string{
 	"create_schedule": "created a schedule", "update_schedule": "changed a schedule", "delete_schedule": "deleted a schedule", "run_schedule": "ran a schedule",
 	"create_user": "created a user", "delete_user": "deleted a user", "set_rights": "changed rights", "reset_password": "reset a password",
 	"create_api_key": "created a key", "update_api_key": "changed a key", "delete_api_key": "revoked a key",
-	"revoke_sqs_credential": "switched SQS off for a key",
-	"create_cluster":        "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
+	"revoke_sqs_credential": "switched SQS off for a key", "put_issuer": "saved a trusted issuer", "delete_issuer": "deleted a trusted issuer",
+	"create_cluster": "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
 	"remove_member": "asked to remove a node", "transfer_leadership": "asked for another leader", "raise_level": "enabled the features of a new level",
 	"create_join_token": "created a join token", "revoke_join_token": "revoked a join token", "rotate_keys": "rotated the keys", "backup": "made a backup",
 }
@@ -72,6 +72,10 @@ func access(p *page) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	issuers, err := p.trustedIssuers()
+	if err != nil {
+		return nil, err
+	}
 	verb, queue := cmp.Or(p.Query.Get("right"), "manage"), cmp.Or(p.Query.Get("on"), fsm.AnyQueue)
 	var ableUsers, ableKeys, expiring []string
 	for _, u := range users {
@@ -99,7 +103,7 @@ func access(p *page) (any, error) {
 	}
 	return map[string]any{
 		"Users": paged(p, "users", users), "Keys": paged(p, "keys", keys), "Trail": trail, "Expiring": expiring,
-		"Verb": verb, "On": queue, "AbleUsers": ableUsers, "AbleKeys": ableKeys,
+		"Verb": verb, "On": queue, "AbleUsers": ableUsers, "AbleKeys": ableKeys, "Issuers": issuers, "AbleIssuers": ableIssuers(issuers, verb, queue),
 	}, err
 }
 

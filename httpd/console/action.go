@@ -48,6 +48,7 @@ var actionKinds = map[string]actionKind{
 	"user-rights":     {"admin", setUserRights},
 	"reset-password":  {"admin", resetPassword},
 	"delete-user":     {"admin", deleteUser},
+	"delete-issuer":   {"admin", deleteIssuer},
 	"add-node":        {"admin", addNode},
 	"transfer":        {"admin", transferLeadership},
 	"remove-node":     {"admin", removeNode},
@@ -210,12 +211,13 @@ func (p *page) takeToast() {
 	}
 }
 
-// logout ends the login on all nodes. Without a leader, only this browser forgets it.
+// logout ends the login on all nodes. Without a leader, only this browser forgets it. The cluster has no record of a login through an
+// issuer, so it cannot revoke one.
 func (p *page) logout() (next string) {
 	ctx, cancel := context.WithTimeout(p.ctx, 2*leaderWait)
 	defer cancel()
 	p.setCookie(CookieName(p.Cluster.ClusterID), "", -time.Second)
-	if p.Caller.Logout(ctx) != nil {
+	if p.User.GetIssuer() == "" && p.Caller.Logout(ctx) != nil {
 		return link("/login", "logout", "local")
 	}
 	return link("/login")

@@ -81,34 +81,36 @@ func hostilePages(b *browser) {
 	_, err = b.api.CreateAPIKey(b.Context(), evil, []string{"send " + queue}, 1)
 	b.must(err)
 	axe, of := b.axe(), "?name="+queue+"&id="+id+"&copy="+id
-	examine := func(page string) {
-		b.eval("live = false")
-		_, err := chromedp.Run(b.tab, chromedp.Evaluate[bool](axe+"\n;true"))
-		b.must(err)
-		for _, theme := range []string{"light", "dark"} {
-			b.eval("root.dataset.theme = '" + theme + "'")
-			if found := b.eval("(await axe.run({preload: false, resultTypes: ['violations']})).violations.map(v => v.id + ': ' + v.nodes[0].html + v.nodes[0].failureSummary)"); found != "" {
-				b.Errorf("%.20s, %s: %s", page, theme, found)
-			}
-		}
-		for _, width := range []int64{320, 400, 1024, 1440} {
-			b.do(chromedp.EmulateViewport(width, 900))
-			if b.eval("root.scrollWidth > root.clientWidth") != "false" {
-				b.Errorf("%.20s is wider than %d px: %s", page, width, b.eval("$$('body *').findLast(e => e.getBoundingClientRect().right >= root.scrollWidth - 1)?.outerHTML.slice(0, 200)"))
-			}
-		}
-		b.check(b.eval("document.images.length") == "0", page+" runs markup")
-	}
 	for _, page := range []string{
 		"/login", "", "/queues", "/queue" + of, "/queue/metrics" + of, "/queue/groups" + of, "/queue/workers" + of, "/queue/settings" + of,
 		"/queue/message" + of, "/send" + of, "/schedules", "/cluster", "/access", "/missing", "/search?q=" + url.QueryEscape(evil),
 		"/sets", "/set?name=" + queue, "/queue?q=finished&" + finished, "/queue/message?" + finished, "/queue?" + running, "/dead-letters?q=queue:" + queue,
 	} {
 		b.open(page)
-		examine(page)
+		b.examine(axe, page)
 	}
 	b.click("Delete 2 messages", "The same as a command")
-	examine("dialog")
+	b.examine(axe, "dialog")
 	b.check(b.eval("($('#action').append(element('button')), await axe.run({preload: false})).violations.length") != "0", "axe accepts a button without a name")
 	b.check(b.eval("(document.body.append(element('script', {}, 'window.ran = true')), window.ran)") == "undefined", "inline scripts run")
+}
+
+// examine checks the open page with axe in both themes, and at four widths.
+func (b *browser) examine(axe, page string) {
+	b.eval("live = false")
+	_, err := chromedp.Run(b.tab, chromedp.Evaluate[bool](axe+"\n;true"))
+	b.must(err)
+	for _, theme := range []string{"light", "dark"} {
+		b.eval("root.dataset.theme = '" + theme + "'")
+		if found := b.eval("(await axe.run({preload: false, resultTypes: ['violations']})).violations.map(v => v.id + ': ' + v.nodes[0].html + v.nodes[0].failureSummary)"); found != "" {
+			b.Errorf("%.20s, %s: %s", page, theme, found)
+		}
+	}
+	for _, width := range []int64{320, 400, 1024, 1440} {
+		b.do(chromedp.EmulateViewport(width, 900))
+		if b.eval("root.scrollWidth > root.clientWidth") != "false" {
+			b.Errorf("%.20s is wider than %d px: %s", page, width, b.eval("$$('body *').findLast(e => e.getBoundingClientRect().right >= root.scrollWidth - 1)?.outerHTML.slice(0, 200)"))
+		}
+	}
+	b.check(b.eval("document.images.length") == "0", page+" runs markup")
 }

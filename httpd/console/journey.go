@@ -152,6 +152,8 @@ func (p *page) senderOf(id uint64) (string, error) {
 		return "a schedule", nil
 	case id == p.User.Id:
 		return p.User.Name, nil
+	case id >= 1<<62: // see fsm.SubjectID
+		return "a caller of a trusted issuer", nil
 	case p.Lacks("admin", "") != "":
 		return unknown, nil
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -150,8 +151,11 @@ func (p *page) Lacks(verb, queue string) string {
 func verbOf(name string) fsmpb.Verb { return fsmpb.Verb(fsmpb.Verb_value[strings.ToUpper(name)]) }
 
 func (p *page) needs(right string) string {
-	return fmt.Sprintf("This needs the right %q. Ask %s.", right, list(p.User.GetAdmins(), "or"))
+	return fmt.Sprintf("This needs the right %q. Ask %s.", right, p.Admins())
 }
+
+// Admins says whom to ask for a right. People who come through an issuer do not learn the names of users.
+func (p *page) Admins() string { return cmp.Or(list(p.User.GetAdmins(), "or"), "an admin") }
 
 // link returns the address of a page. Names and values of parameters alternate, and empty values are left out.
 func link(route string, pairs ...string) string { return withQuery(Path+route, valuesOf(pairs)) }

@@ -74,8 +74,8 @@ var templates = sync.OnceValue(func() *template.Template {
 // render writes a page with its frame.
 func (p *page) render(name string) error {
 	parts := []string{"head", "top", name + ".html", "bottom"}
-	if name == "login" {
-		parts = []string{"head", "login.html"}
+	if name == "login" || name == "logged_in" {
+		parts = []string{"head", name + ".html"}
 	}
 	out := bytes.NewBuffer(make([]byte, 0, 32<<10))
 	for _, part := range parts {

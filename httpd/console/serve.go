@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -47,6 +46,7 @@ type Request struct {
 	Node    Node
 	API     http.Handler // the v1 API
 	Login   func(name, password string) (token string, err error)
+	Issuers Issuers
 	Explain func(*fsm.Error) (status int, text string) // as in the v1 API
 }
 
@@ -105,6 +105,10 @@ func (p *page) serve() (err error) {
 		return nil
 	case p.Route == "/login":
 		return p.login()
+	case strings.HasPrefix(p.Route, beginRoute):
+		return p.beginLogin(p.Route[len(beginRoute):])
+	case strings.HasPrefix(p.Route, callbackRoute):
+		return p.finishLogin(p.Route[len(callbackRoute):])
 	case p.Caller == nil:
 		return p.askForLogin()
 	}
@@ -165,8 +169,11 @@ func CookieName(clusterID string) string { return "fastqueue-" + clusterID }
 
 // setCookie sets a cookie that scripts cannot read. A negative life removes it.
 func (p *page) setCookie(name, value string, life time.Duration) {
-	cookie := http.Cookie{Name: name, Value: value, Path: Path, MaxAge: int(life.Seconds()),
-		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(p.Address, "https:")}
+	p.addCookie(http.Cookie{Name: name, Value: value, Path: Path, SameSite: http.SameSiteStrictMode}, life)
+}
+
+func (p *page) addCookie(cookie http.Cookie, life time.Duration) {
+	cookie.MaxAge, cookie.HttpOnly, cookie.Secure = int(life.Seconds()), true, strings.HasPrefix(p.Address, "https:")
 	p.response.Header.Add("Set-Cookie", cookie.String())
 }
 
@@ -176,36 +183,4 @@ func (p *page) cookie(name string) string {
 		return c.Value
 	}
 	return ""
-}
-
-func (p *page) askForLogin() error {
-	return p.redirect(link("/login", "next", p.HTTP.URL.RequestURI()))
-}
-
-// login shows the login form or checks it.
-func (p *page) login() error {
-	p.Title = "Log in"
-	next := localPath(p.Query.Get("next"))
-	if p.Form == nil {
-		return p.render("login")
-	}
-	token, err := p.Login(strings.ToValidUTF8(p.Form.Get("username"), "?"), p.Form.Get("password"))
-	if err != nil {
-		p.response.Status, p.Data = p.explain(err)
-		return p.render("login")
-	}
-	p.setCookie(CookieName(p.Cluster.ClusterID), token, fsm.RefreshTokenLife)
-	return p.redirect(cmp.Or(next, Path))
-}
-
-// localPath returns the path and query of a link to a page of the console, or an empty text for other links.
-func localPath(link string) string {
-	u, err := url.Parse(link)
-	if err != nil {
-		return ""
-	}
-	if rest, ok := strings.CutPrefix(u.Path, Path); !ok || routes[rest].template == "" {
-		return ""
-	}
-	return u.RequestURI()
 }

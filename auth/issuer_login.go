@@ -1,0 +1,168 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// IssuerLoginLife is how long a login through an issuer lasts. The issuer is not asked again in that time.
+const IssuerLoginLife = 8 * time.Hour
+
+// IssuerLogin is a login with OpenID Connect that has begun. Only the browser keeps it, so any node can finish it.
+type IssuerLogin struct {
+	Issuer   string // its name
+	Redirect string // the address to which the provider sends the browser back
+	Secret   string // random, and in no address
+}
+
+// derive returns the state, the nonce or the PKCE verifier. None of them reveals the secret or another one.
+func (l IssuerLogin) derive(purpose string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", purpose, l.Issuer, l.Redirect, l.Secret))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// HasState reports whether a response of the provider belongs to this login.
+func (l IssuerLogin) HasState(response url.Values) bool {
+	return l.Secret != "" && subtle.ConstantTimeCompare([]byte(response.Get("state")), []byte(l.derive("state"))) == 1
+}
+
+// LoginIssuers returns the names of the issuers that people can log in with. It needs no leader.
+func (a *Authenticator) LoginIssuers(ctx context.Context) (names []string, err error) {
+	all, err := a.issuers(ctx)
+	for _, issuer := range all {
+		if issuer.Login {
+			names = append(names, issuer.Name)
+		}
+	}
+	return names, err
+}
+
+// BeginIssuerLogin returns the address of the provider's login page.
+func (a *Authenticator) BeginIssuerLogin(ctx context.Context, l IssuerLogin) (string, error) {
+	_, config, err := a.oauthClient(ctx, l)
+	if err != nil {
+		return "", err
+	}
+	return config.AuthCodeURL(l.derive("state"), oidc.Nonce(l.derive("nonce")), oauth2.S256ChallengeOption(l.derive("verifier"))), nil
+}
+
+// FinishIssuerLogin checks the response of the provider, which is the query of r, and returns the access token for a login cookie.
+func (a *Authenticator) FinishIssuerLogin(ctx context.Context, r *http.Request, l IssuerLogin) (string, error) {
+	response := r.URL.Query()
+	switch {
+	case !l.HasState(response):
+		return "", loginRejected("This login has expired, is already finished, or did not begin in this browser. Log in again.")
+	case response.Has("error"):
+		return "", loginRejected("%s did not log you in: %s", l.Issuer, providerError(response.Get("error"), response.Get("error_description")))
+	case response.Get("code") == "":
+		return "", loginRejected("%s sent no authorization code. Log in again.", l.Issuer)
+	}
+	issuer, config, err := a.oauthClient(ctx, l)
+	if err != nil {
+		return "", err
+	}
+	var tokens *oauth2.Token
+	if err := exchanges.run(ctx, l.Issuer, ClientAddress(r, a.trustedProxies), func() (err error) {
+		ctx := oidc.ClientContext(ctx, a.remotes.of(issuer).client)
+		tokens, err = config.Exchange(ctx, response.Get("code"), oauth2.VerifierOption(l.derive("verifier")))
+		return a.exchangeError(l.Issuer, err)
+	}); err != nil {
+		return "", err
+	}
+	text, _ := tokens.Extra("id_token").(string)
+	if text == "" {
+		return "", loginRejected("%s sent no ID token. An admin must turn on OpenID Connect for this client at the provider.", l.Issuer)
+	}
+	token, subject, err := a.verify(ctx, issuer, text)
+	if err != nil {
+		return "", err
+	}
+	if token.Nonce != l.derive("nonce") {
+		return "", loginRejected("%s sent the ID token of another login. Log in again.", l.Issuer)
+	}
+	return a.signSubject(ctx, subject, IssuerLoginLife)
+}
+
+// oauthClient returns the issuer of a login, and the settings of this cluster as its client.
+func (a *Authenticator) oauthClient(ctx context.Context, l IssuerLogin) (*fsmpb.Issuer, *oauth2.Config, error) {
+	all, err := a.issuers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	i := slices.IndexFunc(all, func(issuer *fsmpb.Issuer) bool { return issuer.Name == l.Issuer && issuer.Login })
+	if i < 0 {
+		return nil, nil, &fsm.Error{Code: fsm.CodeIssuerNotFound, Detail: "This cluster offers no login with that provider."}
+	}
+	issuer := all[i]
+	provider, err := a.remotes.of(issuer).discover(ctx)
+	if err != nil {
+		return nil, nil, providerDown(l.Issuer)
+	}
+	endpoint := provider.Endpoint()
+	var offers struct {
+		Methods []string `json:"token_endpoint_auth_methods_supported"`
+	}
+	if provider.Claims(&offers) != nil || endpoint.AuthURL == "" || endpoint.TokenURL == "" {
+		return nil, nil, loginRejected("%s has no login for browsers. An admin must check the url of this issuer.", l.Issuer)
+	}
+	// Without a style, the library would send each rejected code a second time.
+	endpoint.AuthStyle = oauth2.AuthStyleInParams
+	if issuer.GetClientSecret() != "" && (len(offers.Methods) == 0 || slices.Contains(offers.Methods, "client_secret_basic")) {
+		endpoint.AuthStyle = oauth2.AuthStyleInHeader
+	}
+	scopes := slices.DeleteFunc(slices.Clone(issuer.Scopes), func(scope string) bool { return scope == oidc.ScopeOpenID })
+	return issuer, &oauth2.Config{ClientID: issuer.Audience, ClientSecret: issuer.GetClientSecret(), Endpoint: endpoint, RedirectURL: l.Redirect,
+		Scopes: append([]string{oidc.ScopeOpenID}, scopes...)}, nil
+}
+
+// exchangeError explains why the provider gave no tokens. The body of its response can repeat the code or the client secret, so
+// pages and logs get only the name of the error.
+func (a *Authenticator) exchangeError(issuer string, err error) error {
+	rejection, responded := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case err == nil:
+		return nil
+	case !responded:
+		a.logger.Warn("an issuer did not exchange the code of a login", "issuer", issuer, "error", err)
+		return providerDown(issuer)
+	case rejection.ErrorCode == "invalid_grant":
+		return loginRejected("%s rejected the code of this login, which has expired or was already used. Log in again.", issuer)
+	}
+	a.logger.Warn("an issuer did not exchange the code of a login", "issuer", issuer, "status", rejection.Response.StatusCode,
+		"error", providerError(rejection.ErrorCode, ""))
+	if rejection.ErrorCode == "" || rejection.Response.StatusCode >= http.StatusInternalServerError {
+		return providerDown(issuer)
+	}
+	return loginRejected("%s rejected this cluster with the error %s. An admin must check audience and client_secret of this issuer.",
+		issuer, providerError(rejection.ErrorCode, ""))
+}
+
+func providerError(name, description string) string {
+	if description == "" {
+		return fmt.Sprintf("%.60s", name)
+	}
+	return fmt.Sprintf("%.300s (%.60s)", description, name)
+}
+
+func providerDown(issuer string) error {
+	return &fsm.Error{Code: CodeIssuerUnavailable, Detail: issuer + " does not respond as it should. Try again later, or log in with a password. " +
+		"The log of this node has the reason."}
+}
+
+func loginRejected(format string, args ...any) error {
+	return &fsm.Error{Code: fsm.CodeUnauthenticated, Detail: fmt.Sprintf(format, args...)}
+}
