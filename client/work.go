@@ -49,6 +49,9 @@ type WorkerOptions struct {
 	// Limit ends Work after this number of messages, or when a receive returns none. Such a worker
 	// receives with HTTP requests. 0 means no limit.
 	Limit int
+	// Throttle returns how many jobs may run at the moment, from 0 to Concurrency, for example fewer while a backend is down. Running
+	// jobs continue, and the other messages stay in the queue. Work calls it often and holds a lock, so it must not block. nil means Concurrency.
+	Throttle func() int
 	// OnError is called for failed jobs and requests, after which Work continues. Several
 	// goroutines may call it at the same time.
 	OnError func(error)
@@ -125,6 +128,8 @@ type worker struct {
 	jobTime  time.Duration // moving average; 0: unknown
 	source   *subscription // nil: none
 
+	throttled bool // Throttle has taken slots since the latest check
+
 	checked   time.Time     // when the worker was last seen to run
 	suspended time.Duration // for how long the process has not run since the latest receive over HTTP began
 }
@@ -197,6 +202,16 @@ func (w *worker) awaitSettled() {
 	for w.heldMessages() > 0 {
 		<-w.changed
 	}
+}
+
+// slots returns how many jobs may run now. The caller holds the mutex.
+func (w *worker) slots() int {
+	if w.o.Throttle == nil {
+		return w.o.Concurrency
+	}
+	n := min(max(w.o.Throttle(), 0), w.o.Concurrency)
+	w.throttled = w.throttled || n < w.o.Concurrency
+	return n
 }
 
 func (w *worker) runsJobs() bool {

@@ -60,7 +60,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, age time.Duration) {
 // startNext starts a goroutine if a job waits and a slot is free. Each one starts the next, so short jobs need few of them. The
 // caller holds the mutex.
 func (w *worker) startNext() {
-	if !w.starting && len(w.waiting) > 0 && len(w.running) < w.o.Concurrency {
+	if !w.starting && len(w.waiting) > 0 && len(w.running) < w.slots() {
 		w.starting = true
 		go func() {
 			for j := w.next(true); j != nil; j = w.next(false) {
@@ -77,7 +77,7 @@ func (w *worker) next(isFirst bool) *job {
 	if isFirst {
 		w.starting = false
 	}
-	if len(w.waiting) == 0 || len(w.running) == w.o.Concurrency {
+	if len(w.waiting) == 0 || len(w.running) >= w.slots() {
 		return nil
 	}
 	j := w.waiting[0]

@@ -63,6 +63,10 @@ func (w *worker) checkJobs(now time.Time) {
 	for i := len(w.running) - 1; i >= 0; i-- { // check can remove the job
 		w.check(w.running[i], now)
 	}
+	if n := w.slots(); w.throttled { // nothing tells the worker that it has more slots again
+		w.throttled = n < w.o.Concurrency
+		w.wake()
+	}
 	w.startNext()
 }
 

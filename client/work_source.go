@@ -153,12 +153,12 @@ func (w *worker) setSource(u *subscription) {
 func (w *worker) credit(u *subscription) (credit, ahead int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return u.got + w.o.Concurrency - len(w.running) - len(w.waiting), w.ahead()
+	return max(u.got+w.slots()-len(w.running)-len(w.waiting), 0), w.ahead()
 }
 
 // ahead returns how many jobs can start within aheadTime. The caller holds the mutex.
 func (w *worker) ahead() int {
-	if w.jobTime == 0 {
+	if w.jobTime == 0 || w.slots() < w.o.Concurrency {
 		return 0
 	}
 	return w.o.batchOf(int(min(int64(w.o.Concurrency)*int64(aheadTime)/int64(w.jobTime), MaxBatch)))
@@ -219,7 +219,7 @@ func (w *worker) awaitNeed(ctx context.Context, fetchAhead bool) int {
 		if fetchAhead {
 			ahead = w.ahead()
 		}
-		n := min(w.o.Concurrency-len(w.running)+ahead-len(w.waiting), w.left, MaxBatch)
+		n := min(w.slots()-len(w.running)+ahead-len(w.waiting), w.left, MaxBatch)
 		isStocked := len(w.waiting) > ahead/2 // fewer and larger receives
 		isDone := w.left <= 0 && w.held == 0
 		w.mu.Unlock()

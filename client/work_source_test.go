@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,36 @@ func TestFastJobsDoNotWaitForRequests(t *testing.T) {
 		}
 		if took > messages*jobTime*11/10 || len(q.actions) > messages/2 {
 			t.Errorf("%d jobs of %s took %s and %d requests", messages, jobTime, took, len(q.actions))
+		}
+	})
+}
+
+func TestThrottleLeavesMessagesInTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := &fakeQueue{}
+		for i := range 10 {
+			q.add(strconv.Itoa(i))
+		}
+		var allowed, begun atomic.Int64
+		release := make(chan struct{})
+		job := func(context.Context, Delivery) error {
+			begun.Add(1)
+			<-release
+			return nil
+		}
+		err := workOn(t, q, WorkerOptions{Concurrency: 4, Throttle: func() int { return int(allowed.Load()) }}, job, func() {
+			for _, step := range []struct{ allowed, want int }{{0, 0}, {-1, 0}, {2, 2}, {1, 2}, {9, 4}} {
+				allowed.Store(int64(step.allowed))
+				time.Sleep(time.Second)
+				if leased := len(q.leasedNow()); int(begun.Load()) != step.want || leased != step.want {
+					t.Errorf("with %d slots, %d jobs have begun and %d are leased, want %d", step.allowed, begun.Load(), leased, step.want)
+				}
+			}
+			close(release)
+			time.Sleep(time.Second)
+		})
+		if err != nil || len(q.left()) > 0 {
+			t.Errorf("error %v, left %v", err, q.left())
 		}
 	})
 }
