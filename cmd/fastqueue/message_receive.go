@@ -25,6 +25,9 @@ type receiveOptions struct {
 	create      createFlag
 	follow      bool
 	command     string // of --exec
+	url         string // of --post
+	secretFile  string
+	target      *webTarget // made from the two above
 	result      bool
 	concurrency int
 	timeLimit   time.Duration
@@ -69,18 +72,30 @@ also if a variable names their file. It also gets these:
   FASTQUEUE_MESSAGE_ATTRIBUTES  attributes as JSON, if they have at most 64 KiB
   FASTQUEUE_PROGRESS_FD         file descriptor for lines of progress
 
+Post to a web application
+
+With --follow and --post, the worker sends the body of each message to a URL. A status of 2xx finishes the job, and the response is
+the result of a job that is kept. Other statuses, also redirects, are failed attempts. If the application cannot be reached, closes
+the connection or responds with 429, 502, 503 or 504, the worker pauses and the job keeps its attempts. Such attempts count only for
+a job that fails in this way again and again while others succeed, or that holds up a FIFO queue for 10 minutes. The worker obeys
+Retry-After.
+
+Requests are signed as in Standard Webhooks, with the secret in --webhook-secret-file or $FASTQUEUE_WEBHOOK_SECRET. To replace a
+secret, give the old and the new one, with a space or a line end between them.
+
 A terminal shows control characters of messages as escapes such as \u001b. Files and pipes get the original bytes.`
 
 func newReceiveCommand() *cobra.Command {
 	var o receiveOptions
 	c := &cobra.Command{
 		Use:   "receive QUEUE",
-		Short: "Receive messages and print them, or run a command for each",
+		Short: "Receive messages and print them, or run a command or post a request for each",
 		Long:  receiveLong,
 		Example: `  fastqueue receive jobs --wait 20s --delete
   fastqueue receive jobs --max 10 -o json
   fastqueue receive jobs --follow --exec './handle-job "$FASTQUEUE_MESSAGE_ID"' --concurrency 4
-  fastqueue receive resize --follow --exec ./resize --result`,
+  fastqueue receive resize --follow --exec ./resize --result
+  fastqueue receive jobs --follow --post http://127.0.0.1:8000/jobs --webhook-secret-file webhook-secret`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return o.receive(c, args[0]) },
 	}
@@ -89,24 +104,33 @@ func newReceiveCommand() *cobra.Command {
 	o.out.addFlags(f)
 	f.IntVar(&o.max, "max", 1, "largest number of messages to receive, 1 to 1000; with --exec and without --follow, any number")
 	f.Var(&o.wait, "wait", "how long to wait for a message, at most 20s; by default, the setting of the queue, or 20s with --follow")
-	f.Var(&o.visibility, "visibility-timeout", "how long to lease the messages, at most 12h (default: the setting of the queue; 30s with --exec)")
+	f.Var(&o.visibility, "visibility-timeout", "how long to lease the messages, at most 12h (default: the setting of the queue; 30s with --exec or --post)")
 	f.BoolVar(&o.delete, "delete", false, "delete the messages after printing them")
 	o.create.addFlag(f)
 	f.BoolVar(&o.follow, "follow", false, "continue until stopped")
 	f.StringVar(&o.command, "exec", "", "command to run for each message, with the body on standard input")
+	f.StringVar(&o.url, "post", "", "URL to which to post the body of each message; needs --follow, and works only on the command line")
+	ignoreSetting(f, "post") // "config show" would print the secrets in the URL
+	f.StringVar(&o.secretFile, "webhook-secret-file", "", "file with the secret that signs the requests of --post (or $"+webhookSecretVariable+")")
 	f.BoolVar(&o.result, "result", false, "store the standard output of --exec commands as the result of jobs that are kept")
-	f.IntVar(&o.concurrency, "concurrency", 1, "number of --exec commands that run at the same time")
-	f.DurationVar(&o.timeLimit, "time-limit", 0, "how long an --exec command can run before it is stopped and has failed (default: no limit)")
-	f.DurationVar(&o.drainTime, "job-drain-time", client.DefaultDrainTime, "how long --exec commands can continue after SIGTERM or Ctrl-C")
+	f.IntVar(&o.concurrency, "concurrency", 1, "number of jobs of --exec or --post that run at the same time")
+	f.DurationVar(&o.timeLimit, "time-limit", 0, "how long a job of --exec or --post can run before it is stopped and has failed (default: no limit; 1m with --post)")
+	f.DurationVar(&o.drainTime, "job-drain-time", client.DefaultDrainTime, "how long jobs of --exec or --post can continue after SIGTERM or Ctrl-C")
 	return c
 }
 
 // validate returns an error for flags that are out of range or contradict each other. Variables and
 // the configuration file may set flags that have no effect here.
 func (o *receiveOptions) validate(f *pflag.FlagSet) error {
-	for _, name := range []string{"result", "concurrency", "time-limit", "job-drain-time"} {
-		if !f.Changed("exec") && isTyped(f.Lookup(name)) {
-			return fmt.Errorf("--%s has no effect without --exec", name)
+	if err := o.validatePost(f); err != nil {
+		return err
+	}
+	if !f.Changed("exec") && isTyped(f.Lookup("result")) {
+		return errors.New("--result has no effect without --exec")
+	}
+	for _, name := range []string{"concurrency", "time-limit", "job-drain-time"} {
+		if !f.Changed("exec") && !f.Changed("post") && isTyped(f.Lookup(name)) {
+			return fmt.Errorf("--%s has no effect without --exec or --post", name)
 		}
 	}
 	switch {
@@ -120,8 +144,8 @@ func (o *receiveOptions) validate(f *pflag.FlagSet) error {
 		return fmt.Errorf("--wait %s: use at most %s, or --follow to wait until you stop the command", o.wait.value, client.DefaultWait)
 	case o.command != "" && o.delete:
 		return errors.New("--delete does not work with --exec, which deletes a message when its command succeeds")
-	case o.command != "" && o.visibility.given && o.visibility.value < 2*time.Second:
-		return fmt.Errorf("--visibility-timeout %s: use at least 2s with --exec, which extends the lease", o.visibility.value)
+	case (o.command != "" || o.url != "") && o.visibility.given && o.visibility.value < 2*time.Second:
+		return fmt.Errorf("--visibility-timeout %s: use at least 2s with --exec or --post, which extend the lease", o.visibility.value)
 	case o.concurrency < 1:
 		return fmt.Errorf("--concurrency %d: use 1 or more", o.concurrency)
 	case o.timeLimit < 0:
@@ -136,6 +160,12 @@ func (o *receiveOptions) receive(c *cobra.Command, queue string) error {
 	if err := o.validate(c.Flags()); err != nil {
 		return usage(err)
 	}
+	if o.url != "" {
+		if err := o.preparePost(c.Flags()); err != nil {
+			return usage(err)
+		}
+		defer o.target.transport.CloseIdleConnections()
+	}
 	o.to.anyOrder = o.follow || o.command != "" // a worker stays with its first node, so this spreads workers over the nodes
 	api, err := openFor(&o.to, &o.out)
 	if err != nil {
@@ -147,7 +177,7 @@ func (o *receiveOptions) receive(c *cobra.Command, queue string) error {
 
 func (o *receiveOptions) receiveFrom(c *cobra.Command, api *client.Client, queue string) error {
 	switch {
-	case o.command != "":
+	case o.command != "" || o.url != "":
 		return o.work(c, api, queue)
 	case o.follow:
 		return keepFollowing(c, func() error {

@@ -26,8 +26,8 @@ type jobCount struct {
 	running, done, failed, stopped atomic.Int64
 }
 
-// work runs the command for messages until it is stopped, or without --follow until there are no
-// more.
+// work runs the command or posts a request for messages until it is stopped, or without --follow
+// until there are no more.
 func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string) error {
 	failures := failureLog{print: func(line string) { c.PrintErrln("fastqueue:", line) }}
 	defer failures.close()
@@ -47,6 +47,13 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 	r := &runner{c: c, command: o.command, queue: queue, result: o.result, timeLimit: o.timeLimit,
 		hurry: hurried(c.Context()), stopping: c.Context().Done(), settled: settled}
 	defer r.guard.close()
+	run, jobs := r.run, "commands"
+	if o.target != nil {
+		p := &poster{target: o.target, log: failures.add, hurry: r.hurry, isSharedStop: r.hasJustStopped,
+			settings: func(ctx context.Context) (client.QueueDetails, error) { return api.Queue(ctx, queue) }}
+		run, jobs = p.run, "requests"
+		wanted.Throttle = func() int { return p.outage.slots(time.Now(), o.concurrency) }
+	}
 	untold := context.AfterFunc(c.Context(), func() {
 		time.AfterFunc(sharedStopTime, func() { close(settled) })
 		tellStopping(c, count.running.Load(), o.drainTime)
@@ -55,7 +62,7 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 	err := api.Work(c.Context(), queue, wanted, func(ctx context.Context, d client.Delivery) error {
 		count.running.Add(1)
 		defer count.running.Add(-1)
-		err := r.run(ctx, &d)
+		err := run(ctx, &d)
 		switch {
 		case err == nil:
 			count.done.Add(1)
@@ -70,7 +77,7 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 		return err
 	})
 	if err == nil && count.stopped.Load() > 0 {
-		return errors.New("stopped the commands at once; their messages will be received again")
+		return fmt.Errorf("stopped the %s at once; their messages will be received again", jobs)
 	}
 	if failed := count.failed.Load(); err == nil && failed > 0 && !o.follow {
 		err = afterSome(int(count.done.Load()), fmt.Errorf("%d of %d commands failed; their messages will be received again, or are dead if they have no attempts left", failed, failed+count.done.Load()))
@@ -106,7 +113,8 @@ const attributesVariable = "FASTQUEUE_MESSAGE_ATTRIBUTES"
 // jobEnvironment returns the variables of the worker without its credentials, and those that describe a
 // message. Of two entries with the same name, a command gets the last one.
 func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []string {
-	withheld := append(secretVariables(), attributesVariable, variableName("api-key-file"), variableName("username"), variableName("password-file"))
+	withheld := append(secretVariables(), attributesVariable, variableName("api-key-file"), variableName("username"), variableName("password-file"),
+		webhookSecretVariable, variableName("webhook-secret-file"))
 	env := slices.DeleteFunc(ofWorker, func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
 		return slices.Contains(withheld, name)

@@ -151,7 +151,7 @@ func (r *runner) start(d *client.Delivery, stdout io.Writer) (cmd *exec.Cmd, inp
 // command that handles the signal can exit with any code, so every failure just after the signal counts.
 func (r *runner) isSharedStop(err error) bool {
 	if !hasStopSignal(err) {
-		return isClosed(r.stopping) && !isClosed(r.settled)
+		return r.hasJustStopped()
 	}
 	select {
 	case <-r.stopping:
@@ -160,6 +160,9 @@ func (r *runner) isSharedStop(err error) bool {
 		return false
 	}
 }
+
+// hasJustStopped reports whether the worker got its stop signal within the last sharedStopTime.
+func (r *runner) hasJustStopped() bool { return isClosed(r.stopping) && !isClosed(r.settled) }
 
 // hasStopSignal reports whether SIGTERM or SIGINT has ended a command, or a child whose status it passes on as a shell does.
 func hasStopSignal(err error) bool {

@@ -38,6 +38,8 @@
 // If each job has processes of its own, block has a grandchild and prints its ID after PID. Such a worker also has the action
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.
 //
+// The jobs of "receive --post" run in application_test.go, and PID is that of the worker. They have no actions spawn and report.
+//
 // The libraries must be installed first, with "sdk/python/check.sh install" and "sdk/typescript/check.sh install". To test only some kinds, add
 // -args -kinds python,asyncio. To see which cases another program "fastqueue" fails with --exec, add -exec-program PATH.
 package contract

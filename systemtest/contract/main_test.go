@@ -33,12 +33,16 @@ type kind struct {
 	hasFollowUps bool   // a job can send others with its delete
 	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
+	posts        bool   // its jobs run in a web application, which can report no progress
 }
 
 var kinds = []kind{
 	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", hasFollowUps: true},
 	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func() []string {
 		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue")), fmt.Sprint(execHasResults())}
+	}},
+	{name: "post", panicked: "application_test.go:", posts: true, command: func() []string {
+		return []string{"sh", "testdata/post_worker.sh", built("fastqueue")}
 	}},
 	{name: "python", command: python("thread"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true},
 	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true, sharesLoop: true},
@@ -138,6 +142,7 @@ func (v variant) works() bool { return !v.overHTTP || !v.needsStream }
 func onStream(v variant) bool      { return !v.overHTTP }
 func withProcesses(v variant) bool { return v.hasProcesses }
 func withOneLoop(v variant) bool   { return v.sharesLoop }
+func withPosts(v variant) bool     { return v.posts }
 func withFollowUps(v variant) bool { return v.hasFollowUps }
 
 // runChecks runs cases on one node. The variants of a case run together, because they mostly wait.

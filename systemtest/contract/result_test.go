@@ -79,7 +79,7 @@ func unfitResultRunsOnce(s *scene, action, reason string) {
 
 // Rule 10.
 func TestSystemProgressIsStored(t *testing.T) {
-	runChecks(t, check{name: "soon, and once a second", run: progressIsStored})
+	runChecks(t, check{name: "soon, and once a second", run: progressIsStored, applies: func(v variant) bool { return !v.posts }})
 }
 
 // The job is not kept, and no renewal is due during the test.

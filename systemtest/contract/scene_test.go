@@ -28,6 +28,7 @@ type scene struct {
 	queue   string
 	key     client.APIKey
 	proxy   *proxy
+	app     *application // of the latest worker, if it posts
 	dir     string
 	workers []*nodes.Process
 	output  *os.File          // standard output of all workers. Their errors go elsewhere, because a shell writes one line in several pieces
@@ -114,12 +115,20 @@ func (s *scene) start(o options) *nodes.Process {
 	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "FASTQUEUE_") })
 	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_URL=http://"+s.proxy.address, "FASTQUEUE_API_KEY="+s.key.Key)
+	if s.posts {
+		s.app = newApplication(s)
+		cmd.Env = append(cmd.Env, "APPLICATION=http://"+s.app.address, "FASTQUEUE_WEBHOOK_SECRET=whsec_"+strings.Repeat("A", 32))
+	}
 	name := fmt.Sprint("worker-", len(s.workers)+1)
 	w, err := nodes.StartProcess(name, cmd, filepath.Join(s.dir, name), func(cmd *exec.Cmd) error {
 		cmd.Stdout = s.output
 		return cmd.Start()
 	})
 	must(s.T, err)
+	if s.posts {
+		s.app.worker = cmd.Process
+		close(s.app.started)
+	}
 	s.workers = append(s.workers, w)
 	return w
 }

@@ -19,7 +19,7 @@ func TestSystemStopIsGraceful(t *testing.T) {
 	runChecks(t,
 		check{name: "the drain time ends a job", run: drainTimeEndsAJob},
 		check{name: "the signal also reaches the job", run: signalReachesTheJob},
-		check{name: "the signal also reaches the child of a job", run: signalReachesAChild, applies: func(v variant) bool { return !v.hasProcesses }},
+		check{name: "the signal also reaches the child of a job", run: signalReachesAChild, applies: func(v variant) bool { return !v.hasProcesses && !v.posts }},
 		check{name: "no node responds", run: stopWithoutNodes},
 		check{name: "no node responds, and no job runs", run: stopWithoutNodesOrJobs},
 	)
