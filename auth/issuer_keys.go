@@ -54,6 +54,7 @@ type remote struct {
 	known    fetched
 	err      error         // of the last fetch
 	began    time.Time     // of the last fetch
+	ended    time.Time     // of the last finished fetch
 	fetching chan struct{} // closed at the end of the current fetch; nil: none
 }
 
@@ -97,7 +98,7 @@ func (r *remote) get(ctx context.Context, enough func(fetched) bool) (fetched, e
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := r.all.now()
-	isDown := r.err != nil && now.Sub(r.began) < keysLife
+	isDown := r.err != nil && now.Sub(r.ended) < keysLife
 	lacking := !enough(r.known) || now.Sub(r.known.at) > 2*keysLife && !isDown // a key may have been withdrawn since
 	if (lacking || now.Sub(r.known.at) > keysLife) && r.fetching == nil && now.Sub(r.began).Abs() >= fetchPause {
 		r.began, r.fetching = now, make(chan struct{})
@@ -125,7 +126,7 @@ func (r *remote) refresh() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.err = err; err == nil {
+	if r.err, r.ended = err, r.all.now(); err == nil {
 		r.known = found
 	}
 	close(r.fetching)
