@@ -26,7 +26,7 @@ const (
 // or run something, name a single message, set or time, or hold a secret.
 func isFlagOnly(name string) bool {
 	switch name {
-	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "prune", "result", "set", "token":
+	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "post", "prune", "result", "set", "token":
 		return true
 	}
 	return false
@@ -265,7 +265,7 @@ func flagOf(variable string) string {
 
 // secretVariables returns the variables without a flag. Flags are visible in the process list.
 func secretVariables() []string {
-	return []string{joinTokenVariable, adminVariable, passwordVariable, newPasswordVariable, apiKeyVariable, tokenVariable}
+	return []string{joinTokenVariable, adminVariable, passwordVariable, newPasswordVariable, apiKeyVariable, tokenVariable, webhookSecretVariable}
 }
 
 // unknownVariables warns of variables that have no effect: misspelled ones, and those of flags that
