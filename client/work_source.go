@@ -153,7 +153,7 @@ func (w *worker) setSource(u *subscription) {
 func (w *worker) credit(u *subscription) (credit, ahead int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return max(u.got+w.slots()-len(w.running)-len(w.waiting), 0), w.ahead()
+	return u.got + w.slots() - len(w.running) - len(w.waiting), w.ahead()
 }
 
 // ahead returns how many jobs can start within aheadTime. The caller holds the mutex.
