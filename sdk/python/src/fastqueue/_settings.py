@@ -88,23 +88,27 @@ class Settings:
         self._key, self._key_file = options.get("api_key"), options.get("api_key_file")
         if not self._key and not self._key_file:
             self._key, self._key_file = env.get("FASTQUEUE_API_KEY") or env.get("FASTQUEUE_TOKEN"), env.get("FASTQUEUE_API_KEY_FILE")
+        self._last_read = ""
         self._ca_file = options.get("ca_file") or env.get("FASTQUEUE_CA_FILE") or None
         self._cert_file = options.get("cert_file") or env.get("FASTQUEUE_CERT_FILE")
 
     def authorization(self) -> str:
         """Returns the value of the header. Clients are often created on import, so a missing key fails only the first call."""
-        key = self._key or ""
-        if self._key_file:
-            try:
-                key = Path(self._key_file).read_text("utf-8-sig")
-            except (OSError, ValueError) as error:
-                raise invalid(f"Cannot read the API key from {self._key_file}: {error}") from None
-        key = key.strip()
+        key = (self._read_key(self._key_file) if self._key_file else self._key or "").strip()
         if not key:
             raise invalid('There is no API key. Create one with "fastqueue auth api-key create", and set FASTQUEUE_API_KEY.')
         if not (key.isascii() and key.isprintable()):
             raise invalid("The API key has several lines or characters that no key has. Check FASTQUEUE_API_KEY or its file.")
         return "Bearer " + key
+
+    def _read_key(self, file: str | os.PathLike[str]) -> str:
+        """The last key applies while the file is being replaced, until a node rejects it."""
+        try:
+            self._last_read = Path(file).read_text("utf-8-sig").strip() or self._last_read
+        except (OSError, ValueError) as error:
+            if not self._last_read:
+                raise invalid(f"Cannot read the API key from {file}: {error}") from None
+        return self._last_read
 
     @cached_property
     def tls(self) -> ssl.SSLContext:
