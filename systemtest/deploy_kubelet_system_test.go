@@ -44,6 +44,7 @@ type podObject struct {
 	Spec struct {
 		Hostname, Subdomain, ServiceAccountName string
 		Containers                              []podContainer
+		AutomountServiceAccountToken            bool
 		Volumes                                 []podVolume
 	}
 }
@@ -202,6 +203,9 @@ func (k *kubelet) start(o podObject) *process {
 	}
 	if app := o.Metadata.Labels["app"]; app != "" {
 		k.Kubectl("get", "service", o.Spec.Subdomain)
+		if o.Spec.AutomountServiceAccountToken {
+			env = append(env, "FASTQUEUE_KUBERNETES_URL="+k.URL, "FASTQUEUE_KUBERNETES_CREDENTIALS="+k.Credentials(cmp.Or(o.Spec.ServiceAccountName, "default")))
+		}
 		for i := range 7 {
 			for _, port := range []string{":9080", ":9081"} {
 				name := fmt.Sprintf("%s-%d.%s%s", app, i, o.Spec.Subdomain, port)

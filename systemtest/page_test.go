@@ -22,7 +22,12 @@ type example struct{ language, text string }
 
 func openPage(t *testing.T, path string) *page {
 	t.Helper()
-	p := &page{shell: newShell(t, startCluster(t, 1).nodes[0])}
+	return openPageAt(t, path, startCluster(t, 1).nodes[0])
+}
+
+func openPageAt(t *testing.T, path string, n *testNode) *page {
+	t.Helper()
+	p := &page{shell: newShell(t, n)}
 	p.ok("auth", "login", "admin", "--password-file", p.file("password", testPassword+"\n"))
 	p.env = append(p.env, "PATH="+filepath.Dir(p.binary)+":"+os.Getenv("PATH"))
 	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(fixture.RepositoryFile(t, path), -1) {

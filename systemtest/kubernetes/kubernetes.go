@@ -99,6 +99,15 @@ func (c *Cluster) Token(account string, flags ...string) string {
 	return c.Kubectl(append([]string{"create", "token", account}, flags...)...)
 }
 
+// Credentials returns a directory with the files that a pod of a service account gets: token and ca.crt.
+func (c *Cluster) Credentials(account string) string {
+	c.t.Helper()
+	dir := c.t.TempDir()
+	must(c.t, os.WriteFile(filepath.Join(dir, "token"), []byte(c.Token(account)), 0o600))
+	must(c.t, os.Symlink(c.CAFile, filepath.Join(dir, "ca.crt")))
+	return dir
+}
+
 // Run runs kubectl or helm, and returns its output. The error has its standard error.
 func (c *Cluster) Run(program string, args ...string) (string, error) {
 	var stderr bytes.Buffer

@@ -20,7 +20,11 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	c, err := client.New(client.Config{URLs: []string{os.Getenv("FASTQUEUE_URL")}, APIKey: os.Getenv("FASTQUEUE_API_KEY")})
+	config := client.Config{URLs: []string{os.Getenv("FASTQUEUE_URL")}, APIKey: os.Getenv("FASTQUEUE_API_KEY"), APIKeyFile: os.Getenv("FASTQUEUE_API_KEY_FILE")}
+	if os.Getenv("WORKER_PROTOCOL") == "http" {
+		config.Protocol = client.OnlyHTTP
+	}
+	c, err := client.New(config)
 	if err != nil {
 		log.Fatal(err)
 	}
