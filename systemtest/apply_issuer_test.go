@@ -65,8 +65,13 @@ func TestApplyIssuers(t *testing.T) {
   rules: remove {"can":["look *", "send a"],"claims":{"groups":"dev*", "level":"1"}}
   rules: add {"can":["look *", "admin"],"claims":{"groups":"dev*", "level":"1"}}`)
 	ada.rejects(changed("groups: ops", "groups: other"), exitUsage, "company:ada is the caller and must keep the right admin")
+	ada.apply(changed("groups: ops", "sub: ada"), "", `update issuer company
+  rules: remove {"can":["admin"],"claims":{"groups":"ops"}}
+  rules: remove {"can":["look *", "admin"],"claims":{"groups":"dev*", "level":"1"}}
+  rules: add {"can":["admin"],"claims":{"sub":"ada"}}
+  rules: add {"can":["look *", "send a"],"claims":{"groups":"dev*", "level":"1"}}`)
 	ada.apply("{issuers: [], users: []}", "--prune", "", "stays, because it admits the caller", "The user admin is not in the file, but stays")
-	if got := ada.ok("auth", "issuer", "show", "company"); !strings.Contains(got, `if groups is "ops": admin`) || !strings.Contains(got, "Client secret") {
+	if got := ada.ok("auth", "issuer", "show", "company"); !strings.Contains(got, `if sub is "ada": admin`) || !strings.Contains(got, "Client secret") {
 		t.Errorf("show prints\n%s", got)
 	}
 	a.refused(exitNotFound, "company", "auth", "issuer", "show", "compny")

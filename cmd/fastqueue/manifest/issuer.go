@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd"
@@ -138,10 +139,9 @@ func (p *planner) clientSecret(e *entry, have object) (secret *string, lines []s
 
 // staysAdmin reports whether the caller is still an admin after a change of its own issuer.
 func (p *planner) staysAdmin(have, want object) bool {
-	return isSameIssuer(have, want) && !slices.ContainsFunc(have.inners("rules"), func(old object) bool {
-		return isAdmin(old) && !slices.ContainsFunc(want.inners("rules"), func(rule object) bool {
-			return isAdmin(rule) && field{name: "claims"}.same(old, rule)
-		})
+	return isSameIssuer(have, want) && slices.ContainsFunc(want.inners("rules"), func(rule object) bool {
+		var patterns map[string]string
+		return isAdmin(rule) && rule.inner("claims").copyTo(&patterns) == nil && auth.TokenMatches(p.token, patterns)
 	})
 }
 

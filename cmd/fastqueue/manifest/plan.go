@@ -96,7 +96,8 @@ type planner struct {
 	plan     Plan
 	problems Problems
 	level    uint32
-	kind     *kind // that is compared now
+	token    string // of the caller
+	kind     *kind  // that is compared now
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why
@@ -125,6 +126,9 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 		return nil, fmt.Errorf("read the level of the cluster: %w", err)
 	}
 	p.level = status.Level
+	if p.token, err = api.Token(ctx); err != nil {
+		return nil, err
+	}
 	for _, k := range kinds {
 		if f.byName[k] != nil && c.mayRead(k) {
 			p.compare(k)
