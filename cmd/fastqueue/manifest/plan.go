@@ -30,6 +30,11 @@ type step struct {
 	do                    func(context.Context) error
 }
 
+// staysError is the reason why a step has not deleted something. It is no failure.
+type staysError string
+
+func (e staysError) Error() string { return string(e) }
+
 // Plan has the changes that make a cluster match a file.
 type Plan struct {
 	Notes []string // differences that stay on purpose
@@ -101,6 +106,7 @@ type planner struct {
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why
+	spared  sync.Map          // during Apply: dead-letter queues of queues that got a message, and why they stay
 }
 
 // Plan compares the file with a cluster, and changes nothing. If the file does not fit, the error is *Problems.
@@ -245,12 +251,13 @@ func (p *Plan) applyWave(ctx context.Context, steps []step) (done []Change, _ er
 			if made[i] = err == nil; made[i] {
 				return nil
 			}
-			if unless(err, client.CodeQueueNotEmpty) != nil {
+			reason, stays := errors.AsType[staysError](err)
+			if !stays {
 				return fmt.Errorf("%s %s %s: %w", s.Action, s.Kind, s.Name, err)
 			}
 			notes.Lock()
 			defer notes.Unlock()
-			p.Notes = append(p.Notes, fmt.Sprintf("The queue %s stays, because a message has arrived.", s.Name))
+			p.Notes = append(p.Notes, fmt.Sprintf("The %s %s stays, because %s.", s.Kind, s.Name, reason))
 			return nil
 		})
 	}

@@ -225,8 +225,27 @@ func pruneQueue(p *planner, q object) {
 			details = []string{fmt.Sprintf("with its finished jobs (%d)", n)}
 		}
 		p.requireUpgrade(p.starts[queues], "--prune for queues")
-		p.remove(name, client.CodeQueueNotFound, details, func(ctx context.Context) error { return p.api.DeleteQueueIfEmpty(ctx, name) })
+		wave := 0 // before its dead-letter queue, which must stay if a message arrives
+		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(next.text("dead_letter_queue")) {
+			wave--
+		}
+		p.add("delete", name, details, wave, func(ctx context.Context) error { return p.deleteQueue(ctx, q) })
 	}
+}
+
+// deleteQueue deletes a queue, unless it or one whose dead messages it takes has got a message since the plan.
+func (p *planner) deleteQueue(ctx context.Context, q object) error {
+	name := q.text("name")
+	reason, stays := p.spared.Load(name)
+	if !stays {
+		err := unless(p.api.DeleteQueueIfEmpty(ctx, name), client.CodeQueueNotFound)
+		if err == nil || unless(err, client.CodeQueueNotEmpty) != nil {
+			return err
+		}
+		reason = staysError("a message has arrived")
+	}
+	p.spared.Store(q.text("dead_letter_queue"), staysError("it is the dead-letter queue of "+name))
+	return reason.(staysError)
 }
 
 func exportQueue(x *exporter, q object) object {
