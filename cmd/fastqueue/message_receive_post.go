@@ -104,6 +104,9 @@ func (p *poster) run(ctx context.Context, d *client.Delivery) error {
 	if isUnavailable(response.StatusCode) { // before the body is read, because other jobs must not begin in that time
 		v = p.outage.rejected(d.MessageID, began, time.Now(), wait)
 	}
+	if response.StatusCode == http.StatusSwitchingProtocols { // its body is the connection, which no context ends
+		_ = response.Body.Close()
+	}
 	defer time.AfterFunc(errorBodyTime, stopReading).Stop()
 	body, _ := io.ReadAll(io.LimitReader(response.Body, errorBodyBytes)) // its beginning is enough
 	err = p.target.statusError(response, body)

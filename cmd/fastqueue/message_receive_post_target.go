@@ -96,7 +96,9 @@ func readWebhookSecrets(path string) (secrets [][]byte, err error) {
 		content, err = input.Decode(content)
 	} else {
 		source = "--webhook-secret-file " + path
-		content, err = input.ReadFile(path)
+		if content, err = input.ReadFile(path); err != nil && strings.HasPrefix(path, "whsec_") {
+			return nil, fmt.Errorf("--webhook-secret-file: the file cannot be read, and its name looks like a secret: give a path, or put the secret into $%s", webhookSecretVariable)
+		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", source, err)

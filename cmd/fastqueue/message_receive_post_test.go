@@ -69,6 +69,14 @@ func TestPostErrorsSayWhyAndHaveNoSecrets(t *testing.T) {
 			_ = http.NewResponseController(w).Flush()
 			<-r.Context().Done()
 		},
+		"HTTP 101: ": func(w http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+				defer conn.Close()
+				_, _ = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+				_, _ = io.Copy(io.Discard, conn)
+			}
+		},
 		"keeps its attempts: HTTP 503: Service Unavailable": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
 		"keeps its attempts: no response":                   func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 		"cannot reach http://127.0.0.1:":                    nil,
@@ -117,6 +125,12 @@ func TestWebhookSecretsAsPeopleSaveThem(t *testing.T) {
 		if len(secrets) != want || (err == nil) != (want > 0) || want > 0 && len(secrets[want-1]) != 32 || strings.Contains(fmt.Sprint(err), "hush") {
 			t.Errorf("%q gives %x and the error %v", content, secrets, err)
 		}
+	}
+}
+
+func TestWebhookSecretInPlaceOfItsFileIsNotPrinted(t *testing.T) {
+	if _, err := readWebhookSecrets(testWebhookSecret); err == nil || strings.Contains(err.Error(), testWebhookSecret) {
+		t.Errorf("error %v", err)
 	}
 }
 
