@@ -82,7 +82,11 @@ func wrongArguments(c *cobra.Command, args []string, cause error) error {
 	case len(missing) > 1:
 		what = strings.Join(missing, " and ") + " are missing"
 	case len(args) > len(names) && !endless:
-		what = fmt.Sprintf("%q is one argument too many", args[len(names)])
+		extra := args[len(names)]
+		if scheme, _, isURL := strings.Cut(extra, "://"); isURL { // it can contain a password or a token
+			extra = scheme + "://..."
+		}
+		what = fmt.Sprintf("%q is one argument too many", extra)
 	}
 	example := c.CommandPath() + " --help"
 	for line := range strings.Lines(c.Example) {

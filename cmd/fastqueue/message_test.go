@@ -183,6 +183,7 @@ func TestWrongCommandLines(t *testing.T) {
 		{"receive jobs --max 99999999999999999999", "too large"},
 		{"receive jobs --wait 1.5s", `--wait "1.5s": use whole seconds`},
 		{"receive", "QUEUE is missing; usage: fastqueue receive QUEUE [flags]; for example: fastqueue receive jobs --wait 20s --delete"},
+		{"receive jobs http://user:secret@host/", `"http://..." is one argument too many`},
 		{"receive jobs more", `"more" is one argument too many`},
 		{"delete", "QUEUE is missing"},
 		{"delete jobs", "no messages"},
