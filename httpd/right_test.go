@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -146,8 +147,15 @@ func TestPermissions(t *testing.T) {
 			for i, caller := range callers {
 				columns[caller] = i
 			}
-			for caller, i := range columns {
-				a, values := newPermissionAPI(t)
+			var a *api
+			var values *strings.Replacer
+			isFresh := false // a request without a valid credential changes nothing, and a new node takes long
+			for _, caller := range slices.SortedFunc(maps.Keys(columns), func(x, y string) int { return columns[x] - columns[y] }) {
+				i := columns[caller]
+				if !isFresh {
+					a, values = newPermissionAPI(t)
+				}
+				a.token, isFresh = a.adminToken(), p.status[i] == 401
 				if _, isSubject := subjects[caller]; isSubject {
 					a.token = a.subject(issuer, i, p.right)
 				} else {
