@@ -59,7 +59,7 @@ type Authenticator struct {
 	tokens     *tokenCache
 	apiKeys    apiKeyCache
 	accessKeys accessKeys
-	lookups    lookups
+	lookups    gate // for lookups at the leader
 	remotes    remotes
 }
 
@@ -71,7 +71,7 @@ func New(cfg Config, cluster Cluster) *Authenticator {
 	return &Authenticator{
 		cluster: cluster, hasher: cmp.Or(cfg.Hasher, NewHasher()), throttle: NewThrottle(cluster.Now),
 		trustedProxies: cfg.TrustedProxies, localSecret: cfg.LocalSecret, logger: cfg.Logger, unsignedAs: cfg.UnsignedAs,
-		tokens: newTokenCache(maxCachedTokens), lookups: lookups{running: make(chan struct{}, maxLookups)},
+		tokens: newTokenCache(maxCachedTokens), lookups: gate{running: make(chan struct{}, maxLookups)},
 		remotes: remotes{kubernetes: cfg.Kubernetes, logger: cfg.Logger, now: cluster.Now},
 	}
 }
@@ -270,34 +270,35 @@ func lookup(p *fsmpb.Principal, right *fsmpb.Right) *fsmpb.Query {
 // askLeader reads what the state of this node may be too old for. Clients with forged credentials
 // can cause that, so the number of lookups is limited.
 func (a *Authenticator) askLeader(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
-	if !a.lookups.begin(ctx) {
+	if !a.lookups.enter(ctx, maxWaitingLookups, lookupWait) {
 		return nil, &fsm.Error{Code: CodeOverloaded,
 			Detail: "This node is checking too many credentials that it does not know. Retry later or use another node."}
 	}
-	defer a.lookups.end()
+	defer a.lookups.leave(lookupPause)
 	return a.read(ctx, q)
 }
 
-// lookups limits the lookups at the leader.
-type lookups struct {
+// gate limits how many requests to another server run at once, and how many wait for that.
+type gate struct {
 	running chan struct{} // holds an element for each
 	waiting atomic.Int32
 }
 
-// begin reports whether a lookup may start. It waits for its turn.
-func (l *lookups) begin(ctx context.Context) bool {
-	defer l.waiting.Add(-1)
-	if l.waiting.Add(1) > maxWaitingLookups {
+// enter waits for a free place. It returns false after the timeout, or at once if too many requests wait.
+func (g *gate) enter(ctx context.Context, maxWaiting int32, timeout time.Duration) bool {
+	defer g.waiting.Add(-1)
+	if g.waiting.Add(1) > maxWaiting {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
-	case l.running <- struct{}{}:
+	case g.running <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-func (l *lookups) end() { time.AfterFunc(lookupPause, func() { <-l.running }) }
+// leave frees the place after a pause, which limits the rate.
+func (g *gate) leave(pause time.Duration) { time.AfterFunc(pause, func() { <-g.running }) }

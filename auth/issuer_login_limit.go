@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/maphash"
 	"net/netip"
-	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
@@ -26,12 +25,7 @@ var exchanges = newExchangeLimit()
 // address always gets the same lane for an issuer, so a flood from it leaves the other lanes free.
 type exchangeLimit struct {
 	seed  maphash.Seed
-	lanes [exchangeLanes]exchangeLane
-}
-
-type exchangeLane struct {
-	running chan struct{} // holds an element during an exchange and its pause
-	waiting atomic.Int32
+	lanes [exchangeLanes]gate
 }
 
 func newExchangeLimit() *exchangeLimit {
@@ -42,36 +36,21 @@ func newExchangeLimit() *exchangeLimit {
 	return e
 }
 
-func (e *exchangeLimit) laneOf(issuer string, client netip.Addr) *exchangeLane {
+func (e *exchangeLimit) laneOf(issuer string, client netip.Addr) *gate {
 	return &e.lanes[maphash.String(e.seed, issuer+" "+client.String())%exchangeLanes]
 }
 
 // run calls exchange when the lane of the client is free. A failure keeps the lane closed for a while.
 func (e *exchangeLimit) run(ctx context.Context, issuer string, client netip.Addr, exchange func() error) error {
 	lane := e.laneOf(issuer, client)
-	if !lane.enter(ctx) {
+	if !lane.enter(ctx, maxWaitingExchanges, exchangeWait) {
 		return &fsm.Error{Code: CodeBusy, Detail: "This node is checking too many logins. Try again in a moment."}
 	}
 	pause := exchangePause
-	defer func() { time.AfterFunc(pause, func() { <-lane.running }) }()
+	defer func() { lane.leave(pause) }()
 	err := exchange()
 	if err == nil {
 		pause = 0
 	}
 	return err
-}
-
-func (l *exchangeLane) enter(ctx context.Context) bool {
-	defer l.waiting.Add(-1)
-	if l.waiting.Add(1) > maxWaitingExchanges {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, exchangeWait)
-	defer cancel()
-	select {
-	case l.running <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
