@@ -22,7 +22,7 @@ import (
 const (
 	defaultPostTimeLimit = time.Minute
 	maxRetryAfter        = 24 * time.Hour
-	errorBodyTime        = time.Second // how long the worker reads a response that is no success
+	errorBodyTime        = time.Second // timeout for reading the body of an error response
 	errorBodyBytes       = 16 << 10
 	settingsTime         = time.Second // how long a job waits for the settings of its queue
 	shortestRetention    = time.Minute

@@ -68,7 +68,7 @@ func (o *outage) slots(now time.Time, concurrency int) int {
 	return min(o.window+int(now.Sub(o.until)/time.Second), concurrency)
 }
 
-// responded records a response that is no rejection.
+// responded records a response that shows that the application is up. The job may still have failed.
 func (o *outage) responded(id string, began, now time.Time, isSuccess bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

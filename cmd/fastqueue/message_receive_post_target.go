@@ -156,7 +156,7 @@ func (t *webTarget) signatures(content string) string {
 	return strings.Join(all, " ")
 }
 
-// statusError describes a response that is no success. The text before the first colon is the kind of the failure.
+// statusError returns the error for a status other than 2xx. The text before the first colon is the kind of the failure.
 func (t *webTarget) statusError(response *http.Response, body []byte) error {
 	detail := cmp.Or(t.excerpt(string(body)), http.StatusText(response.StatusCode), "unknown status")
 	if response.StatusCode/100 == 3 {

@@ -22,8 +22,8 @@ const (
 	// After a stop, the current batch has this long for its requests, and twice as long until its commit.
 	stopTimeout = 4 * time.Second
 
-	// A batch locks at least minRows, and at most growth times as many as the last one has finished. So a full queue or
-	// large rows cause few locks, each of which is a write.
+	// A batch locks at least minRows, and at most growth times as many as the last one has finished. PostgreSQL writes to disk
+	// for each row lock, so the relay locks few rows while a queue is full or rows are large.
 	minRows = 16
 	growth  = 8
 )
