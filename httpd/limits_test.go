@@ -34,6 +34,7 @@ func TestErrorsNameTheLimit(t *testing.T) {
 		{fsm.MaxReceive, strconv.Itoa, messages, receive + `"MaxNumberOfMessages":#}`},
 		{int(fsm.MaxWait.Seconds()), strconv.Itoa, messages, receive + `"WaitTimeSeconds":#}`},
 		{int(fsm.MaxVisibilityTimeout.Seconds()), strconv.Itoa, messages, receive + `"VisibilityTimeout":#}`},
+		{fsm.MaxWorkerBytes, text, messages, receive + `"Worker":"#"}`},
 		{fsm.MaxQueueNameBytes, text, "POST /v1/queues", `{"name":"#"}`},
 		{fsm.MaxTagNameBytes, text, "PATCH /v1/queues/q", `{"tags":{"#":"x"}}`},
 		{fsm.MaxTagValueBytes, text, "PATCH /v1/queues/q", `{"tags":{"a":"#"}}`},
@@ -51,6 +52,30 @@ func TestErrorsNameTheLimit(t *testing.T) {
 		expectLimit(t, test.body, with(test.limit+1), test.limit)
 		if r := with(test.limit); r.status >= 300 {
 			t.Errorf("%s at the limit of %d: %d %s", test.body, test.limit, r.status, r.body)
+		}
+	}
+}
+
+func TestErrorsNameTheLimitOfAJobsText(t *testing.T) {
+	a := newStateAPI(t)
+	a.undocumented = true
+	for _, test := range []struct {
+		limit         int
+		action, field string
+	}{
+		{fsm.MaxProgressBytes, "ChangeMessageVisibility", `"VisibilityTimeout":60,"Progress"`},
+		{fsm.MaxErrorBytes, "ReturnMessage", `"Error"`},
+		{fsm.MaxResultBytes, "DeleteMessage", `"Result"`},
+	} {
+		queue := test.action
+		a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":%q}`, queue))
+		_, h := a.startJob(queue, `,"KeepSeconds":60`)
+		with := func(n int) reply {
+			return a.action(queue, test.action, `"ReceiptHandle":%q,%s:%q`, h, test.field, strings.Repeat("a", n))
+		}
+		expectLimit(t, test.field, with(test.limit+1), test.limit)
+		if r := with(test.limit); r.status >= 300 {
+			t.Errorf("%s at the limit of %d: %d %s", test.field, test.limit, r.status, r.body)
 		}
 	}
 }
