@@ -157,8 +157,7 @@ func weightOf(results []clientResult) (sum int) {
 }
 
 func (s *state) expectClientDue(c *client) {
-	c.rec.DueMs = (c.rec.UntilMs/clientExpiryStep + 1) * clientExpiryStep
-	s.addDue(store.Due{At: c.rec.DueMs, Kind: store.DueClient, Owner: c.rec.Id})
+	s.setTimer(&c.rec.DueMs, store.DueClient, c.rec.Id, (c.rec.UntilMs/clientExpiryStep+1)*clientExpiryStep)
 	s.clients.touch(c)
 }
 

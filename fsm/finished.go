@@ -223,7 +223,6 @@ func (s *state) firstToExpire(q *queue) (finishedJob, bool) {
 // finishedDue removes up to maxDuePerTurn finished jobs that have expired or must be trimmed.
 func (s *state) finishedDue(q *queue) (handled int, more bool) {
 	s.touch(q)
-	s.unschedule(q, store.DueFinished)
 	for ; ; handled++ {
 		first, ok := s.firstToExpire(q)
 		switch {

@@ -125,7 +125,6 @@ const crowdedKeys = MaxIdempotencyKeys + maxRecordKeys
 // keyAdded moves the timer of a scope forward if its oldest keys now end early.
 func (s *state) keyAdded(c *scope) {
 	if c.keys() == crowdedKeys {
-		s.removeDue(resultDueOf(c))
 		s.expectDue(c, s.oldest(c).bornMS)
 	}
 }
@@ -235,12 +234,7 @@ func (s *state) nextPlace(c *scope) uint64 {
 // expectDue schedules the deletion of a record that was stored at bornMS.
 func (s *state) expectDue(c *scope, bornMS int64) {
 	s.touchScope(c)
-	c.rec.DueMs = s.endOf(c, bornMS)
-	s.addDue(resultDueOf(c))
-}
-
-func resultDueOf(c *scope) store.Due {
-	return store.Due{At: c.rec.DueMs, Kind: store.DueResult, Owner: c.rec.Id}
+	s.setTimer(&c.rec.DueMs, store.DueResult, c.rec.Id, s.endOf(c, bornMS))
 }
 
 // resultsAt returns the results in a record of a scope.
@@ -306,17 +300,12 @@ func (s *state) forgetNames(c *scope) {
 }
 
 // resultDue deletes the oldest record if it has expired, and schedules the next one. The record
-// that d was scheduled for may already be deleted.
-func (s *state) resultDue(d store.Due) {
-	c := s.scopes[d.Owner]
-	if c == nil || c.rec.DueMs != d.At {
-		return
-	}
+// that the timer was for may already be deleted.
+func (s *state) resultDue(c *scope) {
 	if !c.empty() && s.endOf(c, s.oldest(c).bornMS) <= s.now {
 		s.forgetOldest(c)
 	}
 	s.touchScope(c)
-	c.rec.DueMs = 0
 	switch {
 	case !c.empty():
 		s.expectDue(c, s.oldest(c).bornMS)
@@ -344,9 +333,7 @@ func (s *state) dropScope(c *scope) {
 		s.batch.DeleteRange(store.ResultsOf(id))
 	}
 	s.batch.Delete(store.ScopeKey(id))
-	if c.rec.DueMs != 0 {
-		s.removeDue(resultDueOf(c))
-	}
+	s.setTimer(&c.rec.DueMs, store.DueResult, id, 0)
 	delete(s.scopes, id)
 	if c.session != nil {
 		delete(s.sessions, sessionName{c.rec.Member, c.rec.Index})

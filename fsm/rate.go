@@ -83,7 +83,6 @@ func (s *state) awaitRate(q *queue) {
 
 // rateDue handles the timer of awaitRate.
 func (s *state) rateDue(q *queue) {
-	q.rec.RateDueMs = 0
 	s.touch(q) // publishes that it can deliver again
 	if s.hasLevel(burstLevel) {
 		s.awaitRate(q) // the limit may be lower now

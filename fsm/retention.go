@@ -19,7 +19,6 @@ const restarted = fsmpb.MessageState(store.DueRetention)
 // message counts as much as several timers.
 func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 	s.touch(q)
-	s.unschedule(q, store.DueRetention)
 	retention := int64(q.rec.Settings.GetRetentionS()) * 1000
 	var old []message
 	next := int64(0)

@@ -127,7 +127,6 @@ func (s *state) endSet(t *set) {
 // setDue handles the only timer of a set.
 func (s *state) setDue(t *set) {
 	s.sets.touch(t)
-	t.rec.DueMs = 0
 	idleUntil := max(t.rec.CreatedMs, t.rec.JoinedMs) + SetIdleTime.Milliseconds()
 	switch {
 	case t.rec.EndedMs != 0:
@@ -144,10 +143,5 @@ func (s *state) setDue(t *set) {
 // scheduleSet replaces the timer of a set. 0 means none.
 func (s *state) scheduleSet(t *set, at int64) {
 	s.sets.touch(t)
-	if t.rec.DueMs != 0 {
-		s.removeDue(store.Due{At: t.rec.DueMs, Kind: store.DueSet, Owner: t.rec.Id})
-	}
-	if t.rec.DueMs = at; at != 0 {
-		s.addDue(store.Due{At: at, Kind: store.DueSet, Owner: t.rec.Id})
-	}
+	s.setTimer(&t.rec.DueMs, store.DueSet, t.rec.Id, at)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 func tick() *fsmpb.Command { return &fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}} }
@@ -63,5 +64,64 @@ func TestDeletedQueueLeavesNothing(t *testing.T) {
 		if got := lasting(s.fsm); got != before {
 			t.Errorf("after a queue with %d messages: %s", 2*messages, firstDifference(got, before))
 		}
+	}
+}
+
+// timerBetweenTurns prepares the next entry: a set then sends a delayed message to q, between two turns of its delayed messages.
+func (d *driver) timerBetweenTurns() {
+	set, q := createSet("s", "q"), createQueue("q")
+	set.GetCreateSet().Message.DelayS, q.GetCreateQueue().Settings.MaxLength = new(uint32(10)), 150
+	room := &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: &fsmpb.UpdateQueue{Name: "q", MaxLength: &unlimited}}}
+	d.apply(q, createQueue("other"), set, delayedSend("q", 150, 1), sealSet("s"), room)
+	d.now += 999
+}
+
+func TestDeletedQueueHasNoTimerFromBetweenTurns(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	d.timerBetweenTurns()
+	d.apply(deleteQueue("q"))
+	if in := d.fsm.NextDue() - d.now; in <= 10_000 {
+		t.Errorf("a timer expires in %d ms", in)
+	}
+}
+
+func TestRestartChangesNoTimer(t *testing.T) {
+	hashAfter := func(restart bool) uint64 {
+		dir := t.TempDir()
+		d := newDriver(t, dir)
+		defer d.close()
+		d.timerBetweenTurns()
+		d.apply(delayedSend("q", 98, 10), delayedSend("other", 1_000, 10))
+		if restart {
+			d.close()
+			d.open(dir)
+		}
+		d.now += 9_999
+		d.apply(receive("other", 1_000))
+		return d.fsm.state.hash
+	}
+	if running, restarted := hashAfter(false), hashAfter(true); running != restarted {
+		t.Errorf("the hash is %x, but %x after a restart", running, restarted)
+	}
+}
+
+// TestTimerWithoutOwnerIsDropped stores timers of each kind for a missing owner, and for a queue and a set that have not set them.
+func TestTimerWithoutOwnerIsDropped(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	d.apply(createQueue("q"), send("q", 1), createSet("s", "q"))
+	before, s := lasting(d.fsm), d.fsm.state
+	for kind := store.DueDelayed; kind <= store.DueSet; kind++ {
+		for _, owner := range []uint64{s.queues["q"].rec.Id, s.sets.byName["s"].rec.Id, 999} {
+			s.addDue(store.Due{At: d.now + 2, Kind: kind, Owner: owner})
+		}
+	}
+	if d.apply(tick()); lasting(d.fsm) == before {
+		t.Fatal("the timers were not stored")
+	}
+	d.apply(tick())
+	if got := lasting(d.fsm); got != before {
+		t.Error(firstDifference(got, before))
 	}
 }
