@@ -2,9 +2,13 @@ package fsm
 
 import (
 	"bufio"
+	"bytes"
+	"compress/gzip"
 	"encoding/base64"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -22,7 +26,7 @@ func TestRecordedLog(t *testing.T) {
 	if *record {
 		recordLog(t)
 	}
-	logs, err := filepath.Glob("testdata/recorded*.log")
+	logs, err := filepath.Glob("testdata/recorded*.log*")
 	if err != nil || len(logs) == 0 {
 		t.Fatalf("no recorded logs: %v", err)
 	}
@@ -39,9 +43,15 @@ func replayRecorded(t *testing.T, recordedLog string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+	var text io.Reader = file
+	if filepath.Ext(recordedLog) == ".gz" {
+		if text, err = gzip.NewReader(file); err != nil {
+			t.Fatal(err)
+		}
+	}
 	var f *FSM
-	lines := bufio.NewScanner(file)
-	lines.Buffer(nil, 1<<20)
+	lines := bufio.NewScanner(text)
+	lines.Buffer(nil, 16<<20)
 	for index, line := uint64(1), 1; lines.Scan(); index, line = index+1, line+1 {
 		want, encoded, ok := strings.Cut(lines.Text(), " ")
 		if !ok {
@@ -63,7 +73,7 @@ func replayRecorded(t *testing.T, recordedLog string) {
 }
 
 func recordLog(t *testing.T) {
-	recordedLog := fmt.Sprintf("testdata/recorded-level-%d.log", MaxLevel)
+	recordedLog := fmt.Sprintf("testdata/recorded-level-%d.log.gz", MaxLevel)
 	if _, err := os.Stat(recordedLog); err == nil {
 		t.Fatalf("%s exists, and the log of a release never changes", recordedLog)
 	}
@@ -71,7 +81,8 @@ func recordLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var b strings.Builder
+	var b bytes.Buffer
+	z := gzip.NewWriter(&b)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -80,13 +91,13 @@ func recordLog(t *testing.T) {
 		s := newScenario(t)
 		s.run(string(text))
 		f := openTestFSM(t, vfs.NewMem(), 0)
-		b.WriteString("\n")
+		fmt.Fprintln(z)
 		for _, l := range s.logs {
 			f.Apply(l)
-			fmt.Fprintf(&b, "%016x %s\n", f.NewestHash().Hash, base64.StdEncoding.EncodeToString(l.Data))
+			fmt.Fprintf(z, "%016x %s\n", f.NewestHash().Hash, base64.StdEncoding.EncodeToString(l.Data))
 		}
 	}
-	if err := os.WriteFile(recordedLog, []byte(b.String()), 0o644); err != nil {
+	if err := errors.Join(z.Close(), os.WriteFile(recordedLog, b.Bytes(), 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }

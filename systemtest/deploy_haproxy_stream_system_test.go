@@ -30,11 +30,11 @@ const (
 	streamReturnTime = time.Minute + client.DefaultWait
 )
 
-// TestSystemProxyCarriesAnUpgrade follows the same clients and running jobs from the latest release to streams, through a second
+// TestSystemProxyCarriesAnUpgrade follows the same clients and running jobs from level 1 to streams, through a second
 // rolling restart, and through the death of the leader. Both sides of HAProxy use HTTPS.
 func TestSystemProxyCarriesAnUpgrade(t *testing.T) {
 	certificate, withKey := fixture.Certificate(t)
-	c := startClusterOf(t, release.Program(t, release.Latest), 3, "--metrics-open", "--tls-cert", certificate, "--tls-key", withKey)
+	c := startClusterOf(t, release.Program(t, release.Level1), 3, "--metrics-open", "--tls-cert", certificate, "--tls-key", withKey)
 	today, secure := plainBinary(t), freeAddress(t)
 	p := startProxy(t, [3]string{c.nodes[0].HTTP, c.nodes[1].HTTP, c.nodes[2].HTTP},
 		"# With TLS: bind :9443 ssl crt /etc/haproxy/fastqueue.pem", "bind "+secure+" ssl crt "+withKey,

@@ -17,6 +17,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/cmd/torture/seeded"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // allOrders makes TestSystemUpgradeInAnyOrder upgrade the nodes in every order instead of one.
@@ -61,7 +62,7 @@ func upgradeInOrder(t *testing.T, next string, order []int) {
 	u.snapshot(last) // from an old node to a new one
 	u.newFeatureWaits(first)
 	u.install(last, next)
-	u.waitLevel(3)
+	u.waitLevel(fsm.MaxLevel + 1)
 	if _, err := first.API().CreateQueue(t.Context(), "new", client.QueueSettings{DeadLetterQueue: "dead"}); err != nil {
 		t.Errorf("the new feature does not start: %v", err)
 	}

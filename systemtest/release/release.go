@@ -22,13 +22,14 @@ import (
 const (
 	Schema2 = "5412592" // its data directories need scripts/migrate
 	Level1  = "2e21edc" // state schema 4, cluster level 1
+	Level2  = "151b220" // cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
 
 	// Latest can run in one cluster with the working tree.
-	Latest = Level1
+	Latest = Level2
 )
 
 // Commits lists all releases, the oldest first.
-var Commits = []string{Schema2, Level1}
+var Commits = []string{Schema2, Level1, Level2}
 
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
