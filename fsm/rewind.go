@@ -46,7 +46,7 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	r.records(&fsmpb.Scope{})(store.Scopes())
 	r.records(&fsmpb.ClientSession{})(store.Clients())
 	r.records(&fsmpb.Set{})(store.SetsAfter(""))
-	r.records(&fsmpb.Queue{})(store.Queues())
+	r.queues()
 	for _, id := range slices.Sorted(maps.Keys(s.scopes)) {
 		r.records(&fsmpb.StoredResults{})(store.Results(id))
 	}
@@ -139,6 +139,16 @@ func (r *rewind) schedules(next func(*fsmpb.Schedule) int64) {
 		if r.fields(s.ProtoReflect()); planned {
 			s.NextMs = next(s)
 		}
+	})
+}
+
+// queues forgets the deliveries that count for max_per_second. Those of long ago would count again, without a timer for their end.
+func (r *rewind) queues() {
+	q := &fsmpb.Queue{}
+	lower, upper := store.Queues()
+	r.change(lower, upper, q, func() {
+		q.Recent, q.Second, q.InSecond = nil, 0, 0
+		r.fields(q.ProtoReflect())
 	})
 }
 
