@@ -26,6 +26,7 @@ func (d *driver) restored() *driver {
 		d.tb.Errorf("the backup says %v", m)
 	}
 	r.open(dir)
+	checkState(d.tb, r.fsm)
 	r.fsm.Found(&fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Id: "new", Level: MaxLevel}, Keys: &fsmpb.Keys{ReceiptKey: []byte("new")}, Member: &fsmpb.Member{Id: "m"},
 	})
@@ -37,6 +38,7 @@ func (d *driver) restored() *driver {
 
 func (d *driver) recount() Contents {
 	d.tb.Helper()
+	checkState(d.tb, d.fsm)
 	v := d.fsm.View()
 	defer v.Close()
 	c, err := v.Recount()

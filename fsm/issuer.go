@@ -23,8 +23,10 @@ const IssuerLevel = 2
 // subject needs no registration. The IDs of users and API keys never reach its highest bit.
 func SubjectID(s *fsmpb.Subject) uint64 {
 	sum := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, s.Issuer), s.Id...))
-	return binary.BigEndian.Uint64(sum[:])>>2 | 1<<62
+	return binary.BigEndian.Uint64(sum[:])>>2 | firstSubjectID
 }
+
+const firstSubjectID = 1 << 62
 
 // subjectCaller returns the subject of a principal, or an error if none of its rules exists.
 func subjectCaller(all *fsmpb.IssuerList, keys *fsmpb.Keys, p *fsmpb.Principal) (caller, *fsmpb.Error) {

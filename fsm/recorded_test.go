@@ -56,6 +56,7 @@ func replayRecorded(t *testing.T, recordedLog string) {
 		want, encoded, ok := strings.Cut(lines.Text(), " ")
 		if !ok {
 			f, index = openTestFSM(t, vfs.NewMem(), 0), 0
+			defer checkState(t, f)
 			continue
 		}
 		entry, err := base64.StdEncoding.DecodeString(encoded)

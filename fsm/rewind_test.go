@@ -75,6 +75,7 @@ send q a group=g
 receive q visibility=0s
 ----`)
 	s.fsm.Rewind(right, nil)
+	checkState(t, s.fsm)
 	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
 	for _, step := range []struct{ seconds, ready int64 }{{58, 1}, {62, 0}} {
 		d.now = right + step.seconds*1_000
@@ -90,6 +91,7 @@ func TestRewindOfClientSessions(t *testing.T) {
 	right := s.now
 	s.run("create-queue q\ntick 8760h\nmerged q s/1 1:send:a\n----")
 	s.fsm.Rewind(right, nil)
+	checkState(t, s.fsm)
 	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
 	for _, step := range []struct{ minutes, sessions int }{{9, 1}, {11, 0}} {
 		d.now = right + int64(step.minutes)*60_000
@@ -114,6 +116,7 @@ delete q m1 m3
 return q m2 to=other
 ----`)
 	s.fsm.Rewind(right, nil)
+	checkState(t, s.fsm)
 	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
 	const day = 24 * 3_600
 	for _, step := range []struct {

@@ -231,6 +231,7 @@ func (s *scenario) run(text string) string {
 				out.WriteString(s.command(line))
 			}
 		}
+		checkState(s.t, s.fsm)
 	}
 	return out.String()
 }

@@ -1,0 +1,253 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// checkState fails for every problem, also a harmless one.
+func checkState(t rapid.TB, f *FSM) {
+	t.Helper()
+	for _, p := range f.Verify() {
+		t.Errorf("after entry %d: %s", f.Applied(), p.Text)
+	}
+}
+
+// fullState has records in every table, and a timer of every kind.
+type fullState struct {
+	*scenario
+	records records
+}
+
+// records are values by their keys. nil means that there is no record.
+type records map[string][]byte
+
+func newFullState(t *testing.T) fullState {
+	s := fullState{newScenarioAt(t, 1), records{}}
+	out := s.run(`create-queue q retention=600 deduplication_window=60
+send q leased key=unhashed group=g
+raise-level 2
+update-queue q keep_finished=60 max_per_second=3
+create-set s q end
+send q dead done group=g key=hashed
+receive q max=3
+return q r2 error=broken dead=true
+delete q r3 result=large bytes=5000
+send q early keep=10s
+send q moves
+create-queue other
+delete q m4
+return q m5 to=other
+send q delayed delay=20s name=timed
+send q plain set=s
+send q first second group=g
+send other unique name=unique
+create-queue letters fifo=1 retention=60
+create-queue ordered fifo=1 attempts=1 dead-letters=letters
+send ordered dies group=g
+receive ordered visibility=0s
+task delete other
+cancel-task t1
+task delete other
+schedule nightly q report next=1h
+create-api-key ci can=send:q days=1
+put-issuer company web/send:q
+session n1-1 nonce=a
+send other numbered session=e1 number=1
+merged other s/1 1:send:a
+----`)
+	if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
+		t.Fatal(results)
+	}
+	checkState(t, s.fsm)
+	lower, upper := store.State()
+	s.fsm.store.Scan(lower, upper, func(key, value []byte) bool {
+		s.records[string(key)] = append([]byte{}, value...)
+		return true
+	})
+	return s
+}
+
+// problemsWith verifies the state with some other records, and then takes them back.
+func (s fullState) problemsWith(changed records) []Problem {
+	write := func(from records) {
+		b, p := s.fsm.store.NewBatch(), s.fsm.Position()
+		for key := range changed {
+			if from[key] == nil {
+				b.Delete([]byte(key))
+			} else {
+				b.Set([]byte(key), from[key])
+			}
+		}
+		p.Index++
+		b.Commit(p)
+	}
+	write(changed)
+	defer write(s.records)
+	return s.fsm.Verify()
+}
+
+func (s fullState) finds(text string, changed records) {
+	s.t.Helper()
+	got := s.problemsWith(changed)
+	if !slices.ContainsFunc(got, func(p Problem) bool { return !p.Harmless && strings.Contains(p.Text, text) }) {
+		s.t.Errorf("with %.40q, the problems are %v, want one with %q", changed, got, text)
+	}
+}
+
+// findsEdits changes one record in several ways. Each must cause a problem with its text.
+func findsEdits[T any, P interface {
+	*T
+	proto.Message
+}](s fullState, key []byte, edits map[string]func(P)) {
+	s.t.Helper()
+	for text, edit := range edits {
+		record := P(new(T))
+		s.fsm.state.decode(key, s.records[string(key)], record)
+		edit(record)
+		s.finds(text, records{string(key): encode(record)})
+	}
+}
+
+func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
+	s := newFullState(t)
+	tables, timers := map[byte]bool{}, map[store.DueKind]bool{}
+	for key, value := range s.records {
+		if tables[key[0]] = true; key[0] == 'd' {
+			timers[store.ParseDue([]byte(key)).Kind] = true
+		}
+		// Nothing but a timer refers to some records.
+		if !strings.Contains("Iabjly", key[:1]) && key != string(store.QueueKey("ordered")) {
+			s.finds("", records{key: nil})
+		}
+		if !strings.Contains("de", key[:1]) { // these can have any value
+			s.finds("", records{key: {0xff}})
+		}
+		s.finds("", records{key + "x": value})
+		if len(key) > 2 {
+			s.finds("", records{key[:2]: value})
+		}
+		if strings.Contains("eghimrstvwx", key[:1]) {
+			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
+		}
+	}
+	want := len(tablesOfQueues) + len(tablesOfScopes) + len(singleRecords) + len(otherTables)
+	if len(tables) != want || len(timers) != len(timerPurposes) {
+		t.Errorf("the state has only the tables %q and the timers %d", sortedKeys(tables), sortedKeys(timers))
+	}
+	s.finds("belongs to no table", records{"Z": {}})
+	s.finds("the audit trail counts", records{string(store.AuditKey(2)): nil})
+	checkState(t, s.fsm)
+}
+
+func TestVerifyFindsWrongQueues(t *testing.T) {
+	s := newFullState(t)
+	id := s.fsm.state.queues["q"].rec.Id
+	findsEdits(s, store.QueueKey("q"), map[string]func(*fsmpb.Queue){
+		"4 ready messages, but has 3": func(q *fsmpb.Queue) { q.Ready++ },
+		"2 delayed":                   func(q *fsmpb.Queue) { q.Delayed++ },
+		"2 leased":                    func(q *fsmpb.Queue) { q.Leased++ },
+		"2 dead":                      func(q *fsmpb.Queue) { q.Dead++ },
+		"2 deduplication keys":        func(q *fsmpb.Queue) { q.Keys++ },
+		"2 open members":              func(q *fsmpb.Queue) { q.Members++ },
+		"4 finished":                  func(q *fsmpb.Queue) { q.Finished.Count++ },
+		"2 notes":                     func(q *fsmpb.Queue) { q.Finished.Notes++ },
+		"expire early":                func(q *fsmpb.Queue) { q.Finished.Early++ },
+		"to trim":                     func(q *fsmpb.Queue) { q.Finished.ToTrim = 4 },
+		"after the last finished":     func(q *fsmpb.Queue) { q.Finished.LastMs-- },
+		"can deliver":                 func(q *fsmpb.Queue) { q.Grouped++ },
+		"counts the turns":            func(q *fsmpb.Queue) { q.Turns = nil },
+		"has not come yet":            func(q *fsmpb.Queue) { q.Turn = 0 },
+		"without a group":             func(q *fsmpb.Queue) { q.Plain.Low = 99 },
+		"held messages":               func(q *fsmpb.Queue) { q.Plain.Delayed++ },
+		"hidden from the retention":   func(q *fsmpb.Queue) { q.ExpireLow = 2 },
+		"retention that is 1000 ms":   func(q *fsmpb.Queue) { q.Settings.RetentionS-- },
+		"finished jobs that is":       func(q *fsmpb.Queue) { q.Settings.MaxFinished = 1 },
+		"relies on a timer":           func(q *fsmpb.Queue) { q.LeaseDueMs-- },
+	})
+	findsEdits(s, store.GroupKey(id, hashOfGroup("g")), map[string]func(*fsmpb.Group){
+		"3 ready messages, but has 2": func(g *fsmpb.Group) { g.Ready++ },
+		"held messages":               func(g *fsmpb.Group) { g.Held++ },
+		"has no turn":                 func(g *fsmpb.Group) { g.Turn-- },
+		"first ones":                  func(g *fsmpb.Group) { slices.Reverse(g.First) },
+		"is damaged":                  func(g *fsmpb.Group) { g.Details = nil },
+		"is empty":                    func(g *fsmpb.Group) { g.Ready, g.Held = 0, 0 },
+	})
+	findsEdits(s, store.MessageKey(id, 1), map[string]func(*fsmpb.Message){"does not fit": func(m *fsmpb.Message) { m.Priority++ }})
+	s.finds("leftover items among", records{string(store.ReadyKey(id, 0, 0, 1)): {0}})
+	s.finds("leftover items in", records{string(store.TimelineKey(id, byte(dead), s.now, 1)): {}})
+	s.finds("leftover deduplication keys", records{string(store.KeyKey(id, "k")): takenKey{number: 1}.encode()})
+	s.finds("left its content", records{string(store.MessageKey(id, 5)): {}})
+	s.finds("a later message will get", records{string(store.MessageKey(id, 99)): {}})
+}
+
+func TestVerifyFindsWrongRecords(t *testing.T) {
+	s := newFullState(t)
+	findsEdits(s, store.SetKey("s"), map[string]func(*fsmpb.Set){
+		"0 open members,":           func(t *fsmpb.Set) { t.Done++ },
+		"in its queues":             func(t *fsmpb.Set) { t.Open = nil },
+		"in the queue 99":           func(t *fsmpb.Set) { t.Open[0].Queue = 99 },
+		"has no timer":              func(t *fsmpb.Set) { t.DueMs = 0 },
+		"ms late":                   func(t *fsmpb.Set) { t.SealedMs, t.Open = 1, nil },
+		"leftover messages of sets": func(t *fsmpb.Set) { t.HasMessage = false },
+	})
+	findsEdits(s, store.ScopeKey(1), map[string]func(*fsmpb.Scope){
+		"3 records, but has 2": func(c *fsmpb.Scope) { c.Next++ },
+		"outside of its list":  func(c *fsmpb.Scope) { c.First, c.Next = 1, 3 },
+		"records with hashes":  func(c *fsmpb.Scope) { c.HashedRecords++ },
+		"keys with hashes":     func(c *fsmpb.Scope) { c.HashedKeys++ },
+		"has no timer":         func(c *fsmpb.Scope) { c.DueMs = 0 },
+		"a deleted user":       func(c *fsmpb.Scope) { c.Id = 99 },
+	})
+	findsEdits(s, store.ResultKey(1, 0), map[string]func(*fsmpb.StoredResults){
+		"1 ms late":  func(r *fsmpb.StoredResults) { r.BornMs-- },
+		"is damaged": func(r *fsmpb.StoredResults) { r.Hashes = make([]byte, 8) },
+	})
+	findsEdits(s, store.TaskKey(s.tasks[1]), map[string]func(*fsmpb.Task){"deleted queue": func(t *fsmpb.Task) { t.Queue = 99 }})
+	findsEdits(s, store.UserKey("admin"), map[string]func(*fsmpb.User){"no admin": func(u *fsmpb.User) { u.Can = nil }})
+	findsEdits(s, store.APIKey(s.fsm.state.keyIDs[s.keys[0].Id].Hash), map[string]func(*fsmpb.APIKey){
+		"deleted user": func(k *fsmpb.APIKey) { k.Owner = "gone" },
+		"the ID 1,":    func(k *fsmpb.APIKey) { k.Id = 1 },
+		"the ID 99,":   func(k *fsmpb.APIKey) { k.Id = 99 },
+	})
+}
+
+func TestVerifyFindsLateTimers(t *testing.T) {
+	s := newFullState(t)
+	for _, kind := range []store.DueKind{store.DueDelayed, store.DueLeased, store.DueRetention, store.DueKey, store.DueRate, store.DueFinished} {
+		q := &queue{rec: proto.CloneOf(s.fsm.state.queues["q"].rec)}
+		right := store.Due{At: *q.due(kind), Kind: kind, Owner: q.rec.Id}
+		late := store.Due{At: right.At + 1, Kind: kind, Owner: q.rec.Id}
+		*q.due(kind)++
+		s.finds(timerPurposes[kind]+" that is 1 ms late", records{
+			string(right.Key()): nil, string(late.Key()): {}, string(store.QueueKey("q")): encode(q.rec),
+		})
+	}
+	clock := bytes.Clone(s.records[string(store.ClockKey())])
+	clock[24]++
+	s.finds("never expires", records{string(store.ClockKey()): clock})
+}
+
+func TestHarmlessProblemsHideNoOthers(t *testing.T) {
+	s, changed := newFullState(t), records{}
+	for i := range uint64(2 * maxProblems) {
+		changed[string(store.Due{At: s.now + 1, Kind: store.DueDelayed, Owner: i}.Key())] = []byte{}
+	}
+	if got := s.problemsWith(changed); len(got) != maxProblems || !got[0].Harmless {
+		t.Errorf("timers without owners cause %v", got)
+	}
+	for i := range uint64(2 * maxProblems) {
+		changed[string(store.MessageKey(s.fsm.state.queues["q"].rec.Id, 100+i))] = []byte{0xff}
+	}
+	if got := s.problemsWith(changed); len(got) != 2*maxProblems || got[0].Harmless {
+		t.Errorf("with damaged messages, the problems are %v", got)
+	}
+}
