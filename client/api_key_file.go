@@ -24,6 +24,17 @@ func (s *session) reload() {
 	}
 }
 
+// followFile gives a call the current credential of the file for its next attempt, if that is safe.
+func (s *session) followFile(r *call) {
+	if s.file == "" || r.token == "" {
+		return
+	}
+	s.reload()
+	if token := s.token(); r.canUse(token) {
+		r.token = token
+	}
+}
+
 // encoding removes what editors add to ASCII text in UTF-8 and UTF-16: byte-order marks and zero bytes.
 var encoding = strings.NewReplacer("\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
 

@@ -47,7 +47,8 @@ func (o operation) call(key string, body []byte, out any) call {
 	if o.action == sendMessage && o.repeatable && key == "" {
 		key = rand.Text()
 	}
-	return call{method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), body: body, out: out, repeatable: o.repeatable, key: key}
+	return call{method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), body: body, out: out, repeatable: o.repeatable,
+		key: key, isSend: o.action == sendMessage}
 }
 
 // entry has the JSON fields for one message, without the braces. They are the same in a request for

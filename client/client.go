@@ -30,6 +30,9 @@ type Config struct {
 	// APIKeyFile is a file with an API key or a token, such as that of a Kubernetes service account.
 	// The client reads it for each request and each new stream, so it can change at any time. New
 	// fails if it cannot read the file, unless APIKey has the key to begin with.
+	//
+	// A send that may have been stored is never repeated with another API key. If its own key is
+	// revoked by then, it fails with the outcome Unknown.
 	APIKeyFile string
 	// Username and Password are used to log in. They can be empty if there are other credentials,
 	// or to call only Register.

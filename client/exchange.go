@@ -29,6 +29,7 @@ type call struct {
 	wait         time.Duration         // how much longer than usual the response may take
 	repeatable   bool                  // retries do no harm, or the key makes them safe
 	key          string                // Idempotency-Key; empty: none
+	isSend       bool                  // only the key prevents a second effect
 	anonymous    bool                  // has no credentials
 	id           string                // request ID for the logs of the nodes
 
@@ -38,6 +39,7 @@ type call struct {
 	authorization string // the Authorization header, if it is not the session's
 	host          string // the Host header, if it is not the URL's
 
+	token string    // of the session, for the next attempt; empty: the call does not use the session
 	doubt time.Time // start of the first attempt that may have had an effect; zero: none
 }
 
@@ -56,6 +58,8 @@ func (c *Client) carryOut(ctx context.Context, r *call) error {
 		case r.unsure() && e.Code != CodeInvalid:
 			e.Outcome = Unknown
 		}
+	} else if err != nil && r.unsure() { // the token could not be renewed
+		return &Error{Detail: err.Error(), Outcome: Unknown, RequestID: r.id, Err: err}
 	}
 	return err
 }
@@ -79,20 +83,28 @@ func (c *Client) tryAsUser(ctx context.Context, r *call) error {
 		}
 	}
 	if r.anonymous || r.authorization != "" {
-		return c.retry(ctx, r, body, r.authorization)
+		return c.retry(ctx, r, body)
 	}
 	token, err := c.Token(ctx)
 	if err != nil {
 		return err
 	}
-	err = c.retry(ctx, r, body, bearer(token))
-	if e, ok := errors.AsType[*Error](err); !ok || e.Status != http.StatusUnauthorized || c.sessions.fixed {
+	r.token = token
+	first := c.retry(ctx, r, body)
+	if e, ok := errors.AsType[*Error](first); !ok || e.Status != http.StatusUnauthorized || c.sessions.fixed {
+		return first
+	}
+	if token, err = c.renewAfter(ctx, r.token, first); err != nil {
 		return err
 	}
-	if token, err = c.renewAfter(ctx, token, err); err != nil {
-		return err
+	if !r.canUse(token) {
+		if r.isSend {
+			return first
+		}
+		r.key = "" // a receipt handle deletes only once, but the result of the earlier attempt is lost
 	}
-	return c.retry(ctx, r, body, bearer(token))
+	r.token = token
+	return c.retry(ctx, r, body)
 }
 
 // renewAfter is Renew, but returns the error of the node if the file has no other credential.
@@ -108,13 +120,13 @@ func bearer(token string) string { return "Bearer " + token }
 
 // retry tries all nodes repeatedly, until the request succeeds, another attempt is not safe or the
 // retry timeout is over.
-func (c *Client) retry(ctx context.Context, r *call, body []byte, authorization string) error {
+func (c *Client) retry(ctx context.Context, r *call, body []byte) error {
 	end := time.Now().Add(c.retryFor)
 	if !r.lastTry.IsZero() && r.lastTry.Before(end) {
 		end = r.lastTry
 	}
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		err := c.tryNodes(ctx, r, body, authorization)
+		err := c.tryNodes(ctx, r, body)
 		if !mayGoElsewhere(ctx, r, err) {
 			return err
 		}
@@ -122,6 +134,7 @@ func (c *Client) retry(ctx context.Context, r *call, body []byte, authorization 
 		again := pauseAfter(limited, err, pause)
 		cancel()
 		if again {
+			c.sessions.followFile(r)
 			continue
 		}
 		if isOverloaded(err) { // maybe only this node is, so the next call begins with another one
@@ -141,12 +154,12 @@ func isOverloaded(err error) bool {
 
 // tryNodes tries each node once, beginning with the one that responded last. It ends at the first
 // node that has a result or is overloaded. Otherwise it returns the most useful error.
-func (c *Client) tryNodes(ctx context.Context, r *call, body []byte, authorization string) error {
+func (c *Client) tryNodes(ctx context.Context, r *call, body []byte) error {
 	first := c.current.Load()
 	var failed []*Error
 	for i := range c.bases {
 		node, began := (int(first)+i)%len(c.bases), time.Now()
-		leaving, err := c.attempt(ctx, r, c.bases[node], body, authorization)
+		leaving, err := c.attempt(ctx, r, c.bases[node], body)
 		if e, ok := errors.AsType[*Error](err); ok {
 			if e.Outcome == Unknown && r.doubt.IsZero() {
 				r.doubt = began
@@ -201,7 +214,7 @@ func mayGoElsewhere(ctx context.Context, r *call, err error) bool {
 
 // attempt sends the request to one node and reads the response. A node that is about to stop sends
 // "Connection: close", so leaving tells the caller to use another node for the next request.
-func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte, authorization string) (leaving bool, err error) {
+func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte) (leaving bool, err error) {
 	timeout := c.timeout + r.wait
 	if r.attempt > 0 {
 		timeout = min(timeout, r.attempt)
@@ -216,8 +229,10 @@ func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte,
 		request.Header.Set("Content-Type", "application/json")
 	}
 	request.Host = r.host // empty: the URL's
-	if authorization != "" {
-		request.Header.Set("Authorization", authorization)
+	if r.token != "" {
+		request.Header.Set("Authorization", bearer(r.token))
+	} else if r.authorization != "" {
+		request.Header.Set("Authorization", r.authorization)
 	}
 	request.Header.Set("X-Request-Id", r.id)
 	if r.key != "" {

@@ -226,6 +226,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 	}
 	ws.SetReadLimit(maxResponseBytes)
 	l := newLink(s, ws, node, id)
+	l.as = &identity{token: token, caller: callerOf(token)}
 	var hello nodeFrame
 	if err := l.readFrame(ctx, &hello); err != nil {
 		_ = ws.CloseNow()

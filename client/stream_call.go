@@ -136,10 +136,18 @@ func (s *streams) attempt(ctx context.Context, w *waitingCall) (bool, error) {
 		case full && !sleep(ctx, firstPause):
 			return true, endedEarly(ctx)
 		}
-		if _, err := s.connect(ctx); err != nil {
+		current, err := s.connect(ctx)
+		switch {
+		case err != nil:
+		case w.canUse(current):
+			l, full = s.submit(&w.request)
+		default:
+			l, err = s.repeatAsBefore(ctx, &w.request)
+		}
+		if err != nil {
 			return true, err
 		}
-		if l, full = s.submit(&w.request); l == nil && !full {
+		if l == nil && !full {
 			return true, &Error{Detail: "the stream has ended before its first operation", Outcome: NotApplied, Err: errClosedByNode}
 		}
 	}
@@ -165,7 +173,7 @@ func (s *streams) attempt(ctx context.Context, w *waitingCall) (bool, error) {
 	return true, w.err
 }
 
-// submit queues a write and returns its link. It returns nil without a connection, or if too many numbers are open.
+// submit queues a write and returns its link. It returns nil without a connection that the write can use, or if too many numbers are open.
 func (s *streams) submit(r *request) (l *link, full bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -176,11 +184,14 @@ func (s *streams) submit(r *request) (l *link, full bool) {
 	case s.link == nil:
 		s.connectSoon()
 		return nil, false
+	case !r.canUse(s.link):
+		return nil, false
 	case r.number == 0 && len(s.closed) >= maxOpenNumbers:
 		return nil, true
 	case r.number == 0:
 		r.number = s.nextNumber(true)
 	}
+	r.as, r.orphan = s.link.as, r.orphan || r.changesCaller(s.link)
 	s.link.add(r)
 	return s.link, false
 }

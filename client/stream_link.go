@@ -47,6 +47,7 @@ type link struct {
 	ws       *websocket.Conn
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
+	as       *identity
 	received bytes.Buffer
 	wake     chan struct{} // holds a token if there may be something to write, or the link has ended
 
@@ -71,6 +72,9 @@ type request struct {
 	time   int64 // Time of the frame with the first attempt of a write
 	doubt  bool  // an earlier attempt may have had an effect
 	sent   bool  // on the current link
+
+	as     *identity // of the latest attempt of a write
+	orphan bool      // an attempt of another caller may have had an effect, which no later error rules out
 
 	result nodeResult
 	err    *Error
@@ -161,7 +165,7 @@ func (l *link) watch() {
 		l.idle = 0
 	}
 	isSilent := l.silent > l.s.c.timeout
-	if l.idle > idleLink {
+	if l.idle > idleLink || l.idle > 0 && l != l.s.link { // see repeatAsBefore
 		l.retire()
 	}
 	if !l.ended {
@@ -334,7 +338,7 @@ func (l *link) finish(result *nodeResult) *request {
 	if r != nil {
 		delete(l.pending, r.number)
 		r.result, r.err = *result, err
-		r.doubt = err != nil && err.Outcome == Unknown
+		r.doubt = err != nil && (err.Outcome == Unknown || r.orphan)
 	}
 	return r
 }

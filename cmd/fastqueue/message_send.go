@@ -46,7 +46,7 @@ fails partway, it has already printed the IDs of the messages that it sent, and 
 
 With --idempotency-key, you can safely run the same command again within ten minutes. It does not send a message twice, and it
 prints the same IDs. With --lines, it then sends the lines that did not fit into a full queue. Use a new key for each message, or
-for each input with --lines.
+for each input with --lines. Both runs need the same API key or user.
 
 With --key, the message is a job with a name. While the name is taken, the command sends nothing and prints the ID of the first
 message. The queue decides how long this is: see "fastqueue queue create --help". You can cancel the job with "fastqueue delete
