@@ -104,7 +104,7 @@ def no_node():
 def lossy(serve, fastqueue_node):
     """Starts a proxy that breaks the connection instead of passing on the first responses with a text. Returns its URL and those."""
 
-    def start(text, times=1):
+    def start(text, times=1, then=lambda: None):
         lost = []
 
         def upstream(client, node):
@@ -120,6 +120,7 @@ def lossy(serve, fastqueue_node):
                 while data := node.recv(1 << 16):
                     if text in data and len(lost) < times:
                         lost.append(data)
+                        then()
                         break
                     client.sendall(data)
                 client.shutdown(socket.SHUT_RDWR)

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import http from "node:http";
 import https from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isSameCaller } from "./caller.js";
 import { type Failure, hasCode, isTemporary, isWrongAddress, toError } from "./errors.js";
 import { backoff, networkFailure, notFastQueue, readObject, responseFailure } from "./response.js";
 import { Credential, type Settings } from "./settings.js";
@@ -45,6 +46,12 @@ export class Http {
     let retryUntil = Infinity;
     let deadline = call.deadline ?? Infinity;
     let hasDoubt = false;
+    let wasRejected = false;
+    const nextAuthorization = () => {
+      const current = this.#credential.header();
+      const last = headers.Authorization ?? current;
+      return hasDoubt && call.hasIdempotencyKey && !isSameCaller(last, current) ? last : current;
+    };
     const errorOf = (failure: Failure) => toError({ ...failure, outcome: hasDoubt ? "unknown" : "not_applied" });
 
     for (let round = 0; ; round++) {
@@ -53,12 +60,18 @@ export class Http {
         const node = (first + i) % urls.length;
         const began = performance.now();
         if (i > 0 && began >= deadline) break;
+        headers.Authorization = nextAuthorization();
         const attempt = await this.#attempt(urls[node] as string, call, headers, body, deadline);
         if ("value" in attempt) return attempt.value as T;
         const { failure } = attempt;
         if (failure.outcome === "unknown" && !call.isRead) {
           hasDoubt = true;
           deadline = Math.min(deadline, began + longestRepeatMs);
+        }
+        if (failure.status === 401 && !wasRejected && nextAuthorization() !== headers.Authorization) {
+          wasRejected = true;
+          i--; // the file has just changed, so the same node gets another attempt
+          continue;
         }
         if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
         if (this.#node === node) this.#node = (node + 1) % urls.length;
@@ -102,13 +115,13 @@ export class Http {
     return agent;
   }
 
-  #attempt(url: string, call: Call, headers: object, body: string | undefined, deadline: number): Promise<Attempt> {
+  #attempt(url: string, call: Call, headers: Record<string, string>, body: string | undefined, deadline: number): Promise<Attempt> {
     return new Promise((resolve) => {
       const isTls = url.startsWith("https:");
       const request = (isTls ? https : http).request(`${url}/v1${call.path}`, {
         method: call.method,
         agent: this.#agent(isTls, Boolean(call.wait)),
-        headers: { ...headers, Authorization: this.#credential.header() },
+        headers,
       });
       let isConnected = false;
       const fail = (error: Error) => {

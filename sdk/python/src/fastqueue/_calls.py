@@ -14,6 +14,7 @@ import time
 from collections.abc import Generator
 from typing import Any, TypeVar
 
+from ._caller import is_same_caller
 from ._errors import FastQueueError, from_response, invalid, is_temporary
 from ._http import AsyncConnections, Connections, Request, Response
 from ._settings import Settings
@@ -59,13 +60,15 @@ class Api:
             raise invalid(f"An option has a value that is not valid: {cause}") from None
         key = [("Idempotency-Key", os.urandom(16).hex())] if effect == "keyed" else []
         give_up, doubt, rounds = math.inf, False, 0
+        authorization, was_rejected = "", False
         while True:
-            errors = []
-            for _ in settings.addresses:
+            errors: list[FastQueueError] = []
+            while len(errors) < len(settings.addresses):
+                authorization = self._authorization(authorization, keeps_caller=doubt and bool(key))
                 node, began = self._node, time.monotonic()
                 address = settings.addresses[node]
                 timeout = min(settings.timeout + wait, max(deadline - began, 0) + 1)
-                response = yield Request(address, method, path, [("Authorization", settings.authorization()), *key], body, timeout)
+                response = yield Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
                 assert response is not None
                 if isinstance(response, FastQueueError):
                     error = response
@@ -76,8 +79,14 @@ class Api:
                 if effect != "none" and error.outcome == "unknown" and not doubt:
                     doubt, give_up = True, min(give_up, began + _LONGEST_DOUBT)
                 error.outcome = "unknown" if doubt else "not_applied"
+                if doubt and effect == "once":
+                    raise error
+                if error.status == 401 and not was_rejected:
+                    was_rejected = True
+                    if self._authorization(authorization, keeps_caller=doubt and bool(key)) != authorization:
+                        continue  # its file has just changed
                 is_of_address = error.code in ("bad_response", "certificate")
-                if not (is_temporary(error) or is_of_address) or (doubt and effect == "once"):
+                if not (is_temporary(error) or is_of_address):
                     raise error
                 errors.append(error)
                 self._node = (node + 1) % len(settings.addresses)
@@ -95,6 +104,16 @@ class Api:
             log.info("%s %s will be retried: %s", method, path, error)
             yield min(pause_after(error, rounds), left)
             rounds += 1
+
+    def _authorization(self, last: str, *, keeps_caller: bool) -> str:
+        """Returns the header for the next attempt of a call. last is "" before the first one."""
+        try:
+            current = self.settings.authorization()
+        except FastQueueError:
+            if not last:
+                raise
+            return last  # the error would hide the outcome of earlier attempts
+        return last if keeps_caller and not is_same_caller(last, current) else current
 
     def run(self, call: Call[T]) -> T:
         """Carries out a call, and blocks the thread meanwhile."""

@@ -13,6 +13,7 @@ from typing import Any, Protocol
 from websockets.asyncio.client import ClientConnection
 from websockets.exceptions import ConnectionClosed
 
+from ._caller import is_same_caller
 from ._calls import log, pause_after
 from ._connect import end_of_stream, open_stream
 from ._errors import AuthError, FastQueueError, UnavailableError, from_fields, is_temporary
@@ -42,7 +43,7 @@ class Subscriber(Protocol):
 
 
 class Write:
-    __slots__ = ("action", "deadline", "done", "failures", "fields", "in_doubt", "time")
+    __slots__ = ("action", "deadline", "done", "failures", "fields", "in_doubt", "is_orphan", "time")
 
     def __init__(self, action: str, fields: str, deadline: float, done: Done) -> None:
         self.action = action
@@ -51,6 +52,7 @@ class Write:
         self.done = done
         self.time = 0  # of the frame with its first attempt
         self.in_doubt = False  # an attempt may have had an effect
+        self.is_orphan = False  # that attempt had another caller, so its result is lost
         self.failures = 0
 
 
@@ -103,6 +105,7 @@ class Stream:
         self._has_response = False  # of a node or a proxy
         self._settings = settings
         self._session = os.urandom(16).hex()
+        self._authorization = ""  # of the latest attempt to connect
         self._loop = asyncio.get_running_loop()
         self._changed = asyncio.Event()
         self._is_woken = False
@@ -180,6 +183,10 @@ class Stream:
         for _ in addresses:
             address, self._node = addresses[self._node], (self._node + 1) % len(addresses)
             authorization = self._settings.authorization()
+            if not is_same_caller(self._authorization, authorization):
+                for write in self._open.values():  # their receipt handles prevent a second effect
+                    write.is_orphan |= write.in_doubt
+            self._authorization = authorization
             try:
                 return _Link(await open_stream(self._settings, address, self._session, authorization), address)
             except AuthError:
@@ -317,4 +324,8 @@ class Stream:
             self._paused.append((min(time.monotonic() + pause_after(error, write.failures), write.deadline), write))
         else:
             del self._open[number]
+            if error and write.is_orphan:
+                error.outcome = "unknown"
+                if error.code == "message_not_found" and write.action != "RenewLease":
+                    error = None  # the job has left the queue
             write.done(error)

@@ -56,6 +56,7 @@ export class Stream {
     let hasConnected = false;
     for (let round = 0; !this.isClosed; round++) {
       const sent = this.#credential.header();
+      this.writes.continueAs(sent);
       const dialed = await this.#dialNodes(sent);
       let failure: Failure;
       if (dialed instanceof Link) {

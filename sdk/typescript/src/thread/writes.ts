@@ -1,3 +1,4 @@
+import { isSameCaller } from "../caller.js";
 import { type Failure, isTemporary } from "../errors.js";
 import { backoff } from "../response.js";
 
@@ -15,6 +16,8 @@ export interface Write {
   number: number;
   /** The cluster's time at the first attempt that may have had an effect, or 0. */
   repeat: number;
+  /** That attempt had another caller, so its result is lost. */
+  isOrphan?: boolean;
   sentAt: number;
   retryAt: number;
   failures: number;
@@ -32,6 +35,7 @@ export class Writes {
   #unsent: Write[] = [];
   #paused: Write[] = [];
   #nextNumber = 1;
+  #authorization = "";
   #closed: Failure | undefined;
 
   /** wake is called when there is something to send. */
@@ -98,6 +102,9 @@ export class Writes {
     if (failure && failure.outcome !== "unknown" && canSucceedLater(failure)) {
       write.number = write.repeat = 0;
       this.#pause(write, failure);
+    } else if (failure && write.isOrphan) {
+      const hasLeftQueue = failure.code === "message_not_found" && write.action !== "RenewLease";
+      write.done(hasLeftQueue ? undefined : { ...failure, outcome: "unknown" });
     } else {
       write.done(failure);
     }
@@ -109,6 +116,14 @@ export class Writes {
     if (mayHaveEffect) for (const write of this.#sent.values()) write.repeat ||= write.sentAt;
     this.#sendFirst([...this.#sent.values()]);
     this.#sent.clear();
+  }
+
+  /** Notes the credential of the next connection. Any caller can repeat a write, because its receipt handle prevents a second effect. */
+  continueAs(authorization: string): void {
+    if (!isSameCaller(this.#authorization, authorization)) {
+      for (const write of this.#open.values()) write.isOrphan ||= write.repeat > 0;
+    }
+    this.#authorization = authorization;
   }
 
   /** Gives up on old writes, and ends pauses. */

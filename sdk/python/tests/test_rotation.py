@@ -1,0 +1,86 @@
+"""The key file changes while a call is under way."""
+
+import base64
+import json
+
+import pytest
+from conftest import PATIENCE, eventually
+
+from fastqueue import AuthError, Client
+from fastqueue._calls import Api
+from fastqueue._http import Response
+from fastqueue._settings import Settings
+from fastqueue.testing import working
+
+
+@pytest.fixture
+def file(tmp_path):
+    return tmp_path / "key"
+
+
+def token(**claims):
+    fields = {"iss": "https://issuer.example", "sub": "shop", "aud": ["fastqueue"], **claims}
+    return f"e30.{base64.urlsafe_b64encode(json.dumps(fields).encode()).decode().rstrip('=')}.c2ln"
+
+
+def failed(status, outcome):
+    fields = {"code": "any", "outcome": outcome, "request_id": "1"}
+    return Response(status=status, body=json.dumps(fields).encode(), retry_after=None)
+
+
+def begin_send(file, key):
+    file.write_text(key)
+    api = Api(Settings(["http://127.0.0.1:1"] * 2, {"api_key_file": file}))
+    call = api.request("POST", "/", effect="keyed")
+    next(call)
+    return call
+
+
+@pytest.mark.parametrize(
+    ("status", "outcome", "old", "new", "uses_new"),
+    [
+        (503, "not_applied", "old", "new", True),
+        (401, "not_applied", "old", "new", True),
+        (503, "unknown", "old", "new", False),
+        (503, "unknown", "old", "two\nlines", False),
+        (503, "unknown", "a.e30.old", "a.e30.new", False),
+        (503, "unknown", token(exp=1), token(exp=2), True),
+        (503, "unknown", token(), token(sub="other"), False),
+        (503, "unknown", token(), token(iss="other"), False),
+        (503, "unknown", token(), token(aud="other"), False),
+        (503, "unknown", token(uid=1), token(uid=2), False),
+    ],
+)
+def test_credential_of_the_next_attempt(file, status, outcome, old, new, uses_new):
+    call = begin_send(file, old)
+    file.write_text(new)
+    request = call.send(failed(status, outcome))
+    assert dict(request.headers)["Authorization"] == f"Bearer {new if uses_new else old}"
+
+
+def test_outcome_is_unknown_if_the_old_key_is_revoked(file):
+    call = begin_send(file, "old")
+    call.send(failed(503, "unknown"))
+    file.write_text("new")
+    with pytest.raises(AuthError) as error:
+        call.send(failed(401, "not_applied"))
+    assert error.value.outcome == "unknown"
+
+
+def test_sends_are_stored_once(connect, queue, lossy, file, key_with):
+    file.write_text(key_with("send jobs"))
+    url, lost = lossy(b"Successful", then=lambda: file.write_text(key_with("send jobs")))
+    connect(url, api_key_file=file, retry_timeout=PATIENCE).queue("jobs").send_many([1, 2])
+    assert lost
+    assert queue.details()["message_count"] == 2
+
+
+def test_worker_sends_its_follow_up_job_once(queue, lossy, file, key_with, caplog):
+    file.write_text(key_with("manage jobs"))
+    url, lost = lossy(b'"Sent"', then=lambda: file.write_text(key_with("manage jobs")))
+    jobs = Client(url, api_key_file=file).queue("jobs")
+    queue.send("first")
+    with working(jobs, lambda job: job.send("jobs", "next", delay=3600), drain_time=PATIENCE):
+        eventually(lambda: lost)
+    assert queue.details()["message_count"] == 1
+    assert "has failed for job" not in caplog.text
