@@ -231,7 +231,7 @@ func (s *state) finishedDue(q *queue) (handled int, more bool) {
 		case first.until > s.now && !q.hasTooManyFinished():
 			s.schedule(q, store.DueFinished, first.until)
 			return max(1, handled), false
-		case handled == maxDuePerTurn:
+		case handled == s.budget.duePerTurn:
 			return handled, true
 		case first.until > s.now:
 			s.trimOldest(q)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -42,8 +43,9 @@ type Options struct {
 	Clock   func() time.Time    // for measurements of the store, never for the state; nil: no measurements
 	OnFlush func(time.Duration) // see store.Options
 
-	checkAdds bool // see store.Options
-	minPacked int  // likewise
+	checkAdds bool    // see store.Options
+	budgets   budgets // the zero value means the defaults
+	caches    caches  // likewise
 }
 
 // FSM is the state machine that Raft drives. Apply returns a []*fsmpb.Result with one result for
@@ -91,7 +93,7 @@ func Open(dir string, o Options) (*FSM, error) {
 	f.level.Store(MaxLevel)
 	s, err := store.Open(dir, store.Options{
 		Schema: schema, FS: o.FS, Logger: o.Logger, Fatal: o.Fatal, OnInstall: f.reload, Restart: o.Restart, Log: o.Log,
-		Now: o.Clock, OnFlush: o.OnFlush, CheckAdds: o.checkAdds, MinPacked: o.minPacked,
+		Now: o.Clock, OnFlush: o.OnFlush, CheckAdds: o.checkAdds, Sizes: o.caches.store,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open state: %w", err)
@@ -129,6 +131,7 @@ func (f *FSM) load() error {
 	}
 	s.corrupt = f.fatal
 	s.batch = f.store.NewBatch()
+	s.resize(cmp.Or(f.options.budgets, defaultBudgets), cmp.Or(f.options.caches, defaultCaches))
 	f.state = s
 	f.hashes.reset(f.store.Position().Index)
 	f.history.Store(&history.History{})

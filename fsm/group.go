@@ -96,7 +96,7 @@ func (s *state) enterGroup(q *queue, m *message) {
 		if g.hash == 0 {
 			q.insertPlain(item)
 		} else {
-			g.insert(item)
+			g.insert(item, s.budget.firstOfGroup)
 		}
 		g.rec.Ready++
 	}
@@ -120,7 +120,7 @@ func (s *state) leaveGroup(q *queue, m *message) {
 		if g.hash == 0 {
 			q.ready.remove(item)
 		} else if g.remove(item); len(g.rec.First) == 0 && g.rec.Ready > 0 {
-			g.fill(s.scanReady(q, g, item, maxFirst))
+			g.fill(s.scanReady(q, g, item, s.budget.firstOfGroup))
 		}
 	}
 	q.change(g)
@@ -180,13 +180,13 @@ func (g *group) search(item readyMessage) int {
 }
 
 // insert adds a new ready message to the record, unless it belongs behind those that are there.
-func (g *group) insert(item readyMessage) {
+func (g *group) insert(item readyMessage, most int) {
 	i, n := g.search(item), len(g.rec.First)
-	if i == maxFirst || i == n && uint64(n) < g.rec.Ready {
+	if i == most || i == n && uint64(n) < g.rec.Ready {
 		return
 	}
 	g.rec.First, g.rec.Details = slices.Insert(g.rec.First, i, item.number), slices.Insert(g.rec.Details, i, item.details())
-	if n == maxFirst {
+	if n == most {
 		g.rec.First, g.rec.Details = g.rec.First[:n], g.rec.Details[:n]
 	}
 }
@@ -239,7 +239,7 @@ func (s *state) flushGroups(q *queue) {
 		}
 		q.records[g.hash] = value
 	}
-	if q.dirtyGroups = q.dirtyGroups[:0]; len(q.groups) > maxWorkingGroups {
+	if q.dirtyGroups = q.dirtyGroups[:0]; len(q.groups) > s.cache.groups {
 		clear(q.groups)
 	}
 }

@@ -321,7 +321,7 @@ func (s *state) dropScope(c *scope) {
 	}
 	id := c.rec.Id
 	s.closeKeyRecord(c)
-	if c.rec.Next-c.rec.First <= maxSingleDeletes {
+	if c.rec.Next-c.rec.First <= uint64(s.budget.singleDeletes) {
 		for !c.empty() {
 			s.forgetOldest(c)
 		}

@@ -34,9 +34,8 @@ type keyHash [8]byte
 // keyIndex has the hashes of all records.
 type keyIndex struct {
 	places map[keyHash]uint32 // the lower half of the position in the scope
-	limit  int
-	peak   int      // highest length of places
-	open   []*scope // that have opened a record in the current entry
+	peak   int                // highest length of places
+	open   []*scope           // that have opened a record in the current entry
 }
 
 // keyRecord is a record that is not in the store yet.
@@ -79,7 +78,7 @@ func (s *state) indexedResult(c *scope, name []byte) *fsmpb.StoredResult {
 // storeKey stores the result of an idempotency key that has none.
 func (s *state) storeKey(by uint64, r *fsmpb.StoredResult) {
 	index, hash := &s.keyIndex, hashOfName(by, r.Name)
-	if _, isTaken := index.places[hash]; isTaken || len(index.places) >= index.limit || !s.hasLevel(keyIndexLevel) {
+	if _, isTaken := index.places[hash]; isTaken || len(index.places) >= s.budget.indexedKeys || !s.hasLevel(keyIndexLevel) {
 		s.storeSend(by, r)
 		return
 	}
@@ -93,7 +92,7 @@ func (s *state) storeKey(by uint64, r *fsmpb.StoredResult) {
 	record.Results, record.Hashes = append(record.Results, r), append(record.Hashes, hash[:]...)
 	index.places[hash] = uint32(record.place)
 	c.rec.HashedKeys++
-	if record.bytes += len(r.Result); len(record.Results) == maxRecordKeys || record.bytes >= maxRecordBytes {
+	if record.bytes += len(r.Result); len(record.Results) == s.budget.recordKeys || record.bytes >= s.budget.recordBytes {
 		s.closeKeyRecord(c)
 	}
 	s.keyAdded(c)

@@ -87,7 +87,7 @@ func TestKeysThatDoNotFitTheIndexAreFound(t *testing.T) {
 	s := newScenario(t)
 	s.run("create-queue q\n----\n")
 	index := &s.fsm.state.keyIndex
-	index.limit = 11
+	s.fsm.state.budget.indexedKeys = 11
 	name := append(binary.BigEndian.AppendUint64(nil, s.fsm.state.queues["q"].rec.Id), '3')
 	index.places[hashOfName(1, name)] = 0 // as if another key had the same hash
 	s.wantReplays(0, 20, 0)

@@ -49,7 +49,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	bytes, room := 0, q.room(s.now)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) {
 		from, m, ok := s.next(q, g)
-		if !ok || (bytes > 0 && bytes+int(m.size) > MaxReceiveBytes) {
+		if !ok || (bytes > 0 && bytes+int(m.size) > s.budget.receiveBytes) {
 			break
 		}
 		if !c.Pushed {

@@ -228,8 +228,9 @@ func (s *speaker) send(t *rapid.T, queue string) *fsmpb.SendMessage {
 	case 0:
 		keys := rapid.Bool().Draw(t, "with keys")
 		var m *fsmpb.NewMessage
-		for i := range draw(t, "many messages", 700, 1_400) {
-			if i%100 == 0 {
+		tenth := max(s.model.budget.duePerEntry/10, 6) // enough for a block
+		for i := range draw(t, "many messages", 7*tenth, 14*tenth) {
+			if i%tenth == 0 {
 				m = s.message(t, queue, []byte("many"))
 			}
 			if m = proto.CloneOf(m); keys {

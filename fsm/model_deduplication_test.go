@@ -77,9 +77,9 @@ func (q *modelQueue) freeUnique(number uint64) {
 	q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k.number == number && k.untilMS == 0 })
 }
 
-// keysDue deletes the records of expired keys, at most 100 in a turn.
+// keysDue deletes the records of expired keys for one turn.
 func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
-	delete(q.timers, "keys")
+	m.unplan(q, "keys")
 	for ; ; deleted++ {
 		var first *modelKey
 		for _, k := range q.keys {
@@ -93,7 +93,7 @@ func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
 		case first.cleanupMS() > m.now:
 			m.wake(q, "keys", first.cleanupMS())
 			return deleted, false
-		case deleted == maxDuePerTurn:
+		case deleted == m.budget.duePerTurn:
 			return deleted, true
 		}
 		q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k == first })

@@ -147,7 +147,7 @@ func (m *model) finishedDue(q *modelQueue) (removed int, more bool) {
 		case first.atMS > m.now && !q.mustTrim():
 			m.wakeBy(q, "finished", first.atMS)
 			return removed, false
-		case removed == maxDuePerTurn:
+		case removed == m.budget.duePerTurn:
 			return removed, true
 		case first.atMS > m.now:
 			m.trim(q)

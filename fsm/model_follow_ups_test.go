@@ -72,6 +72,9 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, jobs
 // followUps adds follow-up jobs to the delete of one message.
 func (s *speaker) followUps(t *rapid.T, queue string) *fsmpb.DeleteMessage {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.some(t)[:1], IdempotencyKey: s.send(t, queue).IdempotencyKey}
+	if k := c.IdempotencyKey; k != nil { // nodes hash the action, too
+		k.RequestHash = append(k.RequestHash, " of a delete"...)
+	}
 	for range draw(t, "follow-up jobs", 1, 3) {
 		to := one(t, "to", []string{"a", "a", "b", "b", "c"})
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.send(t, to).Messages[0]})

@@ -19,7 +19,7 @@ func (m *model) receive(q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 	bytes, room := 0, m.room(q)
 	for len(received) < min(int(c.Max), room) {
 		x := q.next(last)
-		if x == nil || bytes > 0 && bytes+len(x.content) > MaxReceiveBytes {
+		if x == nil || bytes > 0 && bytes+len(x.content) > m.budget.receiveBytes {
 			break
 		}
 		if !c.Pushed {

@@ -120,7 +120,7 @@ func (m *model) queueOf(d store.Due) *modelQueue {
 // decides when their turn is.
 func (m *model) messagesDue(d store.Due) (left int, more bool) {
 	q, place := m.queueOf(d), places[d.Kind]
-	delete(q.timers, place)
+	m.unplan(q, place)
 	for ; ; left++ {
 		var first *modelMessage
 		for _, x := range q.messages {
@@ -135,12 +135,12 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			m.wake(q, place, first.atMS)
 			return left, false
 		}
-		if left == maxDuePerTurn {
+		if left == m.budget.duePerTurn {
 			return left, true
 		}
 		if place == "leased" {
 			if m.leaseExpires(q, first, false) != "" {
-				return maxDuePerEntry, true // the next entry can move more
+				return m.budget.duePerEntry, true // the next entry can move more
 			}
 		} else {
 			m.delay(q, first, 0)

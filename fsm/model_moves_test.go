@@ -21,10 +21,15 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (
 		return nil, CodeInvalid
 	case full:
 		return nil, CodeQueueFull
-	case m.moved > 0 && m.moved+max(len(x.content), 1_048) > 1<<20:
+	case m.moved > 0 && m.moved+m.moveCost(x) > m.budget.movedBytes:
 		return nil, "busy"
 	}
 	return to, ""
+}
+
+// moveCost counts a small message as its share of the bytes.
+func (m *model) moveCost(x *modelMessage) int {
+	return max(len(x.content), m.budget.movedBytes/m.budget.moved)
 }
 
 // move moves a message to another queue. It keeps everything but its position in time.
@@ -33,7 +38,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 		return
 	}
 	to.remove(to.findFinished(x.number))
-	m.moved += max(len(x.content), 1_048)
+	m.moved += m.moveCost(x)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
 	if died && to.settings.Fifo != 0 && m.level >= 2 {
 		x.diedMS = m.now

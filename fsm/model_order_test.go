@@ -172,7 +172,7 @@ func (m *model) wantGroups(t *rapid.T, f *FSM) {
 
 // wantFirst checks that the record of a group has its first ready messages.
 func wantFirst(t *rapid.T, f *FSM, r *store.Reader, q *queue, g *group) {
-	if n := len(g.rec.First); n > maxFirst || (n == 0) != (g.rec.Ready == 0) {
+	if n := len(g.rec.First); n > f.state.budget.firstOfGroup || (n == 0) != (g.rec.Ready == 0) {
 		t.Fatalf("group %q has %d ready messages and lists %d", g.rec.Name, g.rec.Ready, n)
 	}
 	i := 0

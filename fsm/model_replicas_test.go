@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -17,40 +18,58 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// TestStateMachineMatchesModel applies random entries to a simple model and to several replicas.
-// The replicas use other window sizes and batches, and they restart, crash, flush and install
-// snapshots. All results, hashes and states must be equal. A longer run:
+var modelTime = flag.Duration("model-time", 0, "how long TestStateMachineMatchesModel continues with further rounds")
+
+// TestStateMachineMatchesModel applies random entries to a simple model and to several replicas, with random budgets. The replicas
+// have other caches, blocks and batches, and they restart, crash, flush and install snapshots. All results, hashes and states must be
+// equal. A longer run:
 //
-//	go test ./fsm -run MatchesModel -rapid.checks 10000 -rapid.steps 100
+//	go test ./fsm -run MatchesModel -model-time 1h -timeout 2h
 func TestStateMachineMatchesModel(t *testing.T) {
 	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
 		// The default of 100 takes too long for every run.
-		if err := checks.Value.Set("30"); err != nil {
-			t.Fatal(err)
-		}
-		defer checks.Value.Set(checks.DefValue)
+		setFlag(t, "rapid.checks", 30)
 	}
-	rapid.Check(t, func(t *rapid.T) {
-		c := newComparison(t)
-		t.Repeat(map[string]func(*rapid.T){
-			"append":       c.append,
-			"append more":  c.append,
-			"fail jobs":    c.failJobs,
-			"finish jobs":  c.finishJobs,
-			"stream":       c.stream,
-			"apply":        c.apply,
-			"apply more":   c.apply,
-			"reopen":       c.reopen,
-			"crash":        c.crash,
-			"persist":      c.persist,
-			"install":      c.install,
-			"drop windows": c.dropWindows,
-		})
-		for i := range c.replicas {
-			c.settle(t, i)
+	end, seed := time.Now().Add(*modelTime), flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
+	for rapid.Check(t, modelRound); time.Now().Before(end); rapid.Check(t, modelRound) {
+		if seed != 0 { // otherwise each call draws one
+			seed += 1 << 32
+			setFlag(t, "rapid.seed", seed)
 		}
-		c.wantSameUnmerged(t)
+	}
+}
+
+// setFlag changes a flag until the end of the test.
+func setFlag(t *testing.T, name string, value uint64) {
+	before := flag.Lookup(name).Value.String()
+	t.Cleanup(func() { _ = flag.Set(name, before) })
+	if err := flag.Set(name, fmt.Sprint(value)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func modelRound(t *rapid.T) {
+	c := newComparison(t)
+	t.Repeat(map[string]func(*rapid.T){
+		"append":       c.append,
+		"append more":  c.append,
+		"fail jobs":    c.failJobs,
+		"finish jobs":  c.finishJobs,
+		"crowd timers": c.crowdTimers,
+		"stream":       c.stream,
+		"tick":         c.catchUp,
+		"apply":        c.apply,
+		"apply more":   c.apply,
+		"reopen":       c.reopen,
+		"crash":        c.crash,
+		"persist":      c.persist,
+		"install":      c.install,
+		"drop windows": c.dropWindows,
 	})
+	for i := range c.replicas {
+		c.settle(t, i)
+	}
+	c.wantSameUnmerged(t)
 }
 
 // comparison contains a log, the results of the model, and the replicas that apply the log.
@@ -76,7 +95,7 @@ type modelReplica struct {
 }
 
 func newComparison(t *rapid.T) *comparison {
-	m := newModel()
+	m := newModel(drawBudgets(t))
 	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}}
 	c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Level: uint32(draw(t, "level", MinLevel, MaxLevel)), Id: "c"},
@@ -85,7 +104,7 @@ func newComparison(t *rapid.T) *comparison {
 	for range 3 {
 		r := &modelReplica{fs: vfs.NewCrashableMem()}
 		c.replicas = append(c.replicas, r)
-		r.open(t)
+		r.FSM = mustOpen(t, drawOptions(t, r.fs, c.model.budget))
 	}
 	t.Cleanup(func() {
 		for _, r := range c.replicas {
@@ -95,11 +114,6 @@ func newComparison(t *rapid.T) *comparison {
 		}
 	})
 	return c
-}
-
-// open opens the replica with windows of a random size.
-func (r *modelReplica) open(t *rapid.T) {
-	r.FSM = openTestFSM(t, r.fs, one(t, "window", []int{1, 2, 5, 512}))
 }
 
 func (c *comparison) any(t *rapid.T) *modelReplica {
@@ -230,13 +244,15 @@ func withPublicErrors(r *fsmpb.Result) *fsmpb.Result {
 	return r
 }
 
-func (c *comparison) reopen(t *rapid.T) {
-	r := c.any(t)
+func (c *comparison) reopen(t *rapid.T) { c.restart(t, c.any(t)) }
+
+func (c *comparison) restart(t *rapid.T, r *modelReplica) {
+	options := drawOptions(t, r.fs, c.model.budget)
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
 	r.durable = r.Applied()
-	r.open(t)
+	r.FSM = mustOpen(t, options)
 	c.wantApplied(t, r)
 }
 
@@ -252,11 +268,11 @@ func (c *comparison) crash(t *rapid.T) {
 	r := c.any(t)
 	rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "torn"), 0))
 	clone := r.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: draw(t, "kept", 0, 100), RNG: rng})
+	options := drawOptions(t, clone, c.model.budget)
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	r.fs = clone
-	r.open(t)
+	r.fs, r.FSM = clone, mustOpen(t, options)
 	c.wantApplied(t, r)
 }
 
@@ -296,19 +312,49 @@ func (c *comparison) install(t *rapid.T) {
 	c.wantApplied(t, to)
 }
 
+// replace gives a replica an empty disk and installs its snapshot there.
+func (c *comparison) replace(t *rapid.T, r *modelReplica) {
+	fs, old := vfs.NewCrashableMem(), r.FSM
+	*r = modelReplica{FSM: mustOpen(t, drawOptions(t, fs, c.model.budget)), fs: fs, durable: old.Applied()}
+	defer old.Close()
+	install(t, old, r.FSM)
+	c.wantApplied(t, r)
+}
+
 func (c *comparison) dropWindows(t *rapid.T) {
 	s := c.any(t).state
 	s.dropWindows()
 	s.due.drop(store.Due{})
 }
 
-// settle applies the rest of the log to a replica and compares its whole state with the model's.
-func (c *comparison) settle(t *rapid.T, i int) {
-	r := c.replicas[i]
-	c.hand(t, r, int(r.Applied()), len(c.logs))
+// compare applies the rest of the log to a replica in batches of random lengths, and checks its whole state. On the way, the replica may
+// restart or continue from its own snapshot. Then it has nothing in memory that is not stored.
+func (c *comparison) compare(t *rapid.T, r *modelReplica) {
+	rng, longest := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "borders"), 0)), size(t, "longest batch", 1_000)
+	applyTo := func(end int) {
+		for from := int(r.Applied()); from < end; from = int(r.Applied()) {
+			c.hand(t, r, from, min(end, from+1+rng.IntN(longest)))
+		}
+	}
+	if event := one(t, "on the way", []string{"", "restart", "snapshot"}); event != "" && int(r.Applied()) < len(c.logs) {
+		applyTo(len(c.logs) - rng.IntN(len(c.logs)-int(r.Applied())))
+		if event == "restart" {
+			c.restart(t, r)
+		} else {
+			c.replace(t, r)
+		}
+	}
+	applyTo(len(c.logs))
+	checkState(t, r.FSM)
 	c.model.wantState(t, r.FSM)
 	c.model.wantJobs(t, r.FSM)
 	c.model.wantSets(t, r.FSM)
+}
+
+// settle ends the round of a replica. It also compares what queries find, and its records with those of the first replica.
+func (c *comparison) settle(t *rapid.T, i int) {
+	r := c.replicas[i]
+	c.compare(t, r)
 	c.model.wantPeek(t, r.FSM)
 	c.model.wantLeases(t, r.FSM, c.speaker.receipts)
 	c.model.wantTasks(t, r.FSM)

@@ -19,6 +19,7 @@ type modelList struct {
 	index         uint32
 	floor         uint64 // lower numbers without a stored result are stale
 	fresh         []modelResult
+	shared        int             // position after the record that takes the keys of the current entry; 0: none
 	records       [][]modelResult // oldest first: what one entry added
 	dueMS         int64           // when to check the oldest record; 0: never
 }
@@ -28,6 +29,7 @@ type modelResult struct {
 	name, hash []byte
 	bornMS     int64
 	result     *fsmpb.Result
+	indexed    bool
 }
 
 func (m *model) registerSession(c *fsmpb.RegisterSession) *fsmpb.Result {
@@ -120,7 +122,11 @@ func (m *model) endOfEntry() {
 		if len(l.fresh) > 0 {
 			m.storeResults(l, l.fresh)
 			l.fresh = nil
+			for len(l.records) > 1 && len(slices.Concat(l.records...)) > m.budget.sessionResults {
+				l.floor, l.records = max(l.floor, highest(l.records[0])+1), l.records[1:]
+			}
 		}
+		l.shared = 0
 	}
 }
 
@@ -186,8 +192,24 @@ func (m *model) onceForKey(by uint64, q *modelQueue, k *fsmpb.IdempotencyKey, ap
 		l = &modelList{id: by}
 		m.lists = append(m.lists, l)
 	}
-	m.storeResults(l, []modelResult{{name: name, hash: k.RequestHash, bornMS: m.now, result: result}})
+	m.storeKey(l, modelResult{name: name, hash: k.RequestHash, bornMS: m.now, result: result})
 	return result
+}
+
+// storeKey stores the result of an idempotency key. From level 2, the keys of a caller in one entry share a record and so a timer,
+// unless the index is full.
+func (m *model) storeKey(l *modelList, r modelResult) {
+	indexed := 0
+	for _, other := range m.lists {
+		indexed += len(slices.DeleteFunc(slices.Concat(other.records...), func(r modelResult) bool { return !r.indexed }))
+	}
+	if r.indexed = m.level >= 2 && indexed < m.budget.indexedKeys; r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.recordKeys {
+		l.records[l.shared-1] = append(l.records[l.shared-1], r)
+		return
+	}
+	if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.recordBytes > 1 {
+		l.shared = len(l.records)
+	}
 }
 
 func encodeID(id uint64) string { return string(store.ScopeKey(id)[1:]) }
@@ -201,13 +223,8 @@ func (l *modelList) lines() []string {
 	return lines
 }
 
-// listLine leaves out how many records idempotency keys take, because they can share one.
 func listLine(c *fsmpb.Scope) string {
-	line := fmt.Sprintf("list %d of %q %d %q: floor %d, due %d", c.Id, c.Member, c.Index, c.Nonce, c.Floor, c.DueMs)
-	if c.Member != "" {
-		line += fmt.Sprintf(", %d records", c.Next-c.First)
-	}
-	return line
+	return fmt.Sprintf("list %d of %q %d %q: floor %d, due %d, %d records", c.Id, c.Member, c.Index, c.Nonce, c.Floor, c.DueMs, c.Next-c.First)
 }
 
 func recordLine(list uint64, bornMS int64, number uint64, name, hash []byte, result *fsmpb.Result) string {

@@ -135,11 +135,7 @@ func (c *comparison) finishJobs(t *rapid.T) {
 			sendTo(queue)
 		}
 	}
-	r := c.any(t) // later commands may delete the results and the message of the set
-	c.hand(t, r, int(r.Applied()), len(c.logs))
-	c.model.wantState(t, r.FSM)
-	c.model.wantJobs(t, r.FSM)
-	c.model.wantSets(t, r.FSM)
+	c.compare(t, c.any(t)) // later commands may delete the results and the message of the set
 }
 
 // jobCommand takes a job one step further. It uses the receipt if there is a valid one.

@@ -200,17 +200,28 @@ func (m *model) changeMember(t *modelSet, change func()) {
 	}
 }
 
-// endSets runs after the timers and after each command.
+// endSets runs after the timers and after each command. Sets beyond the budget wait for the next entry.
 func (m *model) endSets() {
 	for _, t := range m.emptied {
-		m.tryToEnd(t)
+		if !m.mustEnd(t) {
+			continue
+		}
+		if m.ended++; m.ended > m.budget.setsPerEntry {
+			m.planSet(t, m.now)
+		} else {
+			m.tryToEnd(t)
+		}
 	}
 	m.emptied = nil
 }
 
+func (m *model) mustEnd(t *modelSet) bool {
+	return m.sets[t.Name] == t && t.SealedMs != 0 && t.EndedMs == 0 && t.open() == 0
+}
+
 // tryToEnd ends a sealed set without open members. If it cannot send its message, it tries again later.
 func (m *model) tryToEnd(t *modelSet) {
-	if m.sets[t.Name] != t || t.SealedMs == 0 || t.EndedMs != 0 || t.open() > 0 {
+	if !m.mustEnd(t) {
 		return
 	}
 	if code := m.sendSetMessage(t); code != "" {
@@ -280,15 +291,15 @@ func (m *model) setLines() (lines []string) {
 	return lines
 }
 
-// wantSets checks that a sealed set has sent its message if and only if no member is open, unless it shows why it cannot. The message
-// must have the counts of the members. A second one would change the numbers of all later messages.
+// wantSets checks that a sealed set has sent its message if and only if no member is open, unless it shows why it cannot or its timer
+// is overdue. The message must have the counts of the members. A second one would change the numbers of all later messages.
 func (m *model) wantSets(t *rapid.T, f *FSM) {
 	v := f.View()
 	defer v.Close()
 	var counters SetCounters
 	for name, want := range m.sets {
 		got := v.getSet(&caller{can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}, &fsmpb.GetSet{Name: name}).GetSet()
-		complete := want.SealedMs != 0 && want.counts()["open"] == 0
+		complete := want.SealedMs != 0 && want.counts()["open"] == 0 && (want.EndedMs != 0 || want.DueMs == 0 || want.DueMs > m.now)
 		if want.HasMessage && (got.GetMessage() != 0) != (complete && got.GetError() == nil) || got.GetMessage() != want.Message {
 			t.Fatalf("the set is %v, and its members are %v", got, want.counts())
 		}

@@ -130,7 +130,7 @@ func (c *comparison) wantSameUnmerged(t *rapid.T) {
 	if len(c.speaker.clients) == 0 {
 		return
 	}
-	f := openTestFSM(t, vfs.NewMem(), 512)
+	f := mustOpen(t, drawOptions(t, vfs.NewMem(), c.model.budget))
 	defer f.Close()
 	for i, e := range c.unmerged {
 		entry := &fsmpb.Entry{NowMs: e.now}

@@ -130,14 +130,14 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 		if x.number <= q.switches.looked {
 			continue
 		}
-		if work >= maxDuePerTurn {
+		if work >= m.budget.duePerTurn {
 			return work, true
 		}
 		if end := x.sentMS + int64(q.settings.RetentionS)*1000; end > m.now {
 			m.wakeBy(q, "retention", end)
 			break
 		}
-		work += 1 + len(x.content)*1_000>>20
+		work += 1 + len(x.content)*m.budget.duePerEntry/m.budget.expiredBytes
 		q.switches.looked = x.number
 		if x.diedMS == 0 {
 			m.outlive(q, x)
@@ -150,10 +150,10 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 			m.wakeBy(q, "retention", end)
 			break
 		}
-		if work >= maxDuePerTurn {
+		if work >= m.budget.duePerTurn {
 			return work, true
 		}
-		work += 1 + len(x.content)*1_000>>20
+		work += 1 + len(x.content)*m.budget.duePerEntry/m.budget.expiredBytes
 		x.outlived = true
 		m.outlive(q, x)
 	}

@@ -114,7 +114,7 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 			bytes += len(x.content)
 		}
 		tooMany := t.Create.PerSecond > 0 && m.rates[t.Id].used(m.now) >= int(t.Create.PerSecond)
-		tooLarge := bytes > 1<<20 && bytes > len(x.content)
+		tooLarge := bytes > m.budget.taskBytes && (x == nil || bytes > len(x.content))
 		if limited() || tooMany || tooLarge {
 			break
 		}

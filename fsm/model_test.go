@@ -13,11 +13,12 @@ import (
 // model is a simple version of the state machine, without regard to speed, memory or disks. It
 // knows the codes of errors but not their texts.
 type model struct {
+	budget budgets
 	now    int64
 	level  uint32 // of the cluster
 	nextID uint64
 	sent   uint64                 // messages of all queues
-	moved  int                    // bytes that the current entry has moved, with at least 1,048 for each message
+	moved  int                    // bytes that the current entry has moved, see moveCost
 	users  map[string]*fsmpb.User // by name
 	keys   []*fsmpb.APIKey        // of all users, oldest first
 	queues map[string]*modelQueue
@@ -30,6 +31,7 @@ type model struct {
 	promises map[uint64]modelPromise // by the number of the job
 	sets     map[string]*modelSet    // by name
 	emptied  []*modelSet             // their last open members have just ended
+	ended    int                     // sets that the current entry has tried to end without a timer
 
 	clients  map[clientName]*modelClient
 	decided  map[modelOperation]bool // operations that have ever had a result in a session
@@ -92,9 +94,9 @@ type modelMessage struct {
 	end      string    // how it has left its set for good
 }
 
-func newModel() *model {
+func newModel(b budgets) *model {
 	return &model{
-		nextID: 1, rates: map[uint64]modelRate{}, users: map[string]*fsmpb.User{},
+		budget: b, nextID: 1, rates: map[uint64]modelRate{}, users: map[string]*fsmpb.User{},
 		queues: map[string]*modelQueue{}, member: map[string]bool{}, due: map[store.Due]bool{}, schedules: map[string]*fsmpb.Schedule{},
 		clients: map[clientName]*modelClient{}, decided: map[modelOperation]bool{},
 		promises: map[uint64]modelPromise{}, sets: map[string]*modelSet{},
@@ -117,9 +119,9 @@ func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Re
 // advance handles the first timers that are due, and leaves the others to the next entry. Queues with many messages that are
 // due take turns.
 func (m *model) advance(now int64) {
-	m.now, m.moved = max(m.now, now), 0
+	m.now, m.moved, m.ended = max(m.now, now), 0, 0
 	var again []store.Due
-	left := maxDuePerEntry
+	left := m.budget.duePerEntry
 	for left > 0 {
 		d, ok := m.firstDue()
 		if ok && d.At <= m.now {
@@ -160,7 +162,7 @@ func (m *model) advance(now int64) {
 		left -= max(1, handled)
 	}
 	for _, d := range again {
-		m.wake(m.queueOf(d), places[d.Kind], m.now)
+		m.wakeBy(m.queueOf(d), places[d.Kind], m.now)
 	}
 }
 

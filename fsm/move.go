@@ -33,7 +33,7 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 		return nil, otherOrder(to)
 	case to.length() >= limit:
 		return nil, &fsmpb.Error{Code: CodeTargetFull, Count: to.length(), Limit: limit, Queue: to.rec.Name}
-	case s.moved > 0 && s.moved+moveCost(m) > maxMovedBytes:
+	case s.moved > 0 && s.moved+s.moveCost(m) > s.budget.movedBytes:
 		return nil, reject(CodeTooManyMoves)
 	}
 	return to, nil
@@ -69,11 +69,11 @@ func dies(q *queue, m *message, r *fsmpb.MessageReturn) bool {
 }
 
 // moveCost returns the part of maxMovedBytes that a message uses.
-func moveCost(m *message) int { return max(int(m.size), maxMovedBytes/maxMoved) }
+func (s *state) moveCost(m *message) int { return max(int(m.size), s.budget.movedBytes/s.budget.moved) }
 
 // move takes a message that has left its old state to another queue, with its content and failures.
 func (s *state) move(from, to *queue, m *message) {
-	s.moved += moveCost(m)
+	s.moved += s.moveCost(m)
 	if to.rec.Finished.GetNotes() > 0 { // it may have been there before
 		if note, ok := s.storedOrFinished(to, m.number); ok {
 			s.removeFinished(to, note.finishedJob())

@@ -135,7 +135,7 @@ func (s *state) deleteMessages(q *queue) {
 	q.rec.ExpireLow = s.nextNumber // none of the deleted messages must be found
 	s.cancelMembers(q)
 	s.changes.All = true
-	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= maxSingleDeletes
+	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= uint64(s.budget.singleDeletes)
 	if s.deleteFinished(q, few); few {
 		for _, m := range s.messages(q) {
 			s.delete(q, &m)

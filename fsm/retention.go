@@ -24,7 +24,7 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 	next := int64(0)
 	_, upper := store.Messages(q.rec.Id)
 	s.batch.Scan(store.MessageKey(q.rec.Id, q.rec.ExpireLow), upper, func(key, value []byte) bool {
-		if more = handled >= maxDuePerTurn; more {
+		if more = handled >= s.budget.duePerTurn; more {
 			return false
 		}
 		m := &fsmpb.Message{}
@@ -36,7 +36,7 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 		if q.rec.ExpireLow = store.Number(key) + 1; m.DeadLetterMs == 0 {
 			old = append(old, readySinceSent(store.Number(key), m))
 		}
-		handled += 1 + len(m.Content)*maxDuePerEntry/maxExpiredBytes
+		handled += 1 + len(m.Content)*s.budget.duePerEntry/s.budget.expiredBytes
 		return true
 	})
 	for i := range old { // before any of them is kept, which can remove a finished one
@@ -58,18 +58,18 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 
 // restartedExpired continues messagesExpired with the messages whose retention has started again.
 func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, bool) {
-	for _, first := range s.scanTimeline(q, restarted, moment{}, maxDuePerTurn+1) {
+	for _, first := range s.scanTimeline(q, restarted, moment{}, s.budget.duePerTurn+1) {
 		if at := first.at + retention; at > s.now {
 			s.schedule(q, store.DueRetention, at)
 			break
 		}
-		if handled >= maxDuePerTurn {
+		if handled >= s.budget.duePerTurn {
 			return handled, true
 		}
 		m := s.listed(q, first.number)
 		s.batch.Delete(store.TimelineKey(q.rec.Id, byte(restarted), first.at, first.number))
 		s.expireMessage(q, m)
-		handled += 1 + int(m.size)*maxDuePerEntry/maxExpiredBytes
+		handled += 1 + int(m.size)*s.budget.duePerEntry/s.budget.expiredBytes
 	}
 	return handled, false
 }

@@ -120,7 +120,9 @@ func install(t rapid.TB, from, to *FSM) {
 
 func openTestFSM(t rapid.TB, fs vfs.FS, window int) *FSM {
 	t.Helper()
-	f, err := Open("state", Options{FS: fs, ReadyWindow: window, Fatal: func(err error) { t.Fatalf("fatal: %v", err) }, checkAdds: true, minPacked: 1 + window%3})
+	sizes := defaultCaches
+	sizes.store.MinPacked = 1 + window%3
+	f, err := Open("state", Options{FS: fs, ReadyWindow: window, Fatal: func(err error) { t.Fatalf("fatal: %v", err) }, checkAdds: true, caches: sizes})
 	if err != nil {
 		t.Fatal(err)
 	}

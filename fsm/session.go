@@ -144,7 +144,7 @@ func (s *state) storeNumbered(encoded [][]byte) {
 		}
 		s.storeResults(c, results...)
 		c.session.records = append(c.session.records, record)
-		for len(c.session.answers) > MaxSessionResults && len(c.session.records) > 1 {
+		for len(c.session.answers) > s.budget.sessionResults && len(c.session.records) > 1 {
 			s.forgetOldest(c)
 		}
 	}

@@ -33,7 +33,7 @@ func (s *state) endSets() {
 	for _, t := range s.sets.complete {
 		switch {
 		case s.sets.byID[t.rec.Id] != t || !isComplete(t.rec):
-		case s.sets.sent < maxSetsPerEntry:
+		case s.sets.sent < s.budget.setsPerEntry:
 			s.sets.sent++
 			s.tryToEnd(t)
 		default:

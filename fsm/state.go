@@ -24,6 +24,9 @@ const (
 type state struct {
 	batch *store.Batch // of the current entries. Between two batches it is empty and only used for reading
 
+	budget budgets
+	cache  caches
+
 	now        int64 // latest time of all entries in ms
 	nextID     uint64
 	nextNumber uint64 // of a message
@@ -83,8 +86,10 @@ func load(r scanner, windowMax int) (*state, error) {
 		keyIDs:     map[uint64]*fsmpb.APIKey{},
 		scopes:     map[uint64]*scope{},
 		sessions:   map[sessionName]*scope{},
-		keyIndex:   keyIndex{places: map[keyHash]uint32{}, limit: MaxIndexedKeys},
+		keyIndex:   keyIndex{places: map[keyHash]uint32{}},
 		windowMax:  windowMax,
+		budget:     defaultBudgets,
+		cache:      defaultCaches,
 		nextID:     1,
 		nextNumber: 1,
 	}
@@ -221,7 +226,7 @@ func (s *state) tidyWindows(touched []*queue) {
 		s.windowItems += capacity - q.counted
 		q.counted = capacity
 	}
-	if s.windowItems > maxWindowItems {
+	if s.windowItems > s.cache.windowItems {
 		s.dropWindows()
 	}
 }

@@ -98,7 +98,7 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 	for _, number := range numbers {
 		m, err := s.ofTask(q, number, t.Create.Filter)
 		size += int(m.size)
-		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(MaxTaskBytes, int(m.size)) {
+		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(s.budget.taskBytes, int(m.size)) {
 			return false
 		}
 		if err == nil {

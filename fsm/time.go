@@ -14,7 +14,7 @@ import (
 func (s *state) advance(now int64) {
 	s.now = max(s.now, now)
 	var again []store.Due // of queues that need another turn
-	for left := maxDuePerEntry; left > 0; {
+	for left := s.budget.duePerEntry; left > 0; {
 		d, ok := s.firstDue()
 		switch {
 		case ok && d.At <= s.now:
@@ -76,7 +76,7 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 		case first.at > s.now:
 			s.schedule(q, store.DueKind(state), first.at)
 			return max(1, handled), false
-		case handled == maxDuePerTurn:
+		case handled == s.budget.duePerTurn:
 			return handled, true
 		}
 		if state == taken {
@@ -91,7 +91,7 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 		}
 		to, err := s.destination(q, &m, nil)
 		if err != nil {
-			return maxDuePerEntry, true // the next entry can move more messages
+			return s.budget.duePerEntry, true // the next entry can move more messages
 		}
 		s.leave(q, &m)
 		s.settle(q, to, &m, nil)

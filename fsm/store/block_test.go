@@ -36,7 +36,7 @@ func TestBlocksBehaveLikeMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		fs, least := vfs.NewMem(), rapid.IntRange(1, minPacked).Draw(rt, "least")
 		open := func() *Store {
-			s, err := Open("state", Options{FS: fs, MinPacked: least, CheckAdds: true, CacheBytes: 1 << 20, Fatal: func(err error) { t.Error(err) }})
+			s, err := Open("state", Options{FS: fs, Sizes: Sizes{MinPacked: least}, CheckAdds: true, CacheBytes: 1 << 20, Fatal: func(err error) { t.Error(err) }})
 			if err != nil {
 				rt.Fatal(err)
 			}

@@ -13,6 +13,7 @@ type packer struct {
 	least   int // new values of a page from which they go into its block
 	deleted *deletions
 	splits  *splits
+	sizes   Sizes
 
 	heads    *pebble.Iterator // nil until a page needs its head
 	key      []byte           // of a slot of the current page
@@ -82,7 +83,7 @@ func (k *packer) delete(key []byte) error {
 func (k *packer) changeBlock(p *page) (single slots, err error) {
 	var fresh slots
 	for slot := range p.added.all() {
-		if len(p.value(slot)) <= maxPackedBytes {
+		if len(p.value(slot)) <= k.sizes.PackedBytes {
 			fresh |= 1 << slot
 		}
 	}
@@ -165,7 +166,7 @@ func (k *packer) rewrite(old head, kept slots, p *page, fresh slots) (err error)
 	switch size := all.size(h.stored); {
 	case h.live == 0:
 		return k.to.Delete(headKey(k.other[:0], k.key), nil)
-	case size <= maxInlineBytes, fresh != 0 && k.isLast && !fresh.has(pageKeys-1):
+	case size <= k.sizes.InlineBytes, fresh != 0 && k.isLast && !fresh.has(pageKeys-1):
 		// A block that can still grow stays in its head. Otherwise each file of values would overlap the next one, and Pebble would
 		// write both again.
 		k.inline = all.append(k.inline[:0], h.stored)

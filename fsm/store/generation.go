@@ -29,7 +29,7 @@ type generation struct {
 func newGeneration(o *Options, db *pebble.DB, dir string, number uint64, p Position) *generation {
 	return &generation{
 		o: o, db: db, dir: dir, number: number, closed: make(chan struct{}), refs: 1,
-		buffer: writeBuffer{writes: newLayer(2 * maxBufferBytes / pageOverhead), position: p, passed: p, splits: o.splits},
+		buffer: writeBuffer{writes: newLayer(2 * maxBufferBytes / pageOverhead), position: p, passed: p, splits: o.splits, sizes: o.Sizes},
 	}
 }
 

@@ -60,8 +60,8 @@ type Options struct {
 	Restart func(reason string)
 	// CheckAdds makes Batch.Add check that the key does not exist. It is for tests.
 	CheckAdds bool
-	// MinPacked is the number of new records in a page from which they go into a block. It is for tests. The default is 4.
-	MinPacked int
+	// Sizes are for tests, too.
+	Sizes Sizes
 
 	// step is called after each step between which a crash can happen. It is for tests.
 	step func(name string)
@@ -87,9 +87,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
 	}
-	if o.MinPacked == 0 {
-		o.MinPacked = minPacked
-	}
+	o.Sizes = o.Sizes.withDefaults()
 	if o.FlushLimit == 0 {
 		o.FlushLimit = defaultFlushLimit
 	}

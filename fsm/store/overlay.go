@@ -15,6 +15,7 @@ const maxOverlayPages = 4_096
 // overlay has the writes of layers between two keys, so that a scan can leave them in memory.
 type overlay struct {
 	lower, upper []byte
+	maxPages     int
 	writes       []keyedWrite // of the older layers first
 	keys         []byte       // memory of the keys
 }
@@ -33,7 +34,7 @@ func (o *overlay) add(l *layer) bool {
 		return len(l.pages) == 0
 	case l.counts[t%128] == 0:
 		return true
-	case len(l.pages) > maxOverlayPages:
+	case len(l.pages) > o.maxPages:
 		return false
 	}
 	var pages []*page
@@ -86,7 +87,7 @@ func (o *overlay) scan(it *pebble.Iterator, f func(key, value []byte) bool) erro
 // scanBuffered scans Pebble under the write buffer and a newer layer, which can be nil. It returns false without a call of f if the
 // layers are too large.
 func (g *generation) scanBuffered(above *layer, lower, upper []byte, f func(key, value []byte) bool) (bool, error) {
-	o := overlay{lower: lower, upper: upper}
+	o := overlay{lower: lower, upper: upper, maxPages: g.o.Sizes.OverlayPages}
 	g.buffer.mu.RLock()
 	if !o.add(&g.buffer.writes) || above != nil && !o.add(above) {
 		g.buffer.mu.RUnlock()

@@ -151,7 +151,7 @@ func (s *Store) Close() error {
 }
 
 // UseBlocks lets the store write blocks, which 2e21edc cannot read. It holds until the next Restore. Call it after the Commit that allows it.
-func (s *Store) UseBlocks() { s.current().buffer.least.Store(int32(s.o.MinPacked)) }
+func (s *Store) UseBlocks() { s.current().buffer.least.Store(int32(s.o.Sizes.MinPacked)) }
 
 // Position returns the position of the last Commit or Restore.
 func (s *Store) Position() Position { return *s.position.Load() }

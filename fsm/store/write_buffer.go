@@ -28,6 +28,7 @@ type writeBuffer struct {
 	passed   Position // of Pebble
 	deleted  deletions
 	splits   *splits
+	sizes    Sizes
 	least    atomic.Int32 // see packer; 0: no new blocks
 }
 
@@ -44,7 +45,7 @@ func (w *writeBuffer) put(batch *layer, p Position) (full bool) {
 	defer w.mu.Unlock()
 	w.writes.take(batch)
 	w.position = p
-	return w.writes.bytes > maxBufferBytes
+	return w.writes.bytes > w.sizes.BufferBytes
 }
 
 // commit writes an indexed batch that ends at p to Pebble. The buffer must have been empty when the
@@ -79,7 +80,7 @@ func (w *writeBuffer) pass(db *pebble.DB, then func()) error {
 }
 
 func (w *writeBuffer) packer(from pebble.Reader, to *pebble.Batch) *packer {
-	return &packer{from: from, to: to, least: cmp.Or(int(w.least.Load()), pageKeys+1), deleted: &w.deleted, splits: w.splits}
+	return &packer{from: from, to: to, least: cmp.Or(int(w.least.Load()), pageKeys+1), deleted: &w.deleted, splits: w.splits, sizes: w.sizes}
 }
 
 // write commits a Pebble batch that ends at w.position.

@@ -1,0 +1,34 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/store"
+
+// budgets limit the work of a log entry and the size of records. They change results, so all replicas must have the same ones, and
+// other values need a new level. They are no constants only because tests must reach the code behind them with few messages.
+type budgets struct {
+	duePerEntry, duePerTurn, setsPerEntry int
+	moved, movedBytes                     int
+	expiredBytes, taskBytes, receiveBytes int
+	singleDeletes, firstOfGroup           int
+	recordKeys, recordBytes, indexedKeys  int
+	sessionResults                        int
+}
+
+var defaultBudgets = budgets{
+	duePerEntry: maxDuePerEntry, duePerTurn: maxDuePerTurn, setsPerEntry: maxSetsPerEntry,
+	moved: maxMoved, movedBytes: maxMovedBytes,
+	expiredBytes: maxExpiredBytes, taskBytes: MaxTaskBytes, receiveBytes: MaxReceiveBytes,
+	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
+	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
+	sessionResults: MaxSessionResults,
+}
+
+// caches are the sizes that change neither a result nor a record, so they can differ between replicas.
+type caches struct {
+	timers, windowItems, groups int
+	store                       store.Sizes
+}
+
+var defaultCaches = caches{timers: dueWindowItems, windowItems: maxWindowItems, groups: maxWorkingGroups}
+
+// resize gives a state that has just been loaded other sizes than the defaults.
+func (s *state) resize(b budgets, c caches) { s.budget, s.cache, s.due.max = b, c, c.timers }

@@ -1,0 +1,72 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// size draws a size from 1 to usual. Most are so small that a few commands exceed them.
+func size(t *rapid.T, what string, usual int) int {
+	most := one(t, "range of "+what, []int{3, 12, 0, 100, usual})
+	if most == 0 {
+		return usual
+	}
+	return draw(t, what, 1, min(most, usual))
+}
+
+// drawBudgets returns the budgets of a round. Some rounds have those of a real node.
+func drawBudgets(t *rapid.T) budgets {
+	b := defaultBudgets
+	// The model does not know the size of a result, so it ends a record of keys always or never.
+	b.recordBytes = one(t, "bytes of a record", []int{math.MaxInt, math.MaxInt, 1})
+	if draw(t, "real budgets", 0, 9) == 9 {
+		return b
+	}
+	return budgets{
+		duePerEntry:    size(t, "timers of an entry", b.duePerEntry),
+		duePerTurn:     size(t, "timers of a turn", b.duePerTurn),
+		setsPerEntry:   size(t, "sets of an entry", b.setsPerEntry),
+		moved:          size(t, "moved messages", b.moved),
+		movedBytes:     size(t, "moved bytes", b.movedBytes),
+		expiredBytes:   size(t, "expired bytes", b.expiredBytes),
+		taskBytes:      size(t, "bytes of a task", b.taskBytes),
+		receiveBytes:   one(t, "bytes of a receive", []int{b.receiveBytes, b.receiveBytes, 50, 1}), // other budgets need many leases
+		singleDeletes:  size(t, "single deletes", b.singleDeletes),
+		firstOfGroup:   size(t, "first of a group", b.firstOfGroup),
+		recordKeys:     size(t, "keys of a record", b.recordKeys),
+		recordBytes:    b.recordBytes,
+		indexedKeys:    size(t, "indexed keys", b.indexedKeys),
+		sessionResults: size(t, "results of a session", b.sessionResults),
+	}
+}
+
+// drawOptions returns those of a replica with caches and blocks of random sizes.
+func drawOptions(t *rapid.T, fs vfs.FS, b budgets) Options {
+	return Options{
+		FS: fs, Fatal: func(err error) { t.Fatalf("fatal: %v", err) }, checkAdds: true, budgets: b,
+		ReadyWindow: size(t, "window", defaultReadyWindow),
+		caches: caches{
+			timers: size(t, "cached timers", dueWindowItems), windowItems: size(t, "cached items", maxWindowItems),
+			groups: size(t, "cached groups", maxWorkingGroups),
+			store: store.Sizes{
+				MinPacked:    draw(t, "least of a block", 1, 4),
+				PackedBytes:  one(t, "bytes in a block", []int{0, 0, 30, 1}),
+				InlineBytes:  one(t, "bytes in a head", []int{0, 1, 60}),
+				BufferBytes:  one(t, "write buffer", []int{0, 1, 5_000}),
+				OverlayPages: one(t, "pages of a scan", []int{0, 1, 10}),
+			},
+		},
+	}
+}
+
+func mustOpen(t *rapid.T, o Options) *FSM {
+	f, err := Open("state", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f
+}

@@ -1,0 +1,83 @@
+package fsm
+
+import (
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// crowdTimers replaces the queues and the sets, and lets many timers of all kinds expire together. Commands then meet timers that are
+// overdue, and one timer sets another between two turns. Independent random commands seldom get that far.
+func (c *comparison) crowdTimers(t *rapid.T) {
+	s, queues, sets := c.speaker, []string{"a", "a", "b"}, setNames[1:]
+	if c.model.level < ResultsLevel {
+		sets = nil
+	}
+	say := func(commands ...*fsmpb.Command) {
+		for _, command := range commands {
+			command.Principal = s.users[0]
+		}
+		c.add(s.now, commands)
+	}
+	fifo := one(t, "fifo", []uint32{0, 0, 0, 1})
+	for _, q := range [][2]string{{"b", ""}, {"a", one(t, "dead_letter_queue", []string{"b", ""})}} {
+		create := createQueue(q[0])
+		o := create.GetCreateQueue().Settings
+		o.Fifo, o.DeadLetterQueue, o.MaxAttempts, o.VisibilityTimeoutS = fifo, q[1], uint32(draw(t, "max_attempts", 0, 2)), 1
+		o.DelayS, o.RetentionS = one(t, "delay", []uint32{1, 0, 2}), one(t, "retention", []uint32{0, 0, 3, 6})
+		o.DeduplicationWindowS, o.MaxPerSecond = one(t, "deduplication_window", []uint32{1, 0}), one(t, "max_per_second", []uint32{0, 0, 4})
+		o.KeepFinishedS, o.MaxFinished = s.keeping(t)
+		say(deleteQueue(q[0]), create)
+	}
+	for _, name := range sets {
+		say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: name}}},
+			&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, name, one(t, "queue", queues))}})
+	}
+	for range draw(t, "waves", 2, 6) {
+		for range draw(t, "entries", 1, 4) {
+			say(s.crowdCommands(t, one(t, "queue", queues), sets)...)
+		}
+		s.now += one(t, "pause", []int64{1_000, 2_000, 500, 7_000})
+		for range draw(t, "ticks", 0, 3) {
+			say(tick())
+		}
+	}
+	c.compare(t, c.any(t))
+}
+
+// crowdCommands returns an entry that sets many timers or removes their owners.
+func (s *speaker) crowdCommands(t *rapid.T, queue string, sets []string) (commands []*fsmpb.Command) {
+	limit := func(n uint64) *fsmpb.Command {
+		return &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: &fsmpb.UpdateQueue{Name: queue, MaxLength: &n}}}
+	}
+	switch one(t, "step", []string{"send", "seal", "send", "receive", "receive", "purge", "any"}) {
+	case "send":
+		for range draw(t, "sends", 1, 4) {
+			commands = append(commands, &fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: s.send(t, queue)}})
+		}
+		return commands
+	case "seal": // while the queue is full, so timers send the messages of the sets
+		commands = append(commands, limit(1))
+		for _, name := range sets {
+			commands = append(commands, sealSet(name))
+		}
+		return append(commands, limit(unlimited))
+	case "receive":
+		return []*fsmpb.Command{receive(queue, MaxReceive)}
+	case "purge":
+		return []*fsmpb.Command{{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}}}
+	}
+	return []*fsmpb.Command{s.queueCommand(t)}
+}
+
+// catchUp adds ticks as a leader does, until no timer is overdue. No budget may be too small for that.
+func (c *comparison) catchUp(t *rapid.T) {
+	most := 10 * (int(c.model.sent) + len(c.logs)) // each message and entry causes a few timers
+	for range most {
+		if d, ok := c.model.firstDue(); !ok || d.At > c.model.now {
+			return
+		}
+		c.add(c.model.now, []*fsmpb.Command{tick()})
+	}
+	t.Fatalf("timers are still overdue after %d ticks: %v", most, c.model.due)
+}
