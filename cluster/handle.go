@@ -117,9 +117,10 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 	if deletes { // the results of deletes must not wait
 		wait = 0
 	}
+	arrived := time.Now()
 	x := &replica.Receive{
 		Queue: receive.GetQueue(), Max: int64(max(1, receive.GetMax())), Command: op.Command, Principal: c.GetPrincipal(),
-		Until: time.Now().Add(wait), Deadline: deadline(stream, req), Certain: deletes || op.Repeated || receive.GetAttemptId() != "",
+		Until: arrived.Add(wait), Deadline: deadline(stream, req), Certain: deletes || op.Repeated || receive.GetAttemptId() != "",
 	}
 	release := func() {}
 	if wait > 0 {
@@ -132,7 +133,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 			respond(failed(err))
 			return
 		}
-		resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: result}}
+		resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: result}, Lease: n.measureLease(l, receive, result, arrived)}
 		if sender == n.directory.ID { // the cluster port does it for other members
 			n.fillMessages(resp)
 		}

@@ -47,6 +47,7 @@ type Node struct {
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger
+	late          atomic.Pointer[lateness] // nil: receives arrive in time
 	localWorkers  atomic.Pointer[func(queue string) []*Worker]
 	failures      LogLimit
 	backup        sync.Mutex   // held by the only backup

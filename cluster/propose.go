@@ -69,13 +69,17 @@ func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 	if err != nil || len(first.GetReceive().GetDeliveries()) > 0 || left <= 0 {
 		return first, err
 	}
-	rest := proto.CloneOf(c)
-	rest.GetReceiveMessage().Delete = nil
-	result, err := n.receive(ctx, rest, left)
+	result, err := n.receive(ctx, withoutDeletes(c), left)
 	if err != nil {
 		result = nil
 	}
 	return withDeleted(first.GetReceive().GetDeleteErrors(), result), nil
+}
+
+func withoutDeletes(c *fsmpb.Command) *fsmpb.Command {
+	rest := proto.CloneOf(c)
+	rest.GetReceiveMessage().Delete = nil
+	return rest
 }
 
 // withDeleted adds the results of the deletes to a receive. Without a result, the receive returned
@@ -88,11 +92,13 @@ func withDeleted(deleted []*fsmpb.Error, result *fsmpb.Result) *fsmpb.Result {
 	return result
 }
 
-// receive sends a receive to the leader. Receives with deletes must not wait.
-func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
+// receiveOnce sends a receive to the leader.
+func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, Lease, error) {
 	ctx, end := context.WithCancel(ctx) // a separate context identifies this receive on the leader
 	defer end()
-	until := time.Now().Add(wait)
+	first := time.Now()
+	until := first.Add(wait)
+	var lease Lease
 	lane := commandSession
 	if wait > 0 {
 		lane = longPollSession
@@ -112,6 +118,7 @@ func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 		if time.Since(began) > retryPause { // it has waited on a leader
 			failing = time.Time{}
 		}
+		lease = n.leaseOf(c.GetReceiveMessage(), resp, first, began)
 		return resp.GetReceive(), err
 	}
 	mayRetry := func(ctx context.Context) bool {
@@ -123,9 +130,9 @@ func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 	tolerant := len(c.GetReceiveMessage().GetDelete()) == 0 // otherwise the client needs the results of the deletes
 	result, err := n.retryInSession(ctx, n.sessions[lane], c, tolerant, try, mayRetry)
 	if err != nil {
-		return nil, n.explain(err)
+		return nil, Lease{}, n.explain(err)
 	}
-	return result, fsm.ErrorOf(result.GetError())
+	return result, lease, fsm.ErrorOf(result.GetError())
 }
 
 // Read responds to a query from a state that is at least as new as the call. A query with a wait time can take that much longer.
@@ -272,21 +279,6 @@ func (n *Node) explainRead(err *fsm.Error) *fsm.Error {
 		err.Code = CodeNoLeaderToRead
 	}
 	return err
-}
-
-// returnUndelivered returns the messages of a response whose client has disconnected.
-func (n *Node) returnUndelivered(_ string, resp *clusterpb.Response) {
-	receive := resp.GetReceive().GetReceive()
-	if len(receive.GetDeliveries()) == 0 {
-		return
-	}
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), backgroundTimeout)
-		defer cancel()
-		if _, err := n.Propose(ctx, fsm.Undelivered(receive)); err != nil {
-			n.log.Warn("cannot return the messages of a disconnected client; their leases will expire", "messages", len(receive.Deliveries), "error", err)
-		}
-	}()
 }
 
 // ReadStale responds to a query from this node's own state and needs no leader. A removed node

@@ -293,6 +293,11 @@ func (f *FSM) WaitTime(queue string) time.Duration {
 	return time.Duration(f.published(queue).wait.Load()) * time.Second
 }
 
+// VisibilityTimeout returns the length of the leases of a receive without its own timeout.
+func (f *FSM) VisibilityTimeout(queue string) time.Duration {
+	return time.Duration(f.published(queue).lease.Load()) * time.Second
+}
+
 // published returns what any goroutine may read of a queue. It is empty if the queue does not
 // exist.
 func (f *FSM) published(queue string) *published {

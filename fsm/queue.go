@@ -37,6 +37,7 @@ type queue struct {
 type published struct {
 	ready  atomic.Int64                  // ready messages that can be delivered after the last batch
 	wait   atomic.Uint32                 // wait_time in seconds
+	lease  atomic.Uint32                 // visibility_timeout in seconds
 	direct atomic.Bool                   // see DeliversAtOnce
 	oldest atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 }
@@ -44,6 +45,7 @@ type published struct {
 func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
 	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
+	q.published.lease.Store(q.rec.Settings.GetVisibilityTimeoutS())
 	q.published.wait.Store(q.rec.Settings.GetWaitTimeS())
 }
 

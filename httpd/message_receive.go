@@ -141,7 +141,7 @@ func (s *Server) receive(r *request, cmd *fsmpb.Command, wait time.Duration) (*f
 		}
 		defer s.polls.release(r.caller.ID, 1)
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, wait+requestTime)
+	ctx, cancel := context.WithTimeout(cluster.WithLease(r.ctx, &r.lease), wait+requestTime)
 	defer cancel()
 	result, err := r.caller.Receive(ctx, cmd, wait)
 	if err != nil {
@@ -166,11 +166,17 @@ func (s *Server) beginPoll(r *request) error {
 		"This node has reached its limit of long polls and reads: %d for all users, and %d for one. Retry later or use another node.", s.polls.max, s.polls.maxPerUser())}
 }
 
-// reserveResponse reserves memory for the response. If there is none, the messages return to the
+// errLate means that messages have waited for too long in this node.
+var errLate = errors.New("half of the lease is over")
+
+// reserveResponse reserves memory for the response. If there is none in time, the messages return to the
 // queue.
 func (s *Server) reserveResponse(r *request, received *fsmpb.ReceiveResult, deleted []string) error {
 	text, memory := jsonSize(received, deleted)
 	err := s.responses.reserve(r.ctx, r.caller.ID, &r.held, memory)
+	if err == nil && r.lease.IsHalfOver() {
+		err = &fsm.Error{Code: cluster.CodeTimeout, Cause: errLate}
+	}
 	var e *fsm.Error
 	if !errors.As(err, &e) {
 		r.held.text = text

@@ -54,6 +54,7 @@ type request struct {
 	endLongList func() // lets the next long list start; nil: this is not one
 
 	received *fsmpb.ReceiveResult // the messages of the response
+	lease    cluster.Lease        // of these messages
 }
 
 // param returns a parameter of the path, or an empty string if its escapes are invalid. It can

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -49,6 +48,9 @@ type stream struct {
 	idle    bool          // the last frame had neither writes nor credit. Only the reading goroutine uses it
 	out     *outlet
 
+	opened    time.Time
+	firstTime time.Time // of the node, at that moment
+
 	mu            sync.Mutex
 	changed       sync.Cond // signals that open is lower, or that a subscription or the stream has ended
 	open          int       // operations without a written result, except subscriptions
@@ -66,6 +68,7 @@ func newStream(s *Server, r *request, ws *websocket.Conn, out *outlet, session s
 	st := &stream{server: s, caller: r.caller, id: r.id, session: strings.Clone(session), ws: ws, socket: out.socket, out: out}
 	st.caller.Request = nil // no operation is part of the audit trail
 	st.ctx, st.cancel = context.WithCancel(cluster.WithRequestID(context.Background(), r.id))
+	st.firstTime, st.opened = s.node.Now().Round(0), time.Now()
 	st.changed.L = &st.mu
 	return st
 }
@@ -150,11 +153,6 @@ func (st *stream) closeOperation() {
 	defer st.mu.Unlock()
 	st.open--
 	st.changed.Broadcast()
-}
-
-// beginFrame appends the start of a frame, which every frame of the node has.
-func (st *stream) beginFrame(b []byte) []byte {
-	return strconv.AppendInt(append(b, `{"Time":`...), st.server.node.Now().UnixMilli(), 10)
 }
 
 // respond queues the results of count operations. add appends them, each with a comma before it. respond does not block.

@@ -97,7 +97,7 @@ func (st *stream) readFrame(kind websocket.MessageType, r io.Reader) error {
 		return invalid("A frame", "have at most %d fields, those of inner objects included", maxBodyFields)
 	case !f.held.grow(max(f.held.n, int64(b.Len())) + int64(1+fields)*fieldBytes): // unlike requests, many frames of a connection can wait
 		return s.bodyError(errBodiesFull, maxBodyBytes)
-	case s.node.Draining():
+	case s.node.Draining(), st.hasDrifted():
 		return errMove
 	}
 	if !f.decodeQuickly(b.Bytes()) {

@@ -61,6 +61,7 @@ type subscription struct {
 	since         time.Time
 	cancel        context.CancelCauseFunc
 	more          chan struct{} // holds a token after a change of the credit
+	lease         cluster.Lease // of the latest receive
 
 	// The mutex of the stream guards these fields.
 	credit, ahead, pushed int64
@@ -194,6 +195,7 @@ func (st *stream) setCredit(in *setCredit) {
 
 // run pushes jobs until ctx ends or a receive fails.
 func (u *subscription) run(ctx context.Context) error {
+	ctx = cluster.WithLease(ctx, &u.lease)
 	limited := true // until a receive says otherwise
 	idle := true
 	for {
@@ -275,7 +277,7 @@ func (u *subscription) push(ctx context.Context, received *fsmpb.ReceiveResult) 
 		return nil
 	}
 	s.returnUndelivered(&request{ctx: ctx, id: u.st.id, received: received})
-	if err == errNoCredit {
+	if err == errNoCredit || err == errLate {
 		return nil
 	}
 	return err
@@ -296,9 +298,13 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 		return err
 	}
 	defer held.release()
+	leased := time.Now().Add(-u.lease.Age())
+	if u.lease.IsHalfOver() {
+		return errLate
+	}
 	buffer := s.buffers.sized(int(text))
 	defer s.buffers.put(buffer)
-	b := strconv.AppendUint(append(st.beginFrame(buffer.AvailableBuffer()), `,"Subscription":`...), u.number, 10)
+	b := strconv.AppendUint(append(st.beginFrameAt(buffer.AvailableBuffer(), leased), `,"Subscription":`...), u.number, 10)
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err
 	}

@@ -46,6 +46,8 @@ func TestStream(t *testing.T) {
 		{"lowered credit", (*rig).loweredCredit},
 		{"limited queue", (*rig).limitedQueue},
 		{"last attempt", (*rig).lastAttempt},
+		{"time of jobs", (*rig).timeOfJobs},
+		{"late jobs", (*rig).lateJobs},
 		{"deleted queue", (*rig).deletedQueue},
 		{"heartbeats", (*rig).heartbeats},
 		{"number of streams", (*rig).numberOfStreams},
@@ -117,6 +119,7 @@ type hinderedNode struct {
 	*cluster.Node
 	starting, stopping, old, broken atomic.Bool
 	ahead                           atomic.Int64 // of its clock
+	stall                           atomic.Int64 // after the next receive
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
 }
@@ -152,6 +155,7 @@ func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, deadline tim
 
 func (n *hinderedNode) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	n.polls.Add(1)
+	defer time.Sleep(time.Duration(n.stall.Swap(0)))
 	return n.Node.Receive(ctx, c, wait)
 }
 

@@ -366,6 +366,7 @@ func (*Request_Wait) isRequest_Op() {}
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Lease *Lease                 `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"` // of a receive with messages. Leaders before version 0.4 send none
 	// Types that are valid to be assigned to Result:
 	//
 	//	*Response_Propose
@@ -418,6 +419,13 @@ func (x *Response) GetId() uint64 {
 		return x.Id
 	}
 	return 0
+}
+
+func (x *Response) GetLease() *Lease {
+	if x != nil {
+		return x.Lease
+	}
+	return nil
 }
 
 func (x *Response) GetResult() isResponse_Result {
@@ -581,6 +589,59 @@ func (*Response_ListWorkers) isResponse_Result() {}
 
 func (*Response_Failure) isResponse_Result() {}
 
+// Lease has only durations, so the clocks of the two members need not agree.
+type Lease struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	LengthMs      int64                  `protobuf:"varint,1,opt,name=length_ms,json=lengthMs,proto3" json:"length_ms,omitempty"`
+	ExpiresMs     int64                  `protobuf:"zigzag64,2,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"` // counted from the arrival of the request. That of a stored result can be negative
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lease) Reset() {
+	*x = Lease{}
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lease) ProtoMessage() {}
+
+func (x *Lease) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lease.ProtoReflect.Descriptor instead.
+func (*Lease) Descriptor() ([]byte, []int) {
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Lease) GetLengthMs() int64 {
+	if x != nil {
+		return x.LengthMs
+	}
+	return 0
+}
+
+func (x *Lease) GetExpiresMs() int64 {
+	if x != nil {
+		return x.ExpiresMs
+	}
+	return 0
+}
+
 // Failure is the error of a request.
 type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -596,7 +657,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[4]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -608,7 +669,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[4]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -621,7 +682,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{4}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Failure) GetCode() string {
@@ -678,7 +739,7 @@ type Receive struct {
 
 func (x *Receive) Reset() {
 	*x = Receive{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[5]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +751,7 @@ func (x *Receive) String() string {
 func (*Receive) ProtoMessage() {}
 
 func (x *Receive) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[5]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +764,7 @@ func (x *Receive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receive.ProtoReflect.Descriptor instead.
 func (*Receive) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{5}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Receive) GetCommand() []byte {
@@ -736,7 +797,7 @@ type ReadRound struct {
 
 func (x *ReadRound) Reset() {
 	*x = ReadRound{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -748,7 +809,7 @@ func (x *ReadRound) String() string {
 func (*ReadRound) ProtoMessage() {}
 
 func (x *ReadRound) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[6]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -761,7 +822,7 @@ func (x *ReadRound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRound.ProtoReflect.Descriptor instead.
 func (*ReadRound) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{6}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReadRound) GetTerm() uint64 {
@@ -781,7 +842,7 @@ type ReadRoundResult struct {
 
 func (x *ReadRoundResult) Reset() {
 	*x = ReadRoundResult{}
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -793,7 +854,7 @@ func (x *ReadRoundResult) String() string {
 func (*ReadRoundResult) ProtoMessage() {}
 
 func (x *ReadRoundResult) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_clusterpb_peer_proto_msgTypes[7]
+	mi := &file_cluster_clusterpb_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -806,7 +867,7 @@ func (x *ReadRoundResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRoundResult.ProtoReflect.Descriptor instead.
 func (*ReadRoundResult) Descriptor() ([]byte, []int) {
-	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{7}
+	return file_cluster_clusterpb_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReadRoundResult) GetTerm() uint64 {
@@ -851,9 +912,10 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\btransfer\x18\x12 \x01(\v2!.fastqueue.cluster.admin.TransferH\x00R\btransfer\x12I\n" +
 	"\flist_workers\x18\x13 \x01(\v2$.fastqueue.cluster.admin.ListWorkersH\x00R\vlistWorkers\x120\n" +
 	"\x04wait\x18\x14 \x01(\v2\x1a.fastqueue.fsm.admin.QueryH\x00R\x04waitB\x04\n" +
-	"\x02op\"\xaa\x05\n" +
+	"\x02op\"\xda\x05\n" +
 	"\bResponse\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\x04R\x02id\x121\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12.\n" +
+	"\x05lease\x18\x02 \x01(\v2\x18.fastqueue.cluster.LeaseR\x05lease\x121\n" +
 	"\apropose\x18\n" +
 	" \x01(\v2\x15.fastqueue.fsm.ResultH\x00R\apropose\x121\n" +
 	"\areceive\x18\v \x01(\v2\x15.fastqueue.fsm.ResultH\x00R\areceive\x126\n" +
@@ -866,7 +928,11 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\btransfer\x18\x11 \x01(\v2'.fastqueue.cluster.admin.TransferResultH\x00R\btransfer\x12O\n" +
 	"\flist_workers\x18\x12 \x01(\v2*.fastqueue.cluster.admin.ListWorkersResultH\x00R\vlistWorkers\x126\n" +
 	"\afailure\x18\x13 \x01(\v2\x1a.fastqueue.cluster.FailureH\x00R\afailureB\b\n" +
-	"\x06result\"\x8f\x01\n" +
+	"\x06result\"C\n" +
+	"\x05Lease\x12\x1b\n" +
+	"\tlength_ms\x18\x01 \x01(\x03R\blengthMs\x12\x1d\n" +
+	"\n" +
+	"expires_ms\x18\x02 \x01(\x12R\texpiresMs\"\x8f\x01\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +
@@ -898,59 +964,61 @@ func file_cluster_clusterpb_peer_proto_rawDescGZIP() []byte {
 	return file_cluster_clusterpb_peer_proto_rawDescData
 }
 
-var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_cluster_clusterpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_cluster_clusterpb_peer_proto_goTypes = []any{
 	(*RequestFrame)(nil),       // 0: fastqueue.cluster.RequestFrame
 	(*ResponseFrame)(nil),      // 1: fastqueue.cluster.ResponseFrame
 	(*Request)(nil),            // 2: fastqueue.cluster.Request
 	(*Response)(nil),           // 3: fastqueue.cluster.Response
-	(*Failure)(nil),            // 4: fastqueue.cluster.Failure
-	(*Receive)(nil),            // 5: fastqueue.cluster.Receive
-	(*ReadRound)(nil),          // 6: fastqueue.cluster.ReadRound
-	(*ReadRoundResult)(nil),    // 7: fastqueue.cluster.ReadRoundResult
-	(*fsmpb.Query)(nil),        // 8: fastqueue.fsm.admin.Query
-	(*Status)(nil),             // 9: fastqueue.cluster.admin.Status
-	(*Admit)(nil),              // 10: fastqueue.cluster.admin.Admit
-	(*RemoveMember)(nil),       // 11: fastqueue.cluster.admin.RemoveMember
-	(*Transfer)(nil),           // 12: fastqueue.cluster.admin.Transfer
-	(*ListWorkers)(nil),        // 13: fastqueue.cluster.admin.ListWorkers
-	(*fsmpb.Result)(nil),       // 14: fastqueue.fsm.Result
-	(*fsmpb.QueryResult)(nil),  // 15: fastqueue.fsm.admin.QueryResult
-	(*StatusResult)(nil),       // 16: fastqueue.cluster.admin.StatusResult
-	(*AdmitResult)(nil),        // 17: fastqueue.cluster.admin.AdmitResult
-	(*RemoveMemberResult)(nil), // 18: fastqueue.cluster.admin.RemoveMemberResult
-	(*TransferResult)(nil),     // 19: fastqueue.cluster.admin.TransferResult
-	(*ListWorkersResult)(nil),  // 20: fastqueue.cluster.admin.ListWorkersResult
+	(*Lease)(nil),              // 4: fastqueue.cluster.Lease
+	(*Failure)(nil),            // 5: fastqueue.cluster.Failure
+	(*Receive)(nil),            // 6: fastqueue.cluster.Receive
+	(*ReadRound)(nil),          // 7: fastqueue.cluster.ReadRound
+	(*ReadRoundResult)(nil),    // 8: fastqueue.cluster.ReadRoundResult
+	(*fsmpb.Query)(nil),        // 9: fastqueue.fsm.admin.Query
+	(*Status)(nil),             // 10: fastqueue.cluster.admin.Status
+	(*Admit)(nil),              // 11: fastqueue.cluster.admin.Admit
+	(*RemoveMember)(nil),       // 12: fastqueue.cluster.admin.RemoveMember
+	(*Transfer)(nil),           // 13: fastqueue.cluster.admin.Transfer
+	(*ListWorkers)(nil),        // 14: fastqueue.cluster.admin.ListWorkers
+	(*fsmpb.Result)(nil),       // 15: fastqueue.fsm.Result
+	(*fsmpb.QueryResult)(nil),  // 16: fastqueue.fsm.admin.QueryResult
+	(*StatusResult)(nil),       // 17: fastqueue.cluster.admin.StatusResult
+	(*AdmitResult)(nil),        // 18: fastqueue.cluster.admin.AdmitResult
+	(*RemoveMemberResult)(nil), // 19: fastqueue.cluster.admin.RemoveMemberResult
+	(*TransferResult)(nil),     // 20: fastqueue.cluster.admin.TransferResult
+	(*ListWorkersResult)(nil),  // 21: fastqueue.cluster.admin.ListWorkersResult
 }
 var file_cluster_clusterpb_peer_proto_depIdxs = []int32{
 	2,  // 0: fastqueue.cluster.RequestFrame.requests:type_name -> fastqueue.cluster.Request
 	3,  // 1: fastqueue.cluster.ResponseFrame.responses:type_name -> fastqueue.cluster.Response
-	5,  // 2: fastqueue.cluster.Request.receive:type_name -> fastqueue.cluster.Receive
-	8,  // 3: fastqueue.cluster.Request.read:type_name -> fastqueue.fsm.admin.Query
-	6,  // 4: fastqueue.cluster.Request.read_round:type_name -> fastqueue.cluster.ReadRound
-	9,  // 5: fastqueue.cluster.Request.status:type_name -> fastqueue.cluster.admin.Status
-	10, // 6: fastqueue.cluster.Request.admit:type_name -> fastqueue.cluster.admin.Admit
-	11, // 7: fastqueue.cluster.Request.remove_member:type_name -> fastqueue.cluster.admin.RemoveMember
-	12, // 8: fastqueue.cluster.Request.transfer:type_name -> fastqueue.cluster.admin.Transfer
-	13, // 9: fastqueue.cluster.Request.list_workers:type_name -> fastqueue.cluster.admin.ListWorkers
-	8,  // 10: fastqueue.cluster.Request.wait:type_name -> fastqueue.fsm.admin.Query
-	14, // 11: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
-	14, // 12: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
-	15, // 13: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
-	7,  // 14: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
-	16, // 15: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
-	17, // 16: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
-	18, // 17: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
-	19, // 18: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
-	20, // 19: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
-	4,  // 20: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
-	0,  // 21: fastqueue.cluster.Peer.Exchange:input_type -> fastqueue.cluster.RequestFrame
-	1,  // 22: fastqueue.cluster.Peer.Exchange:output_type -> fastqueue.cluster.ResponseFrame
-	22, // [22:23] is the sub-list for method output_type
-	21, // [21:22] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	6,  // 2: fastqueue.cluster.Request.receive:type_name -> fastqueue.cluster.Receive
+	9,  // 3: fastqueue.cluster.Request.read:type_name -> fastqueue.fsm.admin.Query
+	7,  // 4: fastqueue.cluster.Request.read_round:type_name -> fastqueue.cluster.ReadRound
+	10, // 5: fastqueue.cluster.Request.status:type_name -> fastqueue.cluster.admin.Status
+	11, // 6: fastqueue.cluster.Request.admit:type_name -> fastqueue.cluster.admin.Admit
+	12, // 7: fastqueue.cluster.Request.remove_member:type_name -> fastqueue.cluster.admin.RemoveMember
+	13, // 8: fastqueue.cluster.Request.transfer:type_name -> fastqueue.cluster.admin.Transfer
+	14, // 9: fastqueue.cluster.Request.list_workers:type_name -> fastqueue.cluster.admin.ListWorkers
+	9,  // 10: fastqueue.cluster.Request.wait:type_name -> fastqueue.fsm.admin.Query
+	4,  // 11: fastqueue.cluster.Response.lease:type_name -> fastqueue.cluster.Lease
+	15, // 12: fastqueue.cluster.Response.propose:type_name -> fastqueue.fsm.Result
+	15, // 13: fastqueue.cluster.Response.receive:type_name -> fastqueue.fsm.Result
+	16, // 14: fastqueue.cluster.Response.read:type_name -> fastqueue.fsm.admin.QueryResult
+	8,  // 15: fastqueue.cluster.Response.read_round:type_name -> fastqueue.cluster.ReadRoundResult
+	17, // 16: fastqueue.cluster.Response.status:type_name -> fastqueue.cluster.admin.StatusResult
+	18, // 17: fastqueue.cluster.Response.admit:type_name -> fastqueue.cluster.admin.AdmitResult
+	19, // 18: fastqueue.cluster.Response.remove_member:type_name -> fastqueue.cluster.admin.RemoveMemberResult
+	20, // 19: fastqueue.cluster.Response.transfer:type_name -> fastqueue.cluster.admin.TransferResult
+	21, // 20: fastqueue.cluster.Response.list_workers:type_name -> fastqueue.cluster.admin.ListWorkersResult
+	5,  // 21: fastqueue.cluster.Response.failure:type_name -> fastqueue.cluster.Failure
+	0,  // 22: fastqueue.cluster.Peer.Exchange:input_type -> fastqueue.cluster.RequestFrame
+	1,  // 23: fastqueue.cluster.Peer.Exchange:output_type -> fastqueue.cluster.ResponseFrame
+	23, // [23:24] is the sub-list for method output_type
+	22, // [22:23] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_peer_proto_init() }
@@ -990,7 +1058,7 @@ func file_cluster_clusterpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_clusterpb_peer_proto_rawDesc), len(file_cluster_clusterpb_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -62,6 +62,9 @@ func (c *clock) slew(target int64) (jumped time.Duration) {
 	return 0
 }
 
+// Now returns the time that an entry would get, in milliseconds since 1970.
+func (l *Leadership) Now() int64 { return l.clock.stamp() }
+
 // slewClock keeps the clock close to the members' clocks.
 func (l *Leadership) slewClock() {
 	ticker := time.NewTicker(clockSample)

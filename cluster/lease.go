@@ -1,0 +1,176 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// maxLeaseExtra limits the time that a slow cluster adds to short leases.
+const maxLeaseExtra = 10 * time.Second
+
+// Lease says how long the messages of a receive belong to their consumer, by the clock of this machine.
+type Lease struct {
+	Began  time.Time     // at the earliest
+	Length time.Duration // 0: there is no lease
+}
+
+// Age returns the time since the start. It also asks the wall clock, because the monotonic one stops while a machine sleeps.
+func (l Lease) Age() time.Duration {
+	if l.Length == 0 {
+		return 0
+	}
+	now := time.Now()
+	return max(0, now.Sub(l.Began), now.Round(0).Sub(l.Began))
+}
+
+// IsHalfOver reports whether it is too late to give the messages to their consumer.
+func (l Lease) IsHalfOver() bool { return l.Age() > l.Length/2 }
+
+// leaseKey is the context key of WithLease.
+type leaseKey struct{}
+
+// WithLease makes Receive store the lease of its messages, for a caller that may have to wait before it passes them on.
+func WithLease(ctx context.Context, into *Lease) context.Context {
+	return context.WithValue(ctx, leaseKey{}, into)
+}
+
+// lateness describes the latest receive whose lease was half over when it reached this node.
+type lateness struct {
+	allowed time.Duration // half of its lease
+	extra   time.Duration // its delay in whole seconds, if the receive before it was late, too
+}
+
+// receive returns only messages that have at least half of their lease left. It returns others to the queue, and receives again.
+// Receives with deletes must not wait.
+func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
+	return n.receiveAfter(ctx, c, wait, n.late.Load())
+}
+
+// receiveAfter is receive after one that was late. late can be nil.
+func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Duration, late *lateness) (*fsmpb.Result, error) {
+	began := time.Now()
+	longer, extra := n.lengthen(c, late)
+	result, lease, err := n.receiveOnce(ctx, longer, wait)
+	if err != nil || lease.Length == 0 {
+		return result, err
+	}
+	delay := lease.Age()
+	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
+		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {
+			n.late.Store(nil)
+		}
+		if into, ok := ctx.Value(leaseKey{}).(*Lease); ok {
+			*into = lease
+		}
+		return result, nil
+	}
+	next := &lateness{allowed: lease.Length / 2}
+	if late != nil {
+		next.extra = min(delay.Truncate(time.Second)+time.Second, maxLeaseExtra)
+	}
+	n.late.Store(next)
+	n.failures.Log(n.log.Warn, "messages return to their queue, because half of their lease was over when they reached this node",
+		"request_id", requestID(ctx), "queue", c.GetReceiveMessage().GetQueue(), "seconds", delay.Seconds())
+	select {
+	case <-n.returnMessages(result.GetReceive()):
+	case <-ctx.Done():
+	}
+	again, err := n.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), next)
+	if deleted := result.GetReceive().GetDeleteErrors(); len(deleted) > 0 {
+		if err != nil {
+			again = nil
+		}
+		return withDeleted(deleted, again), nil
+	}
+	if e, ok := errors.AsType[*fsm.Error](err); ok && again == nil {
+		err = orUnknown(e, true) // the return may have failed, too
+	}
+	return again, err
+}
+
+// lengthen adds the delay of a slow cluster to a lease that would otherwise never arrive in time.
+func (n *Node) lengthen(c *fsmpb.Command, late *lateness) (longer *fsmpb.Command, extra time.Duration) {
+	if late == nil {
+		return c, 0
+	}
+	length := n.leaseLength(c.GetReceiveMessage())
+	if length == 0 || length >= 2*late.extra {
+		return c, 0
+	}
+	longer = proto.CloneOf(c)
+	longer.GetReceiveMessage().VisibilityTimeoutS = new(uint32((length + late.extra) / time.Second))
+	return longer, late.extra
+}
+
+func (n *Node) leaseLength(c *fsmpb.ReceiveMessage) time.Duration {
+	if c.VisibilityTimeoutS != nil {
+		return time.Duration(*c.VisibilityTimeoutS) * time.Second
+	}
+	return n.FSM().VisibilityTimeout(c.Queue)
+}
+
+// firstDeadline returns the cluster's time at which the first lease expires, or 0 without messages.
+func firstDeadline(result *fsmpb.Result) (ms int64) {
+	for _, d := range result.GetReceive().GetDeliveries() {
+		if ms == 0 || d.DeadlineMs < ms {
+			ms = d.DeadlineMs
+		}
+	}
+	return ms
+}
+
+// measureLease runs on the leader, for a request that has arrived at a time. It returns nil without messages.
+func (n *Node) measureLease(l *replica.Leadership, c *fsmpb.ReceiveMessage, result *fsmpb.Result, arrived time.Time) *clusterpb.Lease {
+	deadline := firstDeadline(result)
+	if deadline == 0 {
+		return nil
+	}
+	held := time.Since(arrived).Milliseconds() // before l.Now, so that a stall between them shortens the lease
+	return &clusterpb.Lease{LengthMs: n.leaseLength(c).Milliseconds(), ExpiresMs: held + deadline - l.Now()}
+}
+
+// leaseOf returns the lease of a response. The first attempt of its receive began at first, and the one with the response at last.
+func (n *Node) leaseOf(c *fsmpb.ReceiveMessage, resp *clusterpb.Response, first, last time.Time) Lease {
+	deadline := firstDeadline(resp.GetReceive())
+	if deadline == 0 {
+		return Lease{}
+	}
+	if m := resp.Lease; m != nil {
+		return Lease{last.Add(time.Duration(m.ExpiresMs-m.LengthMs) * time.Millisecond), time.Duration(m.LengthMs) * time.Millisecond}
+	}
+	// An older leader leaves only the clocks. If they differ from the cluster's time, the lease counts from the request.
+	now, whole := time.Now(), Lease{first, n.leaseLength(c)}
+	age := n.Now().Add(whole.Length).Sub(time.UnixMilli(deadline))
+	age = min(max(age, n.replica.Load().TimeAhead(), -age), whole.Age())
+	return Lease{now.Add(-age), whole.Length}
+}
+
+// returnUndelivered returns the messages of a response whose client has disconnected.
+func (n *Node) returnUndelivered(_ string, resp *clusterpb.Response) {
+	if received := resp.GetReceive().GetReceive(); len(received.GetDeliveries()) > 0 {
+		n.returnMessages(received)
+	}
+}
+
+// returnMessages makes messages that no consumer has seen ready again. It does not block, and closes the channel at the end.
+func (n *Node) returnMessages(received *fsmpb.ReceiveResult) <-chan struct{} {
+	done, command, count := make(chan struct{}), fsm.Undelivered(received), len(received.Deliveries)
+	received.Deliveries = nil // frees the contents
+	go func() {
+		defer close(done)
+		ctx, cancel := context.WithTimeout(context.Background(), backgroundTimeout)
+		defer cancel()
+		if _, err := n.Propose(ctx, command); err != nil {
+			n.log.Warn("cannot return undelivered messages; their leases will expire", "messages", count, "error", err)
+		}
+	}()
+	return done
+}
