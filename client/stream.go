@@ -209,7 +209,7 @@ func (s *streams) dialNodes(ctx context.Context, token string) (*link, error) {
 func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *Error) {
 	ctx, cancel := context.WithTimeout(ctx, s.c.timeout)
 	defer cancel()
-	id := rand.Text()
+	id, asked := rand.Text(), time.Now()
 	ws, response, err := websocket.Dial(ctx, s.c.bases[node]+"/stream?session="+s.session, &websocket.DialOptions{
 		HTTPClient: s.c.http, Subprotocols: []string{streamProtocol},
 		HTTPHeader: http.Header{"Authorization": {bearer(token)}, "X-Request-Id": {id}},
@@ -232,7 +232,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		_ = ws.CloseNow()
 		return nil, networkError(err, id)
 	}
-	l.time = hello.Time
+	l.time, l.clock = hello.Time, linkClock{asked, hello.Time}
 	return l, nil
 }
 

@@ -49,6 +49,7 @@ type link struct {
 	id       string // request ID for the log of the node
 	as       *identity
 	received bytes.Buffer
+	clock    linkClock     // only the reading goroutine uses it
 	wake     chan struct{} // holds a token if there may be something to write, or the link has ended
 
 	time          int64 // of the latest frame of the node
@@ -309,7 +310,7 @@ func (l *link) read() {
 		}
 		l.s.mu.Unlock()
 		if u != nil {
-			u.deliver(u, f.Messages)
+			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
 		}
 		for _, r := range finished {
 			r.done(r)

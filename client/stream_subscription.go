@@ -3,6 +3,7 @@ package client
 import (
 	"strconv"
 	"sync/atomic"
+	"time"
 )
 
 // pushedJob is a message that a node pushes.
@@ -17,8 +18,9 @@ type subscription struct {
 	link    *link
 	number  uint64
 	request *request // Subscribe
+	since   time.Time
 	// deliver gets jobs on the reading goroutine. It must not block or keep the slice.
-	deliver func(*subscription, []pushedJob)
+	deliver func(u *subscription, jobs []pushedJob, leased time.Time)
 	// credit returns the values for SetCredit. Its caller holds the mutex of the link.
 	credit  func(*subscription) (credit, ahead int)
 	changed atomic.Bool // credit may return other values
@@ -35,7 +37,7 @@ func (l *link) subscribe(u *subscription, queue string, fields entry) bool {
 		return false
 	}
 	u.link, u.number, u.ended = l, l.s.nextNumber(false), make(chan *Error, 1)
-	l.subscriptions[u.number] = u
+	l.subscriptions[u.number], u.since = u, time.Now()
 	credit, ahead := u.credit(u)
 	fields = fields.withNumber("Credit", int64(credit)).withNumber("Ahead", int64(ahead))
 	u.request = &request{operation: operation{queue: queue, action: subscribe}, fields: fields, number: u.number}

@@ -129,9 +129,6 @@ type worker struct {
 	source   *subscription // nil: none
 
 	throttled bool // Throttle has taken slots since the latest check
-
-	checked   time.Time     // when the worker was last seen to run
-	suspended time.Duration // for how long the process has not run since the latest receive over HTTP began
 }
 
 // Work receives messages and calls job for each one, in up to Concurrency goroutines. If job
@@ -157,7 +154,7 @@ type worker struct {
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
 	w := &worker{
 		c: c, queue: queue, name: workerName(), o: o.withDefaults(), job: job,
-		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, checked: time.Now(), stopped: make(chan struct{}),
+		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),
 	}
 	if o.Limit > 0 {
 		w.left = o.Limit

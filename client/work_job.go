@@ -17,7 +17,7 @@ type job struct {
 	made     jobOutput
 
 	arrived  time.Time
-	leased   time.Time // when the latest lease began, at the latest
+	leased   time.Time // when the latest lease began, at the earliest
 	renewAt  time.Time // zero: a renewal is under way
 	reported time.Time // when a renewal last took its progress
 	began    time.Time // zero: not yet
@@ -27,6 +27,9 @@ type job struct {
 	lost     bool      // its lease
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
+
+	polled    bool // it comes from a request
+	verifying bool // see verify
 }
 
 // signalDelay is how much later than its child a process can notice a signal for both.
@@ -35,15 +38,15 @@ const signalDelay = 300 * time.Millisecond
 // errNotBegun ends the wait of a job for its start.
 var errNotBegun = errors.New("the job has waited too long")
 
-// add takes received messages whose leases have an age. u is nil if they come from a request.
-func (w *worker) add(u *subscription, messages []pushedJob, age time.Duration) {
+// add takes received messages whose leases have begun at a time or later. u is nil if they come from a request.
+func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i := range messages {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
-		j.arrived, j.leased, j.renewAt = now, now.Add(-age), now.Add(w.o.VisibilityTimeout/2-age)
+		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		w.waiting = append(w.waiting, j)
 	}
 	w.held += len(messages)
@@ -149,21 +152,47 @@ func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v\n\n%s", e.Va
 // has confirmed it.
 func (w *worker) begin(j *job) (begins, isLeased bool) {
 	if j.Confirm {
-		if err := w.renew(j.ctx, j); err != nil {
+		if err := w.renew(j.ctx, j, 0); err != nil {
 			if j.ctx.Err() == nil {
 				w.o.OnError(fmt.Errorf("begin the last attempt of message %s: %w", j.MessageID, err))
 			}
 			return false, !isGone(err)
 		}
 	}
-	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if j.ctx.Err() != nil || w.receiving.Err() != nil || now.After(j.renewAt) { // the process may have been paused
+	if j.polled {
+		if err := w.verify(j); err != nil {
+			return false, !isGone(err)
+		}
+	}
+	now := time.Now()
+	if j.ctx.Err() != nil || w.receiving.Err() != nil || w.isHalfOver(j, now) { // the process may have been paused
 		return false, true
 	}
 	j.began = now
 	return true, true
+}
+
+// isHalfOver reports whether a lease is too old for its job to begin. The caller holds the mutex.
+func (w *worker) isHalfOver(j *job, now time.Time) bool {
+	return elapsed(j.leased, now) > w.o.VisibilityTimeout/2
+}
+
+// verify renews the lease after a long request, which may have waited for the message or stalled with it. If the renewal is late, too,
+// a second one asks for that much more time. The caller holds the mutex, which verify unlocks in between.
+func (w *worker) verify(j *job) (err error) {
+	var extra time.Duration
+	for try := 0; try < 2 && err == nil && w.isHalfOver(j, time.Now()); try++ {
+		j.verifying = true
+		w.mu.Unlock()
+		if err = w.renew(j.ctx, j, extra); err != nil && j.ctx.Err() == nil {
+			w.o.OnError(fmt.Errorf("extend lease of message %s before its job begins: %w", j.MessageID, err))
+		}
+		w.mu.Lock()
+		j.verifying, extra = false, min(time.Since(j.leased), w.c.timeout).Round(time.Second)
+	}
+	return err
 }
 
 // notBegun gives up the slot and the message of a job that cannot begin.

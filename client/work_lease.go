@@ -54,7 +54,6 @@ func (w *worker) watch() {
 func (w *worker) checkJobs(now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteSuspension()
 	late := slices.IndexFunc(w.waiting, func(j *job) bool { return now.Sub(j.arrived) < longestAhead })
 	if late < 0 {
 		late = len(w.waiting)
@@ -68,15 +67,6 @@ func (w *worker) checkJobs(now time.Time) {
 		w.wake()
 	}
 	w.startNext()
-}
-
-// noteSuspension adds the time since its last call to suspended, if that is long. The caller holds the mutex.
-func (w *worker) noteSuspension() {
-	now := time.Now()
-	if gap := now.Sub(w.checked); gap > 5*watchStep {
-		w.suspended += gap
-	}
-	w.checked = now
 }
 
 // returnWaiting returns the first n jobs that wait. The caller holds the mutex.
@@ -96,7 +86,7 @@ func (w *worker) returnWaiting(n int) {
 // check does what is due for a job with a slot. The caller holds the mutex.
 func (w *worker) check(j *job, now time.Time) {
 	switch {
-	case j.over:
+	case j.over, j.verifying:
 	case j.began.IsZero(): // it waits for a job that runs alone, or for its confirmation
 		if now.Sub(j.arrived) >= w.o.VisibilityTimeout/2 || !j.Confirm && now.Sub(j.arrived) >= longestAhead {
 			j.cancel(errNotBegun)
@@ -135,7 +125,7 @@ func (w *worker) checkLease(j *job, now time.Time) {
 		go func() {
 			ctx, cancel := context.WithDeadline(w.requests, over)
 			defer cancel()
-			w.renewed(j, w.renew(ctx, j))
+			w.renewed(j, w.renew(ctx, j, 0))
 		}()
 	}
 }
@@ -153,18 +143,18 @@ func (w *worker) lose(j *job, why error) {
 	}
 }
 
-// renew extends the lease of a job, and stores its progress. An older cluster gets none.
-func (w *worker) renew(ctx context.Context, j *job) error {
+// renew extends the lease of a job, and stores its progress. An older cluster gets none. With extra, the lease begins that much later.
+func (w *worker) renew(ctx context.Context, j *job, extra time.Duration) error {
 	asked, o, progress := time.Now(), operation{w.queue, renewLease, true}, j.made.unsent()
-	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, progress)
+	err := w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, progress)
 	if progress != nil && (isInvalid(err) || isTooNew(err)) {
-		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout, nil)
+		err = w.c.changeLease(ctx, o, j.ReceiptHandle, w.o.VisibilityTimeout+extra, nil)
 	}
 	if err == nil {
 		j.made.sent(progress)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		j.leased, j.renewAt = asked, asked.Add(w.o.VisibilityTimeout/2)
+		j.leased, j.renewAt = asked.Add(extra), asked.Add(extra+w.o.VisibilityTimeout/2)
 	}
 	return err
 }

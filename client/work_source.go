@@ -87,7 +87,7 @@ func (w *worker) receiveSome(ctx context.Context, p *poller) (more bool, err err
 
 // subscribe gets jobs from the stream, until ctx or the subscription ends.
 func (w *worker) subscribe(ctx context.Context, l *link) error {
-	u := &subscription{deliver: w.receiver(l), credit: w.credit}
+	u := &subscription{deliver: w.deliver, credit: w.credit}
 	fields, err := newEntry("Worker", w.name)
 	if err != nil {
 		return err
@@ -124,19 +124,10 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 	return nil
 }
 
-// receiver returns the function that takes the jobs of a new subscription. The lag of a frame is the time of its reading minus its own.
-// A frame with more than the least lag has waited for the difference, such as for a suspended process.
-func (w *worker) receiver(l *link) func(*subscription, []pushedJob) {
-	l.s.mu.Lock()
-	defer l.s.mu.Unlock()
-	least := l.heard.UnixMilli() - l.time
-	return func(u *subscription, messages []pushedJob) {
-		lag := time.Now().UnixMilli() - l.time // only this goroutine writes the time
-		least = min(least, lag)
-		age := time.Duration(lag-least) * time.Millisecond
-		if w.add(u, messages, age); age > w.o.VisibilityTimeout/2 {
-			u.unsubscribe() // the jobs return, and the next subscription measures again, in case a clock has jumped
-		}
+// deliver takes the jobs of a subscription.
+func (w *worker) deliver(u *subscription, messages []pushedJob, leased time.Time) {
+	if w.add(u, messages, leased); time.Since(leased) > w.o.VisibilityTimeout/2 {
+		u.unsubscribe() // the jobs return, and the next subscription corrects the clock of the link if it is wrong
 	}
 }
 
@@ -177,9 +168,8 @@ func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err erro
 	}
 	w.mu.Lock()
 	held, left := w.held, w.left
-	w.noteSuspension()
-	w.suspended = 0
 	w.mu.Unlock()
+	asked := time.Now()
 	deliveries, err := w.c.Receive(ctx, w.queue, ReceiveOptions{
 		Max: w.o.batchOf(most), Wait: w.o.Wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
 	})
@@ -187,11 +177,7 @@ func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err erro
 	for i, d := range deliveries {
 		jobs[i].Delivery = d
 	}
-	w.mu.Lock()
-	w.noteSuspension()
-	age := w.suspended // the response may have waited for that long
-	w.mu.Unlock()
-	w.add(nil, jobs, age)
+	w.add(nil, jobs, asked)
 	if err != nil || len(jobs) > 0 || w.o.Limit == 0 {
 		return true, err
 	}

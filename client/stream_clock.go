@@ -1,0 +1,24 @@
+package client
+
+import "time"
+
+// elapsed returns the time between two moments. It also asks the wall clock, because the monotonic one stops while a machine sleeps.
+func elapsed(from, to time.Time) time.Duration { return max(to.Sub(from), to.Round(0).Sub(from)) }
+
+// linkClock converts the times of a link's frames to the clock of this machine. It relies on the moments at which the client has asked,
+// because any frame can arrive late, also the first one.
+type linkClock struct {
+	at   time.Time
+	time int64 // the link had at most this time then
+}
+
+// leased returns the earliest start of the leases in a frame. That is between the subscription and now. Another result means that a
+// clock has jumped or that connecting was slow, and corrects the clock.
+func (c *linkClock) leased(frameTime int64, subscribed time.Time) time.Time {
+	now := time.Now()
+	age := elapsed(c.at, now) - time.Duration(frameTime-c.time)*time.Millisecond
+	if possible := min(max(age, 0), elapsed(subscribed, now)); possible != age {
+		age, c.at, c.time = possible, now.Add(-possible), frameTime
+	}
+	return now.Add(-age)
+}
