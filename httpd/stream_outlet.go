@@ -25,6 +25,8 @@ type outlet struct {
 	gathering bool
 	gathered  *[]byte // nil: none
 	err       error   // of the first failed write
+	taken     int64   // bytes that Write has got
+	written   int64   // the first of these, which the socket has got
 }
 
 var gatherBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, maxGathered)) }}
@@ -33,13 +35,14 @@ var gatherBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, maxGa
 func (o *outlet) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.taken += int64(len(b))
 	if o.gathered != nil && (!o.gathering || len(*o.gathered)+len(b) > maxGathered) {
 		o.flush()
 	}
 	switch {
 	case o.err != nil:
 	case !o.gathering || len(b) > maxGathered:
-		_, o.err = o.socket.Write(b)
+		o.pass(b)
 	default:
 		if o.gathered == nil {
 			o.gathered = gatherBuffers.Get().(*[]byte)
@@ -52,33 +55,42 @@ func (o *outlet) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// pass writes to the socket. The caller holds mu.
+func (o *outlet) pass(b []byte) {
+	n, err := o.socket.Write(b)
+	o.written, o.err = o.written+int64(n), err
+}
+
 // flush writes what has gathered. The caller holds mu.
 func (o *outlet) flush() {
 	if o.gathered == nil {
 		return
 	}
 	if o.err == nil {
-		_, o.err = o.socket.Write(*o.gathered)
+		o.pass(*o.gathered)
 	}
 	*o.gathered = (*o.gathered)[:0]
 	gatherBuffers.Put(o.gathered)
 	o.gathered = nil
 }
 
-func (o *outlet) gather(on bool) {
+// gather turns gathering on or off, and returns the position of the next byte.
+func (o *outlet) gather(on bool) int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.gathering = on
+	return o.taken
 }
 
 // send writes a frame, and returns when it has reached the socket. With share, other goroutines can add their frames first.
-func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.Duration) error {
+// The error can be that of a later frame, so only mayArrive says what has become of this one.
+func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.Duration) (mayArrive bool, err error) {
 	o.turn.Lock()
 	defer o.turn.Unlock()
 	defer o.socket.SetWriteDeadline(time.Time{})         // for pongs
 	_ = o.socket.SetWriteDeadline(time.Now().Add(limit)) // after an error, the write fails, too
-	o.gather(len(frame) < maxGathered)
-	err := ws.Write(context.Background(), websocket.MessageText, frame)
+	start := o.gather(len(frame) < maxGathered)
+	err = ws.Write(context.Background(), websocket.MessageText, frame)
 	o.gather(false)
 	if share && err == nil {
 		o.turn.Unlock()
@@ -89,22 +101,23 @@ func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.D
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.flush()
-	return errors.Join(err, o.err)
+	return o.written > start+int64(len(frame)), errors.Join(err, o.err)
 }
 
-// write writes a frame. If that fails or takes too long, it closes the connection and returns false.
+// write writes a frame. If that fails or takes too long, it closes the connection. It returns false only if the client
+// cannot get the whole frame.
 func (st *stream) write(frame []byte) bool {
 	d := st.server.limits.Response
 	d += time.Duration(int64(d/10) * int64(len(frame)) >> 20)
 	st.mu.Lock()
 	share := len(st.subscriptions) > 1
 	st.mu.Unlock()
-	err := st.out.send(st.ws, frame, share, d)
+	mayArrive, err := st.out.send(st.ws, frame, share, d)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		st.server.metrics.slowClients.Inc()
 	}
 	if err != nil {
 		st.abort()
 	}
-	return err == nil
+	return mayArrive
 }

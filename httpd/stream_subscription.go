@@ -268,7 +268,7 @@ func (u *subscription) spend(jobs int64) bool {
 	return true
 }
 
-// push writes jobs. If it cannot, they are ready again.
+// push writes jobs. If they have certainly not left this node, they are ready again.
 func (u *subscription) push(ctx context.Context, received *fsmpb.ReceiveResult) error {
 	s := u.st.server
 	err := u.write(ctx, received)
