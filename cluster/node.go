@@ -44,6 +44,7 @@ type Node struct {
 	hadFinished   atomic.Pointer[time.Time] // when the state last had finished jobs; nil: never
 	removed       atomic.Bool               // a leader has removed this node from the cluster
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
+	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger

@@ -57,11 +57,13 @@ func (n *Node) pollMembers(ctx context.Context) {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	var warned time.Time
+	var goal uint64
 	for {
 		n.pollOnce(ctx)
 		r := n.replica.Load()
 		n.recordProgress(r)
 		n.updateLag(r)
+		goal = n.noteLag(r, goal)
 		n.followClocks(r)
 		n.logTimeAhead(r, &warned)
 		n.forgetFormerMembers(r)

@@ -11,6 +11,10 @@ import (
 const (
 	// readyContact is the time without contact to the leader after which a node is not ready.
 	readyContact = 2 * time.Second
+	// currentContact is the time without contact after which the state of a node may be too old for the heartbeats of workers.
+	currentContact = time.Second
+	// electionHeartbeats are three heartbeat timeouts to notice a failed leader, and two for a split vote.
+	electionHeartbeats = 5
 	// readyLag is how far a node may be behind the leader when it becomes ready after its start.
 	readyLag = 5 * time.Second
 	// readyPause is the time between two looks at a node that is not ready yet.
@@ -75,4 +79,28 @@ func (n *Node) lastIndexOfLeader(ctx context.Context, r *replica.Replica) uint64
 		return s.LastIndex
 	}
 	return 0
+}
+
+// Contact says how closely a node follows the leader.
+type Contact struct {
+	Current  bool          // its state has all but the latest changes
+	Silence  time.Duration // since it has heard from a leader
+	Election time.Duration // an ordinary election causes no longer silence
+}
+
+// Contact returns the contact of this node with the leader.
+func (n *Node) Contact() Contact {
+	c := Contact{Election: max(readyContact, electionHeartbeats*n.config.Heartbeat)}
+	if r := n.replica.Load(); r != nil {
+		c.Silence = r.SinceLeader()
+		c.Current = c.Silence < currentContact && r.Leader() != "" && !n.lags.Load()
+	}
+	return c
+}
+
+// noteLag records whether this node has applied what the leader had one poll ago. It returns the goal for the next poll.
+func (n *Node) noteLag(r *replica.Replica, goal uint64) uint64 {
+	n.lags.Store(r.AppliedIndex() < goal)
+	leader, _ := n.aliveStatus(r.Leader())
+	return leader.GetAppliedIndex()
 }

@@ -91,6 +91,8 @@ func (n *fakeNode) Merge(*fsmpb.Principal, *fsmpb.Part, time.Time, fsm.PartDone)
 func (n *fakeNode) Level() uint32  { return fsm.MaxLevel }
 func (n *fakeNode) Draining() bool { return n.draining }
 
+func (n *fakeNode) Contact() cluster.Contact { return cluster.Contact{Current: true} }
+
 func (n *fakeNode) Cluster() cluster.View {
 	return cluster.View{ClusterID: "c1", Node: "n1", Leader: "n2", Term: 3, LeaderLastContactMs: 12, Summary: "Well.", Members: []cluster.MemberView{
 		{Name: "n1", ID: "n1-abc", Voter: true, HTTP: "h:1", Cluster: "h:2", Lag: 4, Version: "v", LastContactMs: -1,

@@ -182,6 +182,8 @@ type Node interface {
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
 	// Ready returns the reasons why this node should get no requests.
 	Ready() []string
+	// Contact returns how closely this node follows the leader.
+	Contact() cluster.Contact
 	// Level returns the level of the cluster, as far as this node knows.
 	Level() uint32
 	// Draining reports whether this node is about to stop.

@@ -3,12 +3,16 @@ package httpd
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // goroutineBytes is the memory of a goroutine that waits for the leader.
 const goroutineBytes = 16 << 10
+
+// shortestLeaderWait lets a node that was suspended hear from its leader again.
+const shortestLeaderWait = 250 * time.Millisecond
 
 // heartbeat is the JSON of Heartbeat. It shows that the client is alive, and asks which of its jobs it has lost.
 type heartbeat struct {
@@ -17,15 +21,15 @@ type heartbeat struct {
 	Handles boundedList[string] `json:"ReceiptHandles"`
 }
 
-// heartbeat responds from the state of this node if that finds nothing wrong. Otherwise it asks the leader, because the state may be
-// older than a lease or a credential.
+// heartbeat responds from the state of this node if that is current and finds nothing wrong. Otherwise it asks the leader, because the
+// state may be older than a lease, a cancellation or a credential. It waits for an election, and then its error makes the worker move.
 func (w *writes) heartbeat(in *heartbeat) {
-	st, f, deadline := w.st, w.frame, w.deadline
+	st, f, contact := w.st, w.frame, w.st.server.node.Contact()
 	if (in.Queue != "" || len(in.Handles) > 0) && !isQueueName(in.Queue) {
 		st.fail(in.Number, invalidQueueName(in.Queue))
 		return
 	}
-	if len(in.Handles) == 0 && st.hasSubscription() { // its long polls check the credential
+	if len(in.Handles) == 0 && contact.Silence < contact.Election && st.hasSubscription() { // its long polls check the credential
 		st.answerIdle(f, in.Number)
 		return
 	}
@@ -34,7 +38,11 @@ func (w *writes) heartbeat(in *heartbeat) {
 		st.fail(in.Number, err)
 		return
 	}
-	if result, err := st.caller.ReadStale(st.ctx, query); err == nil && len(result.GetLostLeases().GetPositions()) == 0 {
+	wait := requestTime
+	if !contact.Current {
+		waited := min(contact.Silence, time.Since(st.opened)) // so workers move slowly if no node has a leader
+		wait = min(wait, max(contact.Election-waited, shortestLeaderWait))
+	} else if result, err := st.caller.ReadStale(st.ctx, query); err == nil && len(result.GetLostLeases().GetPositions()) == 0 {
 		st.succeed(in.Number)
 		return
 	}
@@ -46,7 +54,7 @@ func (w *writes) heartbeat(in *heartbeat) {
 	go func() {
 		defer f.release()
 		defer st.recover()
-		ctx, cancel := context.WithDeadline(context.WithoutCancel(st.ctx), deadline)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(st.ctx), wait)
 		defer cancel()
 		result, err := st.caller.Read(ctx, query)
 		if err != nil {

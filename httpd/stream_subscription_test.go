@@ -105,6 +105,27 @@ func (r *rig) heartbeats() {
 	}
 }
 
+func (r *rig) heartbeatsWithoutLeader() {
+	r.fill(1)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600}]}`)
+	p.expectJobs(1)
+	const busyAndIdle = `{"Heartbeat":[{"Number":%d,$Q,"ReceiptHandles":[%q]},{"Number":%d}]}`
+
+	reads := r.node.reads.Load()
+	r.node.silence.Store(int64(time.Millisecond)) // an election
+	p.send(busyAndIdle, 2, p.jobs[0].ReceiptHandle, 3)
+	p.expect(3, "")
+	r.until("the question to the leader", func() bool { return r.node.reads.Load() > reads })
+	r.node.silence.Store(0)
+	p.expect(2, "")
+
+	r.node.silence.Store(int64(time.Minute))
+	p.send(busyAndIdle, 4, p.jobs[0].ReceiptHandle, 5)
+	p.expect(4, "no_leader")
+	p.expect(5, "no_leader")
+}
+
 func (r *rig) numberOfSubscriptions() {
 	const subscription = `{"Number":#,$Q,"VisibilityTimeout":30,"Credit":0}`
 	p := r.dial()

@@ -50,6 +50,7 @@ func TestStream(t *testing.T) {
 		{"late jobs", (*rig).lateJobs},
 		{"deleted queue", (*rig).deletedQueue},
 		{"heartbeats", (*rig).heartbeats},
+		{"heartbeats without a leader", (*rig).heartbeatsWithoutLeader},
 		{"number of streams", (*rig).numberOfStreams},
 		{"number of subscriptions", (*rig).numberOfSubscriptions},
 		{"open operations", (*rig).openOperations},
@@ -119,6 +120,7 @@ type hinderedNode struct {
 	*cluster.Node
 	starting, stopping, old, broken atomic.Bool
 	ahead                           atomic.Int64 // of its clock
+	silence                         atomic.Int64 // of its leader; unless it is 0, reads wait
 	stall                           atomic.Int64 // after the next receive
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
@@ -134,6 +136,13 @@ func (n *hinderedNode) Ready() []string {
 }
 
 func (n *hinderedNode) Now() time.Time { return n.Node.Now().Add(time.Duration(n.ahead.Load())) }
+
+func (n *hinderedNode) Contact() cluster.Contact {
+	if silence := time.Duration(n.silence.Load()); silence > 0 {
+		return cluster.Contact{Silence: silence, Election: time.Second}
+	}
+	return n.Node.Contact()
+}
 
 func (n *hinderedNode) Level() uint32 {
 	if n.old.Load() {
@@ -168,6 +177,11 @@ func (n *hinderedNode) ReadStale(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 
 func (n *hinderedNode) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	n.reads.Add(1)
+	for ; n.silence.Load() > 0; time.Sleep(time.Millisecond) {
+		if ctx.Err() != nil {
+			return nil, &fsm.Error{Code: cluster.CodeNoLeaderToRead}
+		}
+	}
 	n.slow.RLock()
 	defer n.slow.RUnlock()
 	return n.Node.Read(ctx, q)
