@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
 
 // access is who may use a route.
@@ -160,6 +161,9 @@ func (s *Server) engine(table []route, other handler) *gin.Engine {
 }
 
 func (s *Server) unknownPath(_ context.Context, r *request) (any, error) {
+	if queueURL.MatchString(r.http.URL.Path) {
+		return sqs.WithoutAction(s.sqsRequest(r)), nil
+	}
 	return nil, &fsm.Error{Code: codeNotFound,
 		Detail: "There is nothing at this path. The API's paths begin with /v1; its document lists them."}
 }

@@ -24,7 +24,8 @@ func isSQS(r *http.Request) bool {
 		return false
 	}
 	isForm := strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded")
-	return r.Method == http.MethodPost && (isForm || r.Header.Get(sqs.TargetHeader) != "") || r.Method == http.MethodGet && r.URL.Query().Has("Action")
+	isPost := r.Method == http.MethodPost
+	return isPost && (isForm || r.Header.Get(sqs.TargetHeader) != "") || (isPost || r.Method == http.MethodGet) && r.URL.Query().Has("Action")
 }
 
 func sqsRoute() *route {

@@ -30,3 +30,16 @@ func TestSQSClientsSeeErrorsOfTheNode(t *testing.T) {
 		t.Errorf("%d %s, want 403", got.status, got.body)
 	}
 }
+
+func TestQueueURLWithoutAnAction(t *testing.T) {
+	a := newAPI(t)
+	a.undocumented = true
+	for _, method := range []string{"GET", "POST"} {
+		if got := a.send(httptest.NewRequest(method, "/000000000000/q", nil)); got.status != 404 || !strings.HasPrefix(got.body, "<UnknownOperationException/>") {
+			t.Errorf("%s: %d %s", method, got.status, got.body)
+		}
+		if got := a.send(httptest.NewRequest(method, "/000000000000/q?Action=PurgeQueue", nil)); !strings.Contains(got.body, "MissingAuthenticationToken") {
+			t.Errorf("%s with an action: %d %s", method, got.status, got.body)
+		}
+	}
+}

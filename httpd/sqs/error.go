@@ -92,6 +92,10 @@ func missingParameter(name string) *Error {
 	return &Error{Type: "MissingRequiredParameterException", Code: "MissingParameter", Message: "The request must contain the parameter " + name + "."}
 }
 
+func unknownOperation() *Error {
+	return &Error{Type: "UnknownOperationException", Status: http.StatusNotFound}
+}
+
 func invalidAction(name string) *Error {
 	return &Error{Type: "InvalidAction", Message: fmt.Sprintf("The action %s is not valid for this endpoint.", name)}
 }

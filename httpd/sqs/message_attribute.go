@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -26,11 +27,12 @@ const (
 	traceHeader    = "AWSTraceHeader"
 	traceAttribute = "AWS.TraceHeader"
 
-	maxNameBytes = 256
+	maxNameCharacters = 256
+	maxTypeBytes      = 256
 )
 
 var (
-	attributeName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
+	attributeName = regexp.MustCompile(`^[\pL\pM\p{Nd}_-]+(\.[\pL\pM\p{Nd}_-]+)*$`) // SQS documents only ASCII, but accepts more
 	numberValue   = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$`)
 )
 
@@ -42,8 +44,8 @@ func attributesOf(given, system map[string]attribute) ([]*fsmpb.Attribute, error
 	all := make([]*fsmpb.Attribute, 0, len(given)+len(system))
 	for name, v := range given {
 		lower := strings.ToLower(name)
-		if len(name) > maxNameBytes || !attributeName.MatchString(name) || strings.HasPrefix(lower, "aws.") || strings.HasPrefix(lower, "amazon.") {
-			return nil, invalidParameter("The message attribute name '%s' is invalid. Attribute name can contain A-Z, a-z, 0-9, underscore (_), "+
+		if utf8.RuneCountInString(name) > maxNameCharacters || !attributeName.MatchString(name) || strings.HasPrefix(lower, "aws.") || strings.HasPrefix(lower, "amazon.") {
+			return nil, invalidParameter("The message attribute name '%s' is invalid. Attribute name can contain letters, digits, underscore (_), "+
 				"hyphen (-), and period (.) characters, and must not start with AWS. or Amazon.", name)
 		}
 		a, err := v.encode("message (user) attribute", name)
@@ -74,14 +76,14 @@ func (v attribute) encode(kind, name string) (*fsmpb.Attribute, error) {
 	switch {
 	case v.DataType == "":
 		return nil, invalidParameter("The %s '%s' must contain a non-empty message attribute type.", kind, name)
-	case len(v.DataType) > maxNameBytes || base != "String" && base != "Number" && base != "Binary":
+	case len(v.DataType) > maxTypeBytes || base != "String" && base != "Number" && base != "Binary":
 		return nil, invalidParameter("The %s '%s' has an invalid message attribute type, the set of supported type prefixes is Binary, Number, and String.", kind, name)
 	case base == "Binary" && len(v.BinaryValue) == 0, base != "Binary" && (v.StringValue == nil || *v.StringValue == ""):
 		return nil, invalidParameter("%s '%s' must contain a non-empty value of type '%s'.", capital, name, base)
 	case base == "Number" && !numberValue.MatchString(*v.StringValue):
 		return nil, invalidParameter("Can't cast the value of %s '%s' to a number.", kind, name)
 	case base != "Binary" && !isValidText(*v.StringValue):
-		return nil, invalidContents()
+		return nil, invalidParameter("%s '%s' has an invalid value. %s", capital, name, invalidContents().Message)
 	case base == "Binary":
 		out.Value = &fsmpb.Attribute_BinaryValue{BinaryValue: v.BinaryValue}
 	default:

@@ -15,17 +15,18 @@ import (
 	"unicode/utf8"
 )
 
-// queryProtocol has requests as forms and responses as XML.
+// queryProtocol has requests as forms and responses as XML, or as JSON for clients that ask for it.
 type queryProtocol struct {
-	form *form
-	err  error // of the form
+	form   *form
+	err    error // of the form
+	asJSON bool
 }
 
 const namespace = "http://queue.amazonaws.com/doc/2012-11-05/"
 
 func newQueryProtocol(r *Request) protocol {
 	values := r.HTTP.URL.Query()
-	p := &queryProtocol{}
+	p := &queryProtocol{asJSON: acceptsOnlyJSON(r.HTTP)}
 	if r.HTTP.Method == http.MethodPost {
 		body, err := url.ParseQuery(string(r.Body))
 		if err != nil {
@@ -203,6 +204,9 @@ func (f *form) decodeValue(into reflect.Value) error {
 
 // readable replaces the characters that XML does not have. Only clients of the v1 API can send them.
 func (p *queryProtocol) readable(text string) string {
+	if p.asJSON {
+		return text
+	}
 	return strings.Map(func(r rune) rune {
 		if !isValidCharacter(r) {
 			return utf8.RuneError
@@ -212,12 +216,20 @@ func (p *queryProtocol) readable(text string) string {
 }
 
 func (p *queryProtocol) respond(c *call, output any) Response {
+	if p.asJSON {
+		return resultAsJSON(c, output)
+	}
 	var b bytes.Buffer
 	fmt.Fprintf(&b, `<?xml version="1.0"?><%sResponse xmlns="%s">`, c.Action, namespace)
 	if output != nil {
 		fmt.Fprintf(&b, "<%sResult>", c.Action)
-		writeFields(&b, reflect.Indirect(reflect.ValueOf(output)))
-		fmt.Fprintf(&b, "</%sResult>", c.Action)
+		empty := b.Len()
+		if writeFields(&b, reflect.Indirect(reflect.ValueOf(output))); b.Len() == empty {
+			b.Truncate(empty - len(">"))
+			b.WriteString("/>")
+		} else {
+			fmt.Fprintf(&b, "</%sResult>", c.Action)
+		}
 	}
 	b.WriteString("<ResponseMetadata>")
 	writeElement(&b, "RequestId", reflect.ValueOf(c.ID))
@@ -229,6 +241,9 @@ func (p *queryProtocol) fail(c *call, e *Error) Response {
 	message := e.Message
 	if e.Type == "QueueDoesNotExist" {
 		message = "The specified queue does not exist for this wsdl version."
+	}
+	if p.asJSON {
+		return errorAsJSON(c, e, message)
 	}
 	var b bytes.Buffer
 	fmt.Fprintf(&b, `<?xml version="1.0"?><ErrorResponse xmlns="%s"><Error>`, namespace)
@@ -261,9 +276,7 @@ func writeFields(b *bytes.Buffer, from reflect.Value) {
 				writeElement(b, item, v.Index(n))
 			}
 		default:
-			keys := v.MapKeys()
-			slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
-			for _, k := range keys {
+			for _, k := range sortedKeys(v) {
 				b.WriteString("<" + item + ">")
 				writeElement(b, key, k)
 				writeElement(b, value, v.MapIndex(k))
@@ -271,6 +284,12 @@ func writeFields(b *bytes.Buffer, from reflect.Value) {
 			}
 		}
 	}
+}
+
+func sortedKeys(m reflect.Value) []reflect.Value {
+	keys := m.MapKeys()
+	slices.SortFunc(keys, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
+	return keys
 }
 
 func writeElement(b *bytes.Buffer, name string, v reflect.Value) {

@@ -13,14 +13,14 @@ func TestListsInForms(t *testing.T) {
 		{"TagQueue&Tags.1.Key=k&Tags.1.Value=v", "ListQueueTags", "<Tag><Key>k</Key><Value>v</Value></Tag>"},
 		{"TagQueue&Tag.Key=k&Tag.Value=v", "ListQueueTags", "<Tag><Key>k</Key><Value>v</Value></Tag>"},
 		{"TagQueue&Tag.0.Key=a&Tag.1.Key=b", "ListQueueTags", "<Key>a</Key><Value></Value></Tag><Tag><Key>b</Key>"},
-		{"UntagQueue&TagKey=old", "ListQueueTags", "<ListQueueTagsResult></ListQueueTagsResult>"},
-		{"UntagQueue&TagKeys.1=old", "ListQueueTags", "<ListQueueTagsResult></ListQueueTagsResult>"},
+		{"UntagQueue&TagKey=old", "ListQueueTags", "<ListQueueTagsResult/>"},
+		{"UntagQueue&TagKeys.1=old", "ListQueueTags", "<ListQueueTagsResult/>"},
 		{"CreateQueue&QueueName=r&Tags.1.Key=k&Tags.1.Value=v", "ListQueueTags&QueueUrl=r", "<Key>k</Key>"},
 		{"CreateQueue&QueueName=r&tags.1.Key=k&tags.1.Value=v", "ListQueueTags&QueueUrl=r", "<Key>k</Key>"},
 		{"SetQueueAttributes&Attribute.Name=DelaySeconds&Attribute.Value=7", "GetQueueAttributes&AttributeName=DelaySeconds", "<Value>7</Value>"},
 		{"SetQueueAttributes&Attributes.1.Name=DelaySeconds&Attributes.1.Value=7", "GetQueueAttributes&AttributeNames.1=DelaySeconds", "<Value>7</Value>"},
 		{"GetQueueAttributes&AttributeName=All", "", "<Name>QueueArn</Name>"},
-		{"GetQueueAttributes&AttributeName=&AttributeNames=", "", "<GetQueueAttributesResult></GetQueueAttributesResult>"}, // an empty list
+		{"GetQueueAttributes&AttributeName=&AttributeNames=", "", "<GetQueueAttributesResult/>"}, // an empty list
 		{"SendMessage&MessageBody=x", "ReceiveMessage&AttributeName=All", "<Name>SentTimestamp</Name>"},
 		{"SendMessageBatch&" + entry + ".01.Id=a&" + entry + ".01.MessageBody=x", "ReceiveMessage", "<Body>x</Body>"},
 		{

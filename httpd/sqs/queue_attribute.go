@@ -245,6 +245,15 @@ func setQueueAttributes(ctx context.Context, c *call, in *setAttributesInput) (a
 			return nil, err
 		}
 	}
+	if key, given := in.Attributes[kmsKey]; given && key == "" {
+		q, err := c.read(ctx, c.queue)
+		if err != nil {
+			return nil, err
+		}
+		if textOf(q.GetSettings().GetSqsAttributes(), kmsKey) != "" {
+			endEncryption(update)
+		}
+	}
 	return nil, c.apply(ctx, update)
 }
 

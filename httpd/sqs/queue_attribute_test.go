@@ -88,6 +88,23 @@ func TestOneKindOfEncryption(t *testing.T) {
 	m.has(q, "KmsMasterKeyId", "", "SqsManagedSseEnabled", "true", "KmsDataKeyReusePeriodSeconds", "")
 }
 
+func TestRemovingTheKMSKeyEndsEncryption(t *testing.T) {
+	m := newMachine(t)
+	q := m.create("q", `"KmsMasterKeyId":""`)
+	m.must("SetQueueAttributes", m.set(q, kmsKey, ""))
+	m.has(q, managedSSE, "true") // there was no key
+	for _, c := range []struct{ name, value, managed, period string }{
+		{"DelaySeconds", "0", "false", ""},
+		{managedSSE, "true", "true", ""},
+		{kmsReusePeriod, "300", "false", ""},
+		{kmsReusePeriod, "60", "false", "60"},
+	} {
+		m.must("SetQueueAttributes", m.set(q, kmsKey, "alias/jobs", kmsReusePeriod, "600"))
+		m.must("SetQueueAttributes", m.set(q, kmsKey, "", c.name, c.value))
+		m.has(q, kmsKey, "", managedSSE, c.managed, kmsReusePeriod, c.period)
+	}
+}
+
 func TestRedriveAllowPolicy(t *testing.T) {
 	m := newMachine(t)
 	dead, q, other := m.create("dead", ""), m.create("q", ""), m.create("other", "")

@@ -102,11 +102,14 @@ func Serve(ctx context.Context, r *Request) Response {
 	p := protocolOf(r)
 	r.Action = p.action()
 	c := &call{Request: r, protocol: p}
-	if r.Action == "" {
-		return p.fail(c, &Error{Type: "UnknownOperationException", Status: http.StatusNotFound})
+	_, isQuery := p.(*queryProtocol)
+	switch {
+	case r.Action == "" && isQuery:
+		return WithoutAction(r)
+	case r.Action == "":
+		return p.fail(c, unknownOperation())
 	}
 	h, ok := actions[r.Action]
-	_, isQuery := p.(*queryProtocol)
 	if !ok || isQuery && r.HTTP.URL.Path != "/" && (r.Action == "CreateQueue" || r.Action == "ListQueues") {
 		return p.fail(c, invalidAction(r.Action))
 	}
@@ -121,6 +124,12 @@ func Serve(ctx context.Context, r *Request) Response {
 func Fail(r *Request, err error) Response {
 	c := &call{Request: r}
 	return protocolOf(r).fail(c, errorOf(err, c))
+}
+
+// WithoutAction returns the response to a request that names no action. It is XML whatever the client accepts, and has no envelope.
+func WithoutAction(r *Request) Response {
+	e := unknownOperation()
+	return Response{Status: e.Status, Header: xmlHeader(&call{Request: r}), Body: []byte("<" + e.Type + "/>\n"), Err: e}
 }
 
 // Actions returns the names of all actions.

@@ -17,6 +17,8 @@ const (
 	kmsKey          = "KmsMasterKeyId"
 	kmsReusePeriod  = "KmsDataKeyReusePeriodSeconds"
 	managedSSE      = "SqsManagedSseEnabled"
+
+	defaultReusePeriod = "300"
 )
 
 // storedAttributes only exist for SQS clients. Queues store them as texts.
@@ -68,6 +70,17 @@ func chooseEncryption(update *fsmpb.UpdateQueue) error {
 	return nil
 }
 
+// endEncryption completes an update that removes the KMS key. SQS does not fall back to the other kind of encryption, and no longer
+// shows the default reuse period.
+func endEncryption(update *fsmpb.UpdateQueue) {
+	managed, period := cmp.Or(textOf(update.SqsAttributes, managedSSE), "false"), textOf(update.SqsAttributes, kmsReusePeriod)
+	if period == defaultReusePeriod {
+		period = ""
+	}
+	others := slices.DeleteFunc(update.SqsAttributes, func(t *fsmpb.Tag) bool { return t.Name == managedSSE || t.Name == kmsReusePeriod })
+	update.SqsAttributes = append(others, &fsmpb.Tag{Name: managedSSE, Value: managed}, &fsmpb.Tag{Name: kmsReusePeriod, Value: period})
+}
+
 // checkThroughputLimit rejects an update after which FifoThroughputLimit does not fit DeduplicationScope.
 func checkThroughputLimit(update *fsmpb.UpdateQueue, before *fsmpb.QueueSettings) error {
 	limit := textOf(slices.Concat(update.SqsAttributes, before.GetSqsAttributes()), throughputLimit)
@@ -86,7 +99,7 @@ func storedValues(settings *fsmpb.QueueSettings) map[string]string {
 		}
 	}
 	if values[kmsKey] != "" {
-		values[managedSSE], values[kmsReusePeriod] = "false", cmp.Or(values[kmsReusePeriod], "300")
+		values[managedSSE], values[kmsReusePeriod] = "false", cmp.Or(values[kmsReusePeriod], defaultReusePeriod)
 	}
 	return values
 }
