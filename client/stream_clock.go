@@ -12,13 +12,13 @@ type linkClock struct {
 	time int64 // the link had at most this time then
 }
 
-// leased returns the earliest start of the leases in a frame. That is between the subscription and now. Another result means that a
-// clock has jumped or that connecting was slow, and corrects the clock.
+// leased returns the earliest start of the leases in a frame. One before the subscription or in the future means that a
+// clock has jumped or that connecting was slow, and corrects the clock for later frames.
 func (c *linkClock) leased(frameTime int64, subscribed time.Time) time.Time {
 	now := time.Now()
 	age := elapsed(c.at, now) - time.Duration(frameTime-c.time)*time.Millisecond
 	if possible := min(max(age, 0), elapsed(subscribed, now)); possible != age {
-		age, c.at, c.time = possible, now.Add(-possible), frameTime
+		c.at, c.time = now.Add(-possible), frameTime
 	}
-	return now.Add(-age)
+	return now.Add(-max(age, 0))
 }

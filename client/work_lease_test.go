@@ -60,7 +60,7 @@ func TestLinkClock(t *testing.T) {
 			{"in time", 3, 110, 10, 10},
 			{"the node's time has jumped forwards", 3, 511, 11, 11},
 			{"late after that", 3, 512, 15, 12},
-			{"the node's time has jumped back", 16, 17, 17, 16},
+			{"the node's time has jumped back", 16, 17, 17, -483},
 			{"in time after that", 16, 60, 60, 59},
 		} {
 			time.Sleep(time.Until(at(frame.read)))

@@ -3,7 +3,9 @@
 import contextlib
 import json
 import threading
+import time
 from queue import SimpleQueue
+from types import SimpleNamespace
 
 import pytest
 from conftest import PATIENCE
@@ -83,3 +85,15 @@ def test_old_job_returns_and_a_clock_that_went_back_does_not_stop_the_worker(scr
         node.push(node.hears("Subscribe"), "new")
         node.say(Results=[{"Number": node.hears("DeleteMessage")}])
     assert runs == ["new"]
+
+
+def test_job_returns_after_the_machine_has_slept(scripted, monkeypatch):
+    (queue, connection), runs = scripted, []
+    with working(queue, lambda job: runs.append(job.id), visibility_timeout=600, drain_time=0):
+        node = connection()
+        subscription = node.hears("Subscribe")
+        clocks = SimpleNamespace(monotonic=time.monotonic, time=lambda: time.time() + 400)
+        monkeypatch.setattr("fastqueue._link_clock.time", clocks)
+        node.push(subscription, "old")
+        node.say(Results=[{"Number": node.hears("ReturnMessage")}])
+    assert runs == []

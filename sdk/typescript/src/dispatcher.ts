@@ -6,6 +6,7 @@ import {
   type Command,
   changeState,
   type Ending,
+  fromWall,
   type Notice,
   type Plan,
   type Pushed,
@@ -45,7 +46,7 @@ interface Offer extends Cell {
   readonly runner: Runner;
   readonly message: Pushed;
   /** After a suspension of the process, this thread can see an old job before the other one has returned it. */
-  readonly beginBy: number;
+  beginBy: number;
   isActive: boolean;
   /** Only while it runs. */
   attempt: Attempt | undefined;
@@ -85,7 +86,7 @@ export class Dispatcher {
   }
 
   offer(runner: Runner, { frame, firstId, states, leased }: Notice & { type: "jobs" }): void {
-    const beginBy = performance.now() + leased + runner.plan.leaseMs / 2 - Date.now();
+    const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
     (JSON.parse(frame).Messages as Pushed[]).forEach((message, index) => {
@@ -95,9 +96,11 @@ export class Dispatcher {
     void this.#dispatch();
   }
 
-  confirmed(id: number): void {
+  confirmed(id: number, leased: number): void {
     const offer = this.#withSlot.get(id);
-    if (offer) this.#confirmed.push(offer);
+    if (!offer) return;
+    offer.beginBy = fromWall(leased) + offer.runner.plan.leaseMs / 2;
+    this.#confirmed.push(offer);
     void this.#dispatch();
   }
 
@@ -141,7 +144,7 @@ export class Dispatcher {
   /** Returns the next job, whose state is now "begun". */
   #take(now: number): Offer | undefined {
     for (let offer = this.#confirmed.shift(); offer; offer = this.#confirmed.shift()) {
-      if (!offer.runner.isStopping && changeState(offer, State.confirmed, State.begun)) return offer;
+      if (!offer.runner.isStopping && now <= offer.beginBy && changeState(offer, State.confirmed, State.begun)) return offer;
     }
     for (let i = 0; i < this.#runners.length; i++) {
       this.#turn = (this.#turn + 1) % this.#runners.length;

@@ -29,6 +29,15 @@ export function changeState(cell: Cell, from: number, to: number): boolean {
   return Atomics.compareExchange(cell.states, cell.index, from, to) === from;
 }
 
+/** Times pass between the threads as values of Date.now(). A stall between the two readings makes them earlier, which is safe. */
+export function toWall(monotonic: number): number {
+  return Date.now() + monotonic - performance.now();
+}
+
+export function fromWall(wall: number): number {
+  return performance.now() + wall - Date.now();
+}
+
 /** A job as a node pushes it. */
 export interface Pushed {
   MessageId: string;
@@ -71,7 +80,7 @@ export type Command =
 /** To the application's thread. "jobs" has the node's frame, because parsing it again is faster than cloning objects. */
 export type Notice =
   | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; leased: number }
-  | { type: "confirmed"; id: number }
+  | { type: "confirmed"; id: number; leased: number }
   | { type: "tell"; id: number; cause: Cause }
   | { type: "release"; id: number }
   | { type: "paused"; worker: number }

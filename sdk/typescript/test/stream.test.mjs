@@ -2,15 +2,18 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { WebSocketServer } from "ws";
+import { Dispatcher, Runner } from "../dist/dispatcher.js";
+import { State } from "../dist/protocol.js";
 import { listen, newClient, startWorker, until } from "./helpers.mjs";
 
 /** Starts a worker, and returns the node's side of its connection. */
-async function connect(t, handler) {
+async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}) {
   const server = createServer();
   const connected = once(new WebSocketServer({ server }), "connection");
-  startWorker(t, newClient({ url: await listen(t, server) }).queue("jobs"), handler, { visibilityTimeout: 600, drainTime: 0 });
+  startWorker(t, newClient({ url: await listen(t, server) }).queue("jobs"), handler, { visibilityTimeout, drainTime: 0 });
   const [socket] = await connected;
   const frames = [];
   let latest;
@@ -32,6 +35,7 @@ async function connect(t, handler) {
     }
     for (const operation of [frame.Unsubscribe, frame.Heartbeat, frame.DeleteMessage].flat()) if (operation) node.answer(operation);
   });
+  await sleep(stallMs);
   say({});
   return node;
 }
@@ -46,6 +50,31 @@ test("an old job returns, and a clock that went back does not stop the worker", 
   node.push(await node.hears("Subscribe"), "new");
   await node.hears("DeleteMessage");
   t.expect(runs).toEqual(["new"]);
+});
+
+test("a late first frame does not hide the age of a job", async (t) => {
+  const node = await connect(t, () => {}, { visibilityTimeout: 2, stallMs: 1100 });
+  const subscription = await node.hears("Subscribe");
+  node.time += 1100;
+  await sleep(1100);
+  node.push(subscription, "old");
+  t.expect(await node.hears("ReturnMessage")).toMatchObject({ ReceiptHandle: "old" });
+});
+
+test("a last attempt does not begin after a late confirmation", async (t) => {
+  const commands = [];
+  const dispatcher = new Dispatcher((command) => commands.push(command));
+  const runner = new Runner(1, { queue: "jobs" }, { concurrency: 2, leaseMs: 600_000, timeLimitMs: Infinity });
+  const states = new Int32Array(2);
+  const frame = JSON.stringify({ Messages: Array(2).fill({ Confirm: true, SystemAttributes: {} }) });
+  dispatcher.add(runner);
+  dispatcher.offer(runner, { frame, firstId: 1, states, leased: Date.now() });
+  await until(() => commands.length === 2);
+  states.fill(State.confirmed);
+  dispatcher.confirmed(1, Date.now() - 400_000);
+  dispatcher.confirmed(2, Date.now());
+  await until(() => states[1] === State.begun);
+  t.expect(states[0]).toBe(State.confirmed);
 });
 
 test("progress is sent again after a failed renewal", async (t) => {

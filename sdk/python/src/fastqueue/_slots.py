@@ -135,7 +135,6 @@ class Slots:
 
     def take(self, is_woken: bool) -> Lease | None:
         """Returns a job that the caller must begin at once."""
-        now = time.monotonic()
         with gate.lock:
             self._starting -= is_woken
             if self._is_stalled:
@@ -153,7 +152,7 @@ class Slots:
                     if lease.is_last:
                         self._renew(lease)
                         continue
-                if now > lease.renew_at:  # the process was suspended
+                if (now := time.monotonic()) > lease.renew_at:  # the process was suspended
                     self._settle(lease, UNUSED)
                     continue
                 lease.began = now

@@ -17,6 +17,7 @@ from ._caller import is_same_caller
 from ._calls import log, pause_after
 from ._connect import end_of_stream, open_stream
 from ._errors import AuthError, FastQueueError, UnavailableError, from_fields, is_temporary
+from ._link_clock import LinkClock, Moment
 from ._settings import Address, Settings
 
 _FRAME_OPERATIONS = 900  # with subscriptions and heartbeats; the node allows 1,000
@@ -57,24 +58,26 @@ class Write:
 
 
 class _Subscription:
-    def __init__(self, subscriber: Subscriber, number: int, lag: float) -> None:
+    def __init__(self, subscriber: Subscriber, number: int) -> None:
         self.subscriber = subscriber
         self.number = number
         self.brought = 0
         self.credit = (0, 0)  # as the node knows it
-        self.least_lag = lag  # a frame with more has waited for the difference, such as for a suspended process
-        self.is_stale = False  # it has brought old jobs. The next one measures again, in case a clock has jumped
+        self.since = Moment()
+        self.is_stale = False  # it has brought old jobs. The next one corrects the clock of the link if it is wrong
         self.is_ending = False
 
 
 class _Link:
     """What ends with a connection."""
 
-    def __init__(self, socket: ClientConnection, address: Address) -> None:
+    clock: LinkClock  # from the first frame on
+
+    def __init__(self, asked: Moment, socket: ClientConnection, address: Address) -> None:
+        self.asked = asked
         self.socket = socket
         self.address = address
         self.time = 0
-        self.lag = 0.0  # time.monotonic minus the cluster's time, when the latest frame was read
         self.heard = time.monotonic()  # or when the node began to owe a result
         self.sent: set[int] = set()  # numbers of the writes without a result
         self.repeats: deque[int] = deque()
@@ -85,7 +88,6 @@ class _Link:
 
     def hear(self, frame: dict[str, Any]) -> None:
         self.time, self.heard = frame["Time"], time.monotonic()
-        self.lag = self.heard - self.time / 1000
 
     def leave(self, why: FastQueueError) -> None:
         """Ends it after its results. Closing at once could drop jobs on their way, which would then wait for their leases to expire."""
@@ -188,7 +190,7 @@ class Stream:
                     write.is_orphan |= write.in_doubt
             self._authorization = authorization
             try:
-                return _Link(await open_stream(self._settings, address, self._session, authorization), address)
+                return _Link(Moment(), await open_stream(self._settings, address, self._session, authorization), address)
             except AuthError:
                 if self._settings.authorization() == authorization:  # otherwise its file has just changed
                     raise
@@ -204,6 +206,7 @@ class Stream:
         try:
             async with asyncio.timeout(self._settings.timeout):
                 link.hear(json.loads(await link.socket.recv(decode=False)))
+            link.clock = LinkClock(link.asked, link.time)
             link.repeats.extend(self._open)
             self._link, self.has_connected = link, True
             writer = asyncio.create_task(self._write_frames(link))
@@ -278,7 +281,7 @@ class Stream:
                     lists["Unsubscribe"].append(f'{{"Number":{own.number}}}')
                 continue
             if own is None:
-                own, action, fields = _Subscription(subscriber, self._number(), link.lag), "Subscribe", "," + subscriber.subscription
+                own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):
@@ -289,8 +292,7 @@ class Stream:
         link.hear(frame)
         if subscription := link.subscriptions.get(frame.get("Subscription", 0)):
             subscription.brought += len(frame["Messages"])
-            subscription.least_lag = min(subscription.least_lag, link.lag)
-            if not subscription.subscriber.deliver(frame["Messages"], link.time / 1000 + subscription.least_lag):
+            if not subscription.subscriber.deliver(frame["Messages"], link.clock.leased(link.time, subscription.since)):
                 subscription.is_stale = True
                 self.wake()
         for result in frame.get("Results", ()):

@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import { describe, type Failure, isTemporary } from "../errors.js";
-import type { Command, Notice, Plan, Pushed } from "../protocol.js";
+import { type Command, type Notice, type Plan, type Pushed, toWall } from "../protocol.js";
 import { backoff } from "../response.js";
 import { Leases } from "./leases.js";
 import type { Subscriber } from "./link.js";
@@ -129,16 +129,16 @@ export class Consumer implements Member, Subscriber {
     return [free, Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead)];
   }
 
-  deliver(messages: Pushed[], frame: string, ageMs: number): void {
+  deliver(messages: Pushed[], frame: string, leased: number): void {
     const states = new Int32Array(new SharedArrayBuffer(4 * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;
     this.#failures = 0;
-    this.#leases.add(messages, firstId, states, ageMs);
-    // These jobs will return. The next subscription measures the lag again, in case a clock has jumped.
-    if (ageMs > this.#plan.leaseMs / 2) this.#stream.link?.unsubscribe(this.#subscription);
+    this.#leases.add(messages, firstId, states, leased);
+    // These jobs will return. The next subscription corrects the clock of the link if it is wrong.
+    if (performance.now() - leased > this.#plan.leaseMs / 2) this.#stream.link?.unsubscribe(this.#subscription);
     if (this.#stop) this.#leases.check();
-    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, leased: Date.now() - ageMs });
+    else this.#notify({ type: "jobs", worker: this.#id, firstId, frame, states, leased: toWall(leased) });
   }
 
   unsubscribed(failure: Failure | undefined): void {

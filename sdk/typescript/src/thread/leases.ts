@@ -1,6 +1,6 @@
 import { describe, type Failure, isTemporary } from "../errors.js";
 import { Progress } from "../progress.js";
-import { type Cell, changeState, type Ending, type Notice, type Plan, type Pushed, State, stateOf } from "../protocol.js";
+import { type Cell, changeState, type Ending, type Notice, type Plan, type Pushed, State, stateOf, toWall } from "../protocol.js";
 import { reasonOf } from "../reason.js";
 import { sameStopMs } from "../signals.js";
 import type { Writes } from "./writes.js";
@@ -89,9 +89,8 @@ export class Leases {
     return [...this.#jobs.values()].filter((job) => job.began > 0 && !job.isLost);
   }
 
-  add(messages: Pushed[], firstId: number, states: Int32Array, ageMs: number): void {
+  add(messages: Pushed[], firstId: number, states: Int32Array, leased: number): void {
     const now = performance.now();
-    const leased = now - ageMs;
     const renewAt = leased + this.#plan.leaseMs / 2;
     messages.forEach(({ MessageId: messageId, ReceiptHandle: handle }, index) => {
       const id = firstId + index;
@@ -123,7 +122,7 @@ export class Leases {
         this.#returnUnused(job, State.reserved);
       } else if (changeState(job, State.reserved, State.confirmed)) {
         job.offered = performance.now();
-        this.#owner.notify({ type: "confirmed", id });
+        this.#owner.notify({ type: "confirmed", id, leased: toWall(job.leased) });
       }
     });
   }

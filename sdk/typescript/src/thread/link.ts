@@ -2,6 +2,7 @@ import type WebSocket from "ws";
 import type { Failure } from "../errors.js";
 import type { Pushed } from "../protocol.js";
 import { networkFailure, notFastQueue, type WireError, wireFailure } from "../response.js";
+import { LinkClock, Moment } from "./link-clock.js";
 import type { Writes } from "./writes.js";
 
 /** A frame can have 1,000 operations. */
@@ -14,8 +15,8 @@ const closeCodeBase = 4000;
 export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
-  /** ageMs is how long the frame has waited, such as for a suspended process. */
-  deliver(messages: Pushed[], frame: string, ageMs: number): void;
+  /** leased is the earliest start of their leases, by performance.now(). */
+  deliver(messages: Pushed[], frame: string, leased: number): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -23,8 +24,7 @@ export interface Subscriber {
 interface Subscription {
   subscriber: Subscriber;
   got: number;
-  /** The lag of a frame that has not waited. */
-  leastLag: number;
+  since: Moment;
   /** The fields of the latest SetCredit. */
   credit: string;
 }
@@ -48,19 +48,18 @@ export class Link {
   readonly #subscriptions = new Map<number, Subscription>();
   readonly #heartbeats = new Map<number, Heard>();
   readonly #unsent: [action: string, json: string][] = [];
+  readonly #clock: LinkClock;
   #time: number;
-  /** performance.now() minus the cluster's time, when the latest frame was read. */
-  #lag: number;
   #silentMs = 0;
   #willFlush = false;
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
   #leaving: Failure | undefined;
 
-  constructor(url: string, socket: WebSocket, time: number, writes: Writes, timeoutMs: number) {
+  constructor(url: string, socket: WebSocket, asked: Moment, time: number, writes: Writes, timeoutMs: number) {
     this.#url = url;
     this.#socket = socket;
     this.#time = time;
-    this.#lag = performance.now() - time;
+    this.#clock = new LinkClock(asked, time);
     this.#writes = writes;
     this.#timeoutMs = timeoutMs;
     this.ended = new Promise((resolve) => socket.on("close", (code, reason) => resolve(this.#closed(code, String(reason)))));
@@ -76,7 +75,7 @@ export class Link {
   subscribe(fields: object, subscriber: Subscriber): number {
     const number = this.#writes.newNumber();
     const [Credit, Ahead] = subscriber.demand();
-    this.#subscriptions.set(number, { subscriber, got: 0, leastLag: this.#lag, credit: `"Credit":${Credit},"Ahead":${Ahead}` });
+    this.#subscriptions.set(number, { subscriber, got: 0, since: new Moment(), credit: `"Credit":${Credit},"Ahead":${Ahead}` });
     this.#add("Subscribe", { Number: number, ...fields, Credit, Ahead });
     return number;
   }
@@ -159,12 +158,10 @@ export class Link {
       return;
     }
     this.#silentMs = 0;
-    this.#lag = performance.now() - frame.Time;
     const subscription = this.#subscriptions.get(frame.Subscription ?? 0);
     if (subscription && frame.Messages) {
       subscription.got += frame.Messages.length;
-      subscription.leastLag = Math.min(subscription.leastLag, this.#lag);
-      subscription.subscriber.deliver(frame.Messages, text, this.#lag - subscription.leastLag);
+      subscription.subscriber.deliver(frame.Messages, text, this.#clock.leased(frame.Time, subscription.since));
     }
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);

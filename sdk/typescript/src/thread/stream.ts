@@ -6,6 +6,7 @@ import { backoff } from "../response.js";
 import { Credential, type Settings } from "../settings.js";
 import { dial } from "./dial.js";
 import { Link } from "./link.js";
+import { Moment } from "./link-clock.js";
 import { Writes } from "./writes.js";
 
 /** A worker, as its stream sees it. */
@@ -89,8 +90,9 @@ export class Stream {
     while (failures.length < urls.length && !failures.some(isRejection)) {
       const url = urls[this.#node] as string;
       this.#node = (this.#node + 1) % urls.length;
+      const asked = new Moment();
       const dialed = await dial(url, this.#session, authorization, this.settings);
-      if ("socket" in dialed) return new Link(url, dialed.socket, dialed.time, this.writes, timeoutMs);
+      if ("socket" in dialed) return new Link(url, dialed.socket, asked, dialed.time, this.writes, timeoutMs);
       failures.push(dialed.failure);
     }
     return failures;
