@@ -55,6 +55,9 @@ type FSM struct {
 	options Options
 	state   *state // only Raft's FSM goroutine uses it
 
+	applying entryRange  // likewise
+	failed   atomic.Bool // the store has called Fatal
+
 	// ApplyBatch publishes these fields after each commit. Any goroutine may read them.
 	queues  atomic.Pointer[sync.Map] // queue name -> *published. A snapshot from another node replaces the map
 	applied atomic.Uint64            // index of the last committed entry
@@ -91,6 +94,9 @@ func Open(dir string, o Options) (*FSM, error) {
 	}
 	f := &FSM{options: o}
 	f.level.Store(MaxLevel)
+	if fatal := o.Fatal; fatal != nil {
+		o.Fatal = func(err error) { f.failed.Store(true); fatal(err) }
+	}
 	s, err := store.Open(dir, store.Options{
 		Schema: schema, FS: o.FS, Logger: o.Logger, Fatal: o.Fatal, OnInstall: f.reload, Restart: o.Restart, Log: o.Log,
 		Now: o.Clock, OnFlush: o.OnFlush, CheckAdds: o.checkAdds, Sizes: o.caches.store,
@@ -129,7 +135,7 @@ func (f *FSM) load() error {
 	if err != nil {
 		return err
 	}
-	s.corrupt = f.fatal
+	s.corrupt = f.impossible
 	s.batch = f.store.NewBatch()
 	s.resize(cmp.Or(f.options.budgets, defaultBudgets), cmp.Or(f.options.caches, defaultCaches))
 	f.state = s
@@ -167,12 +173,23 @@ func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 // ApplyBatch applies log entries as one atomic batch of the store. After a restart it skips the
 // entries that the store already has and returns nil for them.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+	results, err := f.TryBatch(logs)
+	if err != nil {
+		f.fatal(err)
+	}
+	return results
+}
+
+// TryBatch is ApplyBatch, but only a storage error ends the process. It returns an *EntryError, or an error for
+// NeedsOtherVersion. After an error, the state machine can only be closed.
+func (f *FSM) TryBatch(logs []*raft.Log) (_ []any, err error) {
+	defer f.recoverEntry(&err)
 	f.started.Add(1)
 	defer f.finished.Add(1)
 	results := make([]any, len(logs))
 	position := f.store.Position()
 	if logs[len(logs)-1].Index <= position.Index {
-		return results
+		return results, nil
 	}
 	s := f.state
 	s.batch = f.store.NewBatch()
@@ -180,6 +197,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		if l.Index <= position.Index {
 			continue
 		}
+		f.applying = entryRange{l.Index, l.Index}
 		switch l.Type {
 		case raft.LogCommand:
 			f.hashes.before(l.Index, s.hash)
@@ -190,6 +208,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		}
 		position.Index, position.Term = l.Index, l.Term
 	}
+	f.applying.first = max(logs[0].Index, f.Applied()+1)
 	touched := append([]*queue(nil), s.dirty...)
 	s.flush()
 	s.batch.Commit(position)
@@ -197,7 +216,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	f.publishQueues(touched)
 	f.publish(position.Index)
 	f.publishChanges()
-	return results
+	return results, nil
 }
 
 // publishQueues publishes the number of ready messages of each queue that a batch changed.

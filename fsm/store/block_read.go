@@ -118,14 +118,15 @@ func scan(r pebble.Reader, lower, upper []byte, d direction, f func(key, value [
 	return scanWith(it, lower, upper, d, f)
 }
 
-// scanWith is scan with an iterator that has the bounds. It closes it.
-func scanWith(it *pebble.Iterator, lower, upper []byte, d direction, f func(key, value []byte) bool) error {
+// scanWith is scan with an iterator that has the bounds. It closes it, also if f panics.
+func scanWith(it *pebble.Iterator, lower, upper []byte, d direction, f func(key, value []byte) bool) (err error) {
+	defer func() { err = errors.Join(err, it.Close()) }()
 	s := &scanner{singles: it, valid: d.first(it), d: d, f: f}
 	if mayHaveBlocks(lower, upper) {
 		s.scanBlocks(lower, upper)
 	}
 	s.singlesBefore(nil)
-	return errors.Join(s.err, it.Error(), it.Close())
+	return errors.Join(s.err, it.Error())
 }
 
 // scanner merges single records and blocks.
