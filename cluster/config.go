@@ -14,6 +14,7 @@ import (
 // Exit codes that tell supervisors and operators why the process ended.
 const (
 	ExitFailed   = 1  // the version is too old for the cluster
+	ExitBug      = 70 // a log entry cannot be applied
 	ExitStorage  = 75 // the disk failed or stalled
 	ExitDiverged = 77 // the state differs from that of two other members
 )

@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store/storepb"
 )
 
@@ -38,12 +39,15 @@ type RestoreOptions struct {
 type Restored struct {
 	*storepb.Manifest
 	fsm.Contents
+	Problems  []string // records that contradict each other. Restore only compares the numbers of messages
+	Leftovers []string // harmless records that nothing needs. Only CheckBackup looks for them
+	Rehearsal Rehearsal
 }
 
 // OpenBackup returns a backup, which can use the directory work until it is closed.
 type OpenBackup func(work string) (io.ReadCloser, error)
 
-// CheckBackup reads a whole backup and counts its records. It needs as much space for temporary files
+// CheckBackup reads a whole backup and checks its records. It needs as much space for temporary files
 // as the backup has.
 func CheckBackup(open OpenBackup, log hclog.Logger) (r Restored, err error) {
 	dir, err := os.MkdirTemp("", "fastqueue-check-")
@@ -57,7 +61,12 @@ func CheckBackup(open OpenBackup, log hclog.Logger) (r Restored, err error) {
 	if err != nil {
 		return r, err
 	}
-	return r, f.Close()
+	f.Found(&fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: r.Backup.Level}, Keys: &fsmpb.Keys{}, Member: &fsmpb.Member{Id: "check"}})
+	if err := f.Close(); err != nil {
+		return r, err
+	}
+	r.Rehearsal = rehearse(dir)
+	return r, nil
 }
 
 // Restore writes the data directory of a new cluster with one node. After an error, the directory is
@@ -80,7 +89,11 @@ func Restore(open OpenBackup, o RestoreOptions) (r Restored, err error) {
 	if err != nil {
 		return r, err
 	}
-	return r, errors.Join(o.found(f, r.Manifest, broken.fatal), f.Close())
+	if err := errors.Join(o.found(f, r.Manifest, broken.fatal), f.Close()); err != nil {
+		return r, err
+	}
+	r.Rehearsal = rehearse(o.DataDir)
+	return r, nil
 }
 
 // failure is the first error of the storage engine. The engine panics if the process does not end.
@@ -163,7 +176,7 @@ func (r *Restored) unpack(dir string, log hclog.Logger, fatal func(error), open 
 	r.Contents, err = v.Recount()
 	v.Close()
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		r.Problems = strings.Split(err.Error(), "\n")
 	}
 	return f, nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
@@ -18,8 +19,13 @@ type StoppedNode struct {
 	Dir      string
 	Name     string
 	LogStore string
-	Last     store.Mark // last entry of the log, after Backup
+	Before   uint64 // Backup drops this entry of the log and all later ones; 0: none
+
+	replica.Replayed // after Backup
 }
+
+// CutError means that a node has no entry StoppedNode.Before that can be dropped.
+type CutError = replica.CutError
 
 // ReadStoppedNode reads which node a data directory belongs to.
 func ReadStoppedNode(dir string) (*StoppedNode, error) {
@@ -33,16 +39,36 @@ func ReadStoppedNode(dir string) (*StoppedNode, error) {
 	return &StoppedNode{Name: d.Name, LogStore: d.LogStore, Dir: dir}, nil
 }
 
-// Backup returns a backup of the node after all entries of its log, also those that may never have
+// Owns reports whether a path is the directory of the node, or is in its log or state. The path need not exist.
+func (s *StoppedNode) Owns(path string) bool {
+	if sameFile(path, s.Dir) {
+		return true
+	}
+	path, err := filepath.Abs(path)
+	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if sameFile(path, filepath.Join(s.Dir, logDir)) || sameFile(path, filepath.Join(s.Dir, stateDir)) {
+			return true
+		}
+	}
+	return false
+}
+
+func sameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
+}
+
+// Backup returns a backup of the node after the entries of its log, also those that may never have
 // been confirmed. It works on a copy in the directory work. version is that of this program.
 func (s *StoppedNode) Backup(work, version string, log hclog.Logger) (backup io.ReadCloser, err error) {
 	var broken failure
 	defer broken.recover(&err)
-	r, err := replica.OpenReplay(filepath.Join(s.Dir, logDir), filepath.Join(s.Dir, stateDir), s.LogStore, work, log, broken.fatal)
+	r, err := replica.OpenReplay(filepath.Join(s.Dir, logDir), filepath.Join(s.Dir, stateDir), s.LogStore, work, s.Before, log, broken.fatal)
 	if err != nil {
 		return nil, fmt.Errorf("read the stopped node in %s: %w", s.Dir, err)
 	}
-	s.Last = r.Last
+	s.Replayed = r.Replayed
 	b, err := r.FSM.Backup(version, r.FSM.Now())
 	if err != nil {
 		return nil, errors.Join(err, r.Close())

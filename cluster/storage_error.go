@@ -34,11 +34,30 @@ func storageError(dataDir string, err error) error {
 
 // exitAfter ends the process after an error of the replica.
 func (n *Node) exitAfter(err error) {
-	code := ExitStorage
-	if _, tooOld := errors.AsType[*fsm.LevelError](err); tooOld {
-		code = ExitFailed
+	switch entry, isBug := errors.AsType[*fsm.EntryError](err); {
+	case isBug:
+		n.log.Error("stack for a bug report", "version", n.config.Version, "stack", entry.Stack)
+		n.config.Exit(ExitBug, entryAdvice(n.config.DataDir, entry))
+	case fsm.NeedsOtherVersion(err):
+		n.config.Exit(ExitFailed, err.Error())
+	default:
+		n.config.Exit(ExitStorage, storageError(n.config.DataDir, err).Error())
 	}
-	n.config.Exit(code, storageError(n.config.DataDir, err).Error())
+}
+
+// EntryRunbook names the steps after an fsm.EntryError.
+const EntryRunbook = "see docs/operations.md#a-log-entry-stops-the-nodes"
+
+// entryAdvice returns the error and what to do about it.
+func entryAdvice(dataDir string, e *fsm.EntryError) string {
+	restore := "fastqueue restore " + filepath.Clean(dataDir)
+	how := fmt.Sprintf("%s --before-entry %d --data-dir NEW", restore, e.First)
+	if e.First != e.Last {
+		how = restore + " --check finds the entry for --before-entry"
+	}
+	return fmt.Sprintf("%v. This is a bug in FastQueue: report it with the stack above, and keep the data directory. "+
+		"If the other nodes keep working, replace this one. If they stop too, install a version that fixes the bug, or stop all nodes "+
+		"and restore a new cluster without this entry and all later ones (%s): %s", e, how, EntryRunbook)
 }
 
 // writeError is storageError for failed writes, where only system errors come from the disk.

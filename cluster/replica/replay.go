@@ -16,26 +16,47 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// replayEntries is the number of entries that a replay applies at once.
-const replayEntries = 64
-
-// Replay is the state of a stopped node after all entries of its log. Some of them may never have
+// Replay is the state of a stopped node after the entries of its log. Some of them may never have
 // been committed.
 type Replay struct {
-	FSM  *fsm.FSM
-	Last store.Mark // the last entry of the log
+	FSM *fsm.FSM
+	Replayed
 
-	lock io.Closer // keeps the node from starting; nil on a read-only disk
+	before uint64    // the first entry to drop; 0: none
+	lock   io.Closer // keeps the node from starting; nil on a read-only disk
+}
+
+// Replayed says which entries a replay has used.
+type Replayed struct {
+	First   uint64     // the first entry that the stored state did not have
+	Last    store.Mark // the last entry that the state has now
+	Dropped uint64     // number of entries after Last
+}
+
+// CutError means that a replay cannot end before an entry.
+type CutError struct {
+	entry        uint64
+	stored, last uint64 // the last entries of the state and of the log
+}
+
+// Error implements error.
+func (e *CutError) Error() string {
+	if e.entry <= e.stored {
+		return fmt.Sprintf("the stored state of this node includes all entries up to %d, so entry %d cannot be dropped: "+
+			"check the number, or use the directory of another node or a backup", e.stored, e.entry)
+	}
+	return fmt.Sprintf("the log of this node ends at entry %d, so it has no entry %d: check the number. If it is right, this node lags "+
+		"and can lack confirmed writes: use the directory of a node that has reported the entry", max(e.stored, e.last), e.entry)
 }
 
 // OpenReplay applies the log of a stopped node to a copy of its state in work. It changes nothing in
-// logDir and stateDir.
-func OpenReplay(logDir, stateDir, logStore, work string, log hclog.Logger, fatal func(error)) (*Replay, error) {
+// logDir and stateDir. Unless before is 0, it drops that entry and all later ones.
+func OpenReplay(logDir, stateDir, logStore, work string, before uint64, log hclog.Logger, fatal func(error)) (*Replay, error) {
 	lock, err := logstore.Lock(logDir)
 	if err != nil && !errors.Is(err, syscall.EROFS) {
 		return nil, err
 	}
-	r := &Replay{lock: lock}
+	r := &Replay{before: before, lock: lock}
 	if err := r.open(logDir, stateDir, logStore, work, log, fatal); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
@@ -84,7 +105,7 @@ func copyLog(from, to string) error {
 	return nil
 }
 
-// apply applies the entries that the state does not have yet.
+// apply applies the entries that the state does not have yet. Each one is a batch, so that an error names one entry.
 func (r *Replay) apply(logs raft.LogStore) error {
 	position := r.FSM.Position()
 	r.Last = store.Mark{Index: position.Index, Term: position.Term}
@@ -92,19 +113,23 @@ func (r *Replay) apply(logs raft.LogStore) error {
 	if err != nil {
 		return err
 	}
-	var batch []*raft.Log
-	for i := position.Index + 1; i <= last; i++ {
+	r.First = position.Index + 1
+	if r.before != 0 {
+		if r.before < r.First || r.before > last {
+			return &CutError{entry: r.before, stored: position.Index, last: last}
+		}
+		r.Dropped, last = last-r.before+1, r.before-1
+	}
+	for i := r.First; i <= last; i++ {
 		entry := &raft.Log{}
 		if err := logs.GetLog(i, entry); err != nil {
 			return fmt.Errorf("read entry %d of the log: %w", i, err)
 		}
 		r.Last = store.Mark{Index: entry.Index, Term: entry.Term}
 		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
-			batch = append(batch, entry)
-		}
-		if len(batch) == replayEntries || i == last && len(batch) > 0 {
-			r.FSM.ApplyBatch(batch)
-			batch = nil
+			if _, err := r.FSM.TryBatch([]*raft.Log{entry}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

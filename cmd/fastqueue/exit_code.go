@@ -47,6 +47,7 @@ func exitMeanings() []exitMeaning {
 		{exitCancelled, "that job, set or member was cancelled or has expired"},
 		{exitTimeout, "the time to wait is over; the job or set has not ended, and you can wait again"},
 		{exitDiffers, "apply --dry-run has found differences between the file and the cluster"},
+		{cluster.ExitBug, "a log entry cannot be applied because of a bug; the error message says what to do"},
 		{cluster.ExitStorage, "a disk is full or failed"},
 		{cluster.ExitDiverged, "the state of this node differs from that of two others; see its log"},
 	}

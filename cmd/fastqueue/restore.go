@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"text/tabwriter"
-	"time"
 
 	"filippo.io/age"
 	"github.com/hashicorp/go-hclog"
@@ -26,6 +25,7 @@ type restore struct {
 	check        bool
 	resetTime    bool
 	list         bool
+	beforeEntry  uint64
 	identityFile string
 	identities   []age.Identity // from identityFile
 	dataDir      string
@@ -47,33 +47,39 @@ SOURCE is one of these:
   - A backup: a file, s3://BUCKET/PREFIX/NAME, or "-" for standard input. An encrypted one needs --identity-file.
   - The directory or s3://BUCKET/PREFIX of --backup-to, for the newest backup there. --list shows all of them.
   - The data directory of a stopped node, which is all that you need after the loss of a majority. The command only reads it, and
-    includes the last writes, even if they were never confirmed.
+    includes the last writes, even if they were never confirmed. If a log entry stops the nodes, --before-entry drops it.
 
 The new cluster has the users, passwords, API keys, queues and messages of SOURCE. People log in again, and old receipts are no longer
 valid. The join token is that of $` + joinTokenVariable + `, or a new one in the data directory. Keep the nodes of the old cluster off.
 
-With --check, the command reads everything and prints what it contains. For this, it writes temporary files to $TMPDIR.`,
+With --check, the command reads everything and prints what it contains. It fails if records contradict each other, or if a timer would stop
+the new cluster. For this, it writes temporary files to $TMPDIR.`,
 		Example: `  fastqueue restore cluster.fqb --check
   fastqueue restore s3://backups/fastqueue --list
   fastqueue restore cluster.fqb.age --identity-file key.txt --check
   fastqueue restore cluster.fqb --data-dir /var/lib/fastqueue --node-name n1
-  fastqueue restore /mnt/old-disk/fastqueue --data-dir /var/lib/fastqueue`,
+  fastqueue restore /mnt/old-disk/fastqueue --data-dir /var/lib/fastqueue
+  fastqueue restore /var/lib/fastqueue --before-entry 4711 --check`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return r.run(c, args[0], &out) },
 	}
 	f := c.Flags()
-	f.BoolVar(&r.check, "check", false, "read everything and print what SOURCE contains, but restore nothing")
+	f.BoolVar(&r.check, "check", false, "check all records and print what SOURCE contains, but restore nothing")
 	f.BoolVar(&r.list, "list", false, "list the scheduled backups in SOURCE, but restore nothing")
 	f.StringVar(&r.identityFile, "identity-file", "", "file with the secret key for an encrypted backup, as age-keygen writes it")
 	f.StringVar(&r.dataDir, "data-dir", "", "empty directory for the data of the new node; created if it does not exist")
 	f.StringVar(&r.nodeName, "node-name", "", "name of the new node (default: that of the stopped node, or as for serve)")
 	addChoice(f, &r.logStore, "log-store", "", "Raft log store: wal or bolt (default: that of the stopped node, or wal)", "wal", "bolt")
 	f.BoolVar(&r.resetTime, "reset-time", false, "set the time of the cluster back to this machine's clock, if a wrong clock has moved it ahead")
+	f.Uint64Var(&r.beforeEntry, "before-entry", 0, "number of a log entry of the stopped node; drops this entry and all later ones")
 	out.addFlags(f)
 	return c
 }
 
 func (r *restore) run(c *cobra.Command, source string, out *output) error {
+	if c.Flags().Changed("before-entry") && (r.beforeEntry == 0 || r.list) {
+		return usage(errors.New("--before-entry needs the number of a log entry, which is at least 1, and does not work with --list"))
+	}
 	if r.list {
 		if r.check {
 			return usage(errors.New("--list reads no backup: give either --list or --check"))
@@ -97,20 +103,21 @@ func (r *restore) run(c *cobra.Command, source string, out *output) error {
 			DataDir: r.dataDir, NodeName: r.nodeName, LogStore: r.logStore, Version: version(), Logger: log, JoinToken: r.secrets, ResetTime: r.resetTime,
 		})
 	}
-	if errors.Is(err, store.ErrStream) && r.stopped == nil {
-		err = fmt.Errorf("this is no complete backup that this version can read (%w)", err)
-	}
 	if err != nil {
-		return fmt.Errorf("restore %s: %w", source, err)
+		return fmt.Errorf("restore %s: %w", source, r.explain(c.ErrOrStderr(), err))
 	}
 	content := r.contentOf(found)
-	return out.print(c.OutOrStdout(), content, func(w *tabwriter.Writer) {
+	err = out.print(c.OutOrStdout(), content, func(w *tabwriter.Writer) {
 		content.print(w)
-		if !r.check {
+		if r.check && len(found.Problems) == 0 && found.Rehearsal.Crash == nil {
+			fmt.Fprintln(w, "problems\tnone")
+		}
+		if !r.check && found.Rehearsal.Crash == nil {
 			fmt.Fprintf(w, "\n%s has this data now. Start the node %s there with \"fastqueue serve\". Other nodes join with empty data directories.\n"+
 				"Keep the nodes of the old cluster off.\n", r.dataDir, r.nodeName)
 		}
 	})
+	return errors.Join(err, r.verdict(c.ErrOrStderr(), found))
 }
 
 // complete finds out what the source is, and sets the defaults.
@@ -132,10 +139,17 @@ func (r *restore) complete(ctx context.Context, source string) error {
 	if r.stopped != nil {
 		setIfEmpty(&o.nodeName, r.stopped.Name)
 		setIfEmpty(&r.logStore, r.stopped.LogStore)
+		r.stopped.Before = r.beforeEntry
+	} else if r.beforeEntry != 0 {
+		return usage(fmt.Errorf("--before-entry needs the data directory of a stopped node, and %s is none. A backup has no log", source))
 	}
 	setIfEmpty(&r.logStore, "wal")
 	if r.check {
 		return nil
+	}
+	if r.stopped != nil && r.stopped.Owns(r.dataDir) {
+		return usage(fmt.Errorf("--data-dir %s belongs to the source, which a restore never changes: choose an empty directory, "+
+			"or move the files away and give their new place as SOURCE", r.dataDir))
 	}
 	if err := errors.Join(o.completeName(), checkDataDir(r.dataDir), checkGivenSecrets()); err != nil {
 		return usage(err)
@@ -184,42 +198,4 @@ func (r *restore) secrets() (string, error) {
 		}
 	}
 	return secret(joinTokenVariable, filepath.Join(r.dataDir, joinTokenFile), transport.NewJoinToken)
-}
-
-// restoredContent is what the command prints.
-type restoredContent struct {
-	ClusterID string    `json:"cluster_id"`
-	Version   string    `json:"version"` // of the program that wrote the backup
-	Time      time.Time `json:"time"`
-	Term      uint64    `json:"term"` // of the last entry
-	Entry     uint64    `json:"entry"`
-	Queues    uint64    `json:"queues"`
-	Ready     uint64    `json:"ready"`
-	Leased    uint64    `json:"leased"`
-	Delayed   uint64    `json:"delayed"`
-	Dead      uint64    `json:"dead"`
-	Users     uint64    `json:"users"`
-	APIKeys   uint64    `json:"api_keys"`
-}
-
-func (r *restore) contentOf(f cluster.Restored) restoredContent {
-	content := restoredContent{
-		ClusterID: f.Backup.ClusterId, Version: f.Backup.Version, Time: time.UnixMilli(f.Backup.CreatedMs).UTC(), Term: f.Term, Entry: f.Index,
-		Queues: f.Queues, Ready: f.Ready, Leased: f.Leased, Delayed: f.Delayed, Dead: f.Dead, Users: f.Users, APIKeys: f.APIKeys,
-	}
-	if r.stopped != nil {
-		content.Term, content.Entry = r.stopped.Last.Term, r.stopped.Last.Index
-	}
-	return content
-}
-
-func (f restoredContent) print(w io.Writer) {
-	fmt.Fprintf(w, "last entry\tterm %d, entry %d\n", f.Term, f.Entry)
-	fmt.Fprintf(w, "time\t%s\n", f.Time.Format(time.RFC3339))
-	fmt.Fprintf(w, "cluster\t%s\n", f.ClusterID)
-	fmt.Fprintf(w, "version\t%s\n", f.Version)
-	fmt.Fprintf(w, "queues\t%d\n", f.Queues)
-	fmt.Fprintf(w, "messages\t%d (%d ready, %d leased, %d delayed, %d dead)\n", f.Ready+f.Leased+f.Delayed+f.Dead, f.Ready, f.Leased, f.Delayed, f.Dead)
-	fmt.Fprintf(w, "users\t%d\n", f.Users)
-	fmt.Fprintf(w, "API keys\t%d\n", f.APIKeys)
 }
