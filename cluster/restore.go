@@ -61,6 +61,7 @@ func CheckBackup(open OpenBackup, log hclog.Logger) (r Restored, err error) {
 	if err != nil {
 		return r, err
 	}
+	r.verify(f)
 	f.Found(&fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: r.Backup.Level}, Keys: &fsmpb.Keys{}, Member: &fsmpb.Member{Id: "check"}})
 	if err := f.Close(); err != nil {
 		return r, err
@@ -179,6 +180,17 @@ func (r *Restored) unpack(dir string, log hclog.Logger, fatal func(error), open 
 		r.Problems = strings.Split(err.Error(), "\n")
 	}
 	return f, nil
+}
+
+// verify adds the problems of the whole state.
+func (r *Restored) verify(f *fsm.FSM) {
+	for _, p := range f.Verify() {
+		if p.Harmless {
+			r.Leftovers = append(r.Leftovers, p.Text)
+		} else {
+			r.Problems = append(r.Problems, p.Text)
+		}
+	}
 }
 
 // found makes the state that of a new cluster, and writes the other files of its first node.

@@ -115,3 +115,21 @@ func TestWrongCountsFailOnlyTheCheck(t *testing.T) {
 	restoreSays(t, exitFailed, "You can still restore", backup, "--check")
 	restoreSays(t, 0, "warning: the records contradict", backup, "--data-dir", t.TempDir())
 }
+
+func TestCheckVerifiesTheWholeState(t *testing.T) {
+	orphan := store.Due{At: time.Now().Add(time.Minute).UnixMilli(), Kind: store.DueDelayed, Owner: 99}
+	for _, test := range []struct {
+		change func(*store.Batch)
+		code   int
+		text   string
+	}{
+		{func(*store.Batch) {}, 0, "API keys 0 problems none"},
+		{func(b *store.Batch) { b.Set(orphan.Key(), nil) }, 0, "API keys 0 harmless"},
+		{func(b *store.Batch) { b.Set(store.FailuresKey(99, 1), nil) }, exitFailed, "has records of the deleted queue 99"},
+	} {
+		backup, dir := changedBackup(t, test.change), t.TempDir()
+		restoreSays(t, test.code, test.text, backup, "--check")
+		restoreSays(t, 0, "has this data now", backup, "--data-dir", dir)
+		restoreSays(t, test.code, test.text, dir, "--check")
+	}
+}
