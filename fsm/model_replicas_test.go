@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,9 +78,10 @@ func modelRound(t *rapid.T) {
 type comparison struct {
 	speaker  *speaker
 	model    *model
-	logs     []*raft.Log       // index 1 is the first
-	want     [][]*fsmpb.Result // of each
-	hashes   map[uint64]uint64 // by index, from the first replica that stopped there
+	logs     []*raft.Log            // index 1 is the first
+	want     [][]*fsmpb.Result      // of each
+	hashes   map[uint64]uint64      // by index, from the first replica that stopped there
+	timers   map[uint64][]store.Due // by index, from the model
 	replicas []*modelReplica
 	unmerged []unmergedEntry
 }
@@ -96,7 +99,7 @@ type modelReplica struct {
 
 func newComparison(t *rapid.T) *comparison {
 	m := newModel(drawBudgets(t))
-	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}}
+	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}, timers: map[uint64][]store.Due{}}
 	c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Level: uint32(draw(t, "level", MinLevel, MaxLevel)), Id: "c"},
 		Keys:    &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k"}}}, AdminName: "admin", Member: modelMember("n"),
@@ -151,6 +154,7 @@ func (c *comparison) add(now int64, commands []*fsmpb.Command) {
 		c.speaker.learn(r)
 	}
 	c.want = append(c.want, results)
+	c.timers[uint64(len(c.logs))] = slices.Collect(maps.Keys(c.model.due))
 	c.unmerged = append(c.unmerged, unmergedEntry{now, c.model.unmerged})
 }
 
@@ -203,6 +207,7 @@ func (c *comparison) hand(t *rapid.T, r *modelReplica, from, to int) {
 		t.Fatalf("after entry %d the hash is %x, another replica had %x", r.Applied(), r.state.hash, hash)
 	}
 	c.hashes[r.Applied()] = r.state.hash
+	c.wantTimers(t, r)
 	counted := 0
 	for _, q := range r.state.byID {
 		counted += q.windowItems()

@@ -26,9 +26,10 @@ func drawBudgets(t *rapid.T) budgets {
 	if draw(t, "real budgets", 0, 9) == 9 {
 		return b
 	}
+	turn := size(t, "timers of a turn", b.duePerTurn)
 	return budgets{
-		duePerEntry:    size(t, "timers of an entry", b.duePerEntry),
-		duePerTurn:     size(t, "timers of a turn", b.duePerTurn),
+		duePerEntry:    one(t, "turns of an entry", []int{10 * turn, size(t, "timers of an entry", b.duePerEntry)}),
+		duePerTurn:     turn,
 		setsPerEntry:   size(t, "sets of an entry", b.setsPerEntry),
 		moved:          size(t, "moved messages", b.moved),
 		movedBytes:     size(t, "moved bytes", b.movedBytes),

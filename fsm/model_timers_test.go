@@ -1,9 +1,13 @@
 package fsm
 
 import (
+	"bytes"
+	"slices"
+
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // crowdTimers replaces the queues and the sets, and lets many timers of all kinds expire together. Commands then meet timers that are
@@ -29,11 +33,13 @@ func (c *comparison) crowdTimers(t *rapid.T) {
 		o.KeepFinishedS, o.MaxFinished = s.keeping(t)
 		say(deleteQueue(q[0]), create)
 	}
-	for _, name := range sets {
-		say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: name}}},
-			&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, name, one(t, "queue", queues))}})
-	}
-	for range draw(t, "waves", 2, 6) {
+	for wave := range draw(t, "waves", 2, 6) {
+		for _, name := range sets {
+			if set := c.model.sets[name]; wave == 0 || set != nil && set.EndedMs != 0 {
+				say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: name}}},
+					&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, name, one(t, "queue", queues))}})
+			}
+		}
 		for range draw(t, "entries", 1, 4) {
 			say(s.crowdCommands(t, one(t, "queue", queues), sets)...)
 		}
@@ -50,7 +56,13 @@ func (s *speaker) crowdCommands(t *rapid.T, queue string, sets []string) (comman
 	limit := func(n uint64) *fsmpb.Command {
 		return &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: &fsmpb.UpdateQueue{Name: queue, MaxLength: &n}}}
 	}
-	switch one(t, "step", []string{"send", "seal", "send", "receive", "receive", "purge", "any"}) {
+	switch one(t, "step", []string{"burst", "seal", "send", "receive", "receive", "purge", "any"}) {
+	case "burst": // more than one turn
+		burst := &fsmpb.SendMessage{Queue: queue}
+		for range draw(t, "turns", 1, 3) {
+			burst.Messages = append(burst.Messages, slices.Repeat([]*fsmpb.NewMessage{s.message(t, queue, []byte("burst"))}, s.model.budget.duePerTurn+1)...)
+		}
+		return []*fsmpb.Command{{Op: &fsmpb.Command_SendMessage{SendMessage: burst}}}
 	case "send":
 		for range draw(t, "sends", 1, 4) {
 			commands = append(commands, &fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: s.send(t, queue)}})
@@ -80,4 +92,17 @@ func (c *comparison) catchUp(t *rapid.T) {
 		c.add(c.model.now, []*fsmpb.Command{tick()})
 	}
 	t.Fatalf("timers are still overdue after %d ticks: %v", most, c.model.due)
+}
+
+// wantTimers compares the cached timers of a replica with those that the model had after the same entry. At the end of a round, a wrong
+// timer has mostly expired. It does not read the store, because a scan can empty the write buffer.
+func (c *comparison) wantTimers(t *rapid.T, r *modelReplica) {
+	want, known := c.timers[r.Applied()]
+	w := &r.state.due
+	got := w.items[w.head:]
+	want = slices.DeleteFunc(slices.Clone(want), func(d store.Due) bool { return !w.complete && !d.Before(w.end) })
+	slices.SortFunc(want, func(a, b store.Due) int { return bytes.Compare(a.Key(), b.Key()) })
+	if known && !slices.Equal(got, want) {
+		t.Fatalf("after entry %d the first timers are %v, the model's %v", r.Applied(), got, want)
+	}
 }
