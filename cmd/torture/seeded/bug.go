@@ -30,7 +30,10 @@ type Bug struct {
 }
 
 // Test is a test function and the directory of its package, for example "./fsm".
-type Test struct{ Package, Name string }
+type Test struct {
+	Package, Name string
+	Flags         string // for the test program, separated by spaces
+}
 
 func (t Test) String() string { return t.Name + " in " + t.Package }
 
@@ -80,7 +83,8 @@ func Open(root, name string) (*Bug, error) {
 		case "Store:":
 			b.Store = value
 		case "Test:":
-			b.Test.Package, b.Test.Name, _ = strings.Cut(value, " ")
+			b.Test.Package, value, _ = strings.Cut(value, " ")
+			b.Test.Name, b.Test.Flags, _ = strings.Cut(value, " ")
 		case "":
 		default:
 			about = append(about, line)
@@ -137,11 +141,11 @@ func (b *Bug) RunTest(ctx context.Context) (failure string, err error) {
 		return "", err
 	}
 	pattern := "^" + b.Test.Name + "$"
-	listed, err := b.command(ctx, b.Test.Package, binary, "-test.list", pattern).Output()
+	listed, err := b.command(ctx, b.Test.Package, binary, append(strings.Fields(b.Test.Flags), "-test.list", pattern)...).Output()
 	if err != nil || len(listed) == 0 {
-		return "", errors.Join(fmt.Errorf("test %s does not exist", b.Test), err)
+		return "", errors.Join(fmt.Errorf("test %s does not exist, or rejects its flags", b.Test), err)
 	}
-	test := b.command(ctx, b.Test.Package, binary, "-test.run", pattern)
+	test := b.command(ctx, b.Test.Package, binary, append(strings.Fields(b.Test.Flags), "-test.run", pattern)...)
 	test.Env = append(os.Environ(), "RAPID_NOFAILFILE=true") // its flag would fail every package that does not use rapid
 	out, err := test.CombinedOutput()
 	if _, failed := errors.AsType[*exec.ExitError](err); failed && ctx.Err() == nil {

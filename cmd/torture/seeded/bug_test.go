@@ -41,7 +41,7 @@ func TestBugDescription(t *testing.T) {
 	if err := os.MkdirAll(folder(root), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	text := "It forgets\neverything.\n\nFinds: I1, I6\nFaults: kill-all, wipe\nLoad: handoffs\nTest: ./fsm TestMemory\n\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+A\n"
+	text := "It forgets\neverything.\n\nFinds: I1, I6\nFaults: kill-all, wipe\nLoad: handoffs\nTest: ./fsm TestMemory -rounds=2 -deep\n\n--- a/x\n+++ b/x\n@@ -1 +1 @@\n-a\n+A\n"
 	if err := os.WriteFile(filepath.Join(folder(root), "amnesia.patch"), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestBugDescription(t *testing.T) {
 		t.Fatalf("bugs %v, %v", all, err)
 	}
 	b := all[0]
-	if b.Name != "amnesia" || b.About != "It forgets everything." || !slices.Equal(b.Faults, []string{"kill-all", "wipe"}) || b.Load != "handoffs" || b.Test != (Test{"./fsm", "TestMemory"}) {
+	if b.Name != "amnesia" || b.About != "It forgets everything." || !slices.Equal(b.Faults, []string{"kill-all", "wipe"}) || b.Load != "handoffs" || b.Test != (Test{"./fsm", "TestMemory", "-rounds=2 -deep"}) {
 		t.Errorf("read %+v", b)
 	}
 	if found := b.Found([]string{"I9 liveness: slow", "I12 x", "I6 replicas differ: a", "I1 lost: b"}); found != "I6 replicas differ: a" {
