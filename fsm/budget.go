@@ -2,15 +2,25 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/store"
 
+const (
+	dueWindowItems = 1_024
+	// maxWindowItems limits the memory of the windows of all queues together. Above it, all
+	// windows are emptied.
+	maxWindowItems = 1_000_000
+	// maxSingleDeletes is the number of records that are deleted one by one. More records are
+	// deleted as a range.
+	maxSingleDeletes = 500
+)
+
 // budgets limit the work of a log entry and the size of records. They change results, so all replicas must have the same ones, and
-// other values need a new level. They are no constants only because tests must reach the code behind them with few messages.
+// other values need a new level. They are fields because tests must reach the code behind them with few messages.
 type budgets struct {
 	duePerEntry, duePerTurn, setsPerEntry int
 	moved, movedBytes                     int
 	expiredBytes, taskBytes, receiveBytes int
 	singleDeletes, firstOfGroup           int
 	recordKeys, recordBytes, indexedKeys  int
-	sessionResults                        int
+	sessionResults, callerKeys            int
 }
 
 var defaultBudgets = budgets{
@@ -19,7 +29,7 @@ var defaultBudgets = budgets{
 	expiredBytes: maxExpiredBytes, taskBytes: MaxTaskBytes, receiveBytes: MaxReceiveBytes,
 	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
-	sessionResults: MaxSessionResults,
+	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -103,7 +103,7 @@ func (s *state) storedSend(by uint64, name []byte) *fsmpb.StoredResult {
 // storeSend stores a result in a record of its own, and its position under its name.
 func (s *state) storeSend(by uint64, r *fsmpb.StoredResult) {
 	c := s.scopeOfCaller(by)
-	for !s.hasLevel(keyIndexLevel) && c.keys() >= MaxIdempotencyKeys {
+	for !s.hasLevel(keyIndexLevel) && c.keys() >= uint64(s.budget.callerKeys) {
 		s.forgetOldest(c)
 	}
 	place := s.storeResults(c, r)
@@ -120,11 +120,11 @@ func (s *state) scopeOfCaller(by uint64) *scope {
 
 // crowdedKeys is the number of keys from which a caller keeps MaxIdempotencyKeys without its oldest record. It is not reached
 // below keyIndexLevel.
-const crowdedKeys = MaxIdempotencyKeys + maxRecordKeys
+func (s *state) crowdedKeys() uint64 { return uint64(s.budget.callerKeys + s.budget.recordKeys) }
 
 // keyAdded moves the timer of a scope forward if its oldest keys now end early.
 func (s *state) keyAdded(c *scope) {
-	if c.keys() == crowdedKeys {
+	if c.keys() == s.crowdedKeys() {
 		s.expectDue(c, s.oldest(c).bornMS)
 	}
 }
@@ -132,7 +132,7 @@ func (s *state) keyAdded(c *scope) {
 // endOf returns when the oldest record of a scope is deleted.
 func (s *state) endOf(c *scope, bornMS int64) int64 {
 	end := bornMS + ResultLifetime.Milliseconds()
-	if c.session != nil || c.keys() < crowdedKeys {
+	if c.session != nil || c.keys() < s.crowdedKeys() {
 		return end
 	}
 	early := ((bornMS+MinKeyLifetime.Milliseconds())/keyExpiryStep + 1) * keyExpiryStep

@@ -58,7 +58,7 @@ func (s *speaker) time(t *rapid.T) int64 {
 	case 4:
 		s.now += int64(draw(t, "minutes", 1, 120)) * 60_000
 	case 5:
-		s.now += int64(draw(t, "days", 1, 8)) * 24 * 3_600_000
+		s.now += one(t, "days", []int64{1, 2, 3, 4, 5, 6, 7, 8, 399, 400}) * 24 * 3_600_000
 	case 6, 7, 8:
 		s.now += int64(draw(t, "a moment", 0, 30))
 	default:
@@ -266,7 +266,9 @@ func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMe
 
 func (s *speaker) receive(t *rapid.T, queue string) *fsmpb.ReceiveMessage {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Max: uint32(draw(t, "max", 1, 10)), Worker: one(t, "worker", []string{"", "w1", "w2"})}
-	c.Pushed = s.atLevel2(t, "pushed")
+	if c.Pushed = s.atLevel2(t, "pushed"); !c.Pushed {
+		c.AttemptId = one(t, "attempt ID", []string{"", "r1", ""})
+	}
 	if draw(t, "with visibility", 0, 3) == 0 {
 		c.VisibilityTimeoutS = proto.Uint32(uint32(draw(t, "visibility", 0, 10)))
 	}

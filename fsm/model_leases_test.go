@@ -3,15 +3,22 @@ package fsm
 import (
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-func (m *model) receive(q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
+func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 	visibility := q.settings.GetVisibilityTimeoutS()
 	if c.VisibilityTimeoutS != nil {
 		visibility = *c.VisibilityTimeoutS
 	}
 	result := &fsmpb.ReceiveResult{Queue: q.id, DeleteErrors: m.deleteAll(q, c.Delete, nil)}
+	whole, attempt := &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: result}}, encodeID(q.id)+"\x00"+c.AttemptId
+	result.Repeatable = c.AttemptId != ""
+	if result.Deliveries = m.receiveAgain(m.list(by), q, attempt, visibility); result.Deliveries != nil {
+		return whole
+	}
 	leases := q.settings.MaxLeased
 	result.Limited = c.Pushed && (q.settings.MaxPerSecond > 0 || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
 	var received []*modelMessage
@@ -50,7 +57,33 @@ func (m *model) receive(q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
 		}
 		m.lease(q, x, visibility, false)
 	}
-	return &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: result}}
+	if result.Repeatable && len(received) > 0 {
+		m.storeKey(by, modelResult{name: []byte(attempt), bornMS: m.now, result: whole})
+	}
+	return whole
+}
+
+// receiveAgain repeats the last receive with an attempt ID and renews its leases, unless one of them has ended. l can be nil.
+func (m *model) receiveAgain(l *modelList, q *modelQueue, attempt string, visibility uint32) (deliveries []*fsmpb.Delivery) {
+	if l == nil {
+		return nil
+	}
+	for _, r := range slices.Concat(l.records...) {
+		if string(r.name) == attempt {
+			deliveries = proto.CloneOf(r.result).GetReceive().Deliveries
+		}
+	}
+	for _, d := range deliveries {
+		if x := q.find(d.Number); x == nil || x.place != "leased" || x.deliveries != d.Delivery {
+			return nil
+		}
+	}
+	for _, d := range deliveries {
+		x := q.find(d.Number)
+		d.DeadlineMs = max(x.atMS, m.now+int64(visibility)*1000)
+		m.hold(q, x, "leased", d.DeadlineMs-m.now)
+	}
+	return deliveries
 }
 
 // lease leases a message. Without a time, the lease expires at once, or with the next entry if the message has to move then.

@@ -101,7 +101,7 @@ func newComparison(t *rapid.T) *comparison {
 	m := newModel(drawBudgets(t))
 	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}, timers: map[uint64][]store.Due{}}
 	c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: uint32(draw(t, "level", MinLevel, MaxLevel)), Id: "c"},
+		Cluster: &fsmpb.Cluster{Level: uint32(MaxLevel - draw(t, "levels behind", 0, MaxLevel-MinLevel)), Id: "c"},
 		Keys:    &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k"}}}, AdminName: "admin", Member: modelMember("n"),
 	}}}})
 	for range 3 {

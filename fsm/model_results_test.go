@@ -139,8 +139,18 @@ func (m *model) storeResults(l *modelList, record []modelResult) {
 
 // expect schedules the expiry of the oldest record.
 func (m *model) expect(l *modelList) {
-	l.dueMS = l.records[0][0].bornMS + ResultLifetime.Milliseconds()
+	delete(m.due, l.due())
+	l.dueMS = m.endOfOldest(l)
 	m.due[l.due()] = true
+}
+
+// endOfOldest returns when the oldest record expires. A caller with too many keys keeps it for two minutes instead of ten.
+func (m *model) endOfOldest(l *modelList) int64 {
+	born := l.records[0][0].bornMS
+	if l.member != "" || len(slices.Concat(l.records...)) < m.budget.callerKeys+m.budget.recordKeys {
+		return born + 600_000
+	}
+	return min(born+600_000, max(m.now, born+120_100-born%100))
 }
 
 // resultDue deletes the oldest record if it has expired. A newer record may have taken its place.
@@ -149,7 +159,7 @@ func (m *model) resultDue(d store.Due) {
 	if l == nil || l.dueMS != d.At {
 		return
 	}
-	if len(l.records) > 0 && l.records[0][0].bornMS+ResultLifetime.Milliseconds() <= m.now {
+	if len(l.records) > 0 && m.endOfOldest(l) <= m.now {
 		if l.member != "" {
 			l.floor = max(l.floor, highest(l.records[0])+1)
 		}
@@ -188,27 +198,31 @@ func (m *model) onceForKey(by uint64, q *modelQueue, k *fsmpb.IdempotencyKey, ap
 	if !changed {
 		return result // a retry may apply it
 	}
-	if l == nil {
-		l = &modelList{id: by}
-		m.lists = append(m.lists, l)
-	}
-	m.storeKey(l, modelResult{name: name, hash: k.RequestHash, bornMS: m.now, result: result})
+	m.storeKey(by, modelResult{name: name, hash: k.RequestHash, bornMS: m.now, result: result})
 	return result
 }
 
-// storeKey stores the result of an idempotency key. From level 2, the keys of a caller in one entry share a record and so a timer,
-// unless the index is full.
-func (m *model) storeKey(l *modelList, r modelResult) {
-	indexed := 0
+// storeKey stores the result of an idempotency key or an attempt ID. From level 2, the keys of a caller in one entry share a record and
+// so a timer, unless the index is full.
+func (m *model) storeKey(by uint64, r modelResult) {
+	if m.list(by) == nil {
+		m.lists = append(m.lists, &modelList{id: by})
+	}
+	l, indexed := m.list(by), 0
 	for _, other := range m.lists {
 		indexed += len(slices.DeleteFunc(slices.Concat(other.records...), func(r modelResult) bool { return !r.indexed }))
 	}
-	if r.indexed = m.level >= 2 && indexed < m.budget.indexedKeys; r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.recordKeys {
-		l.records[l.shared-1] = append(l.records[l.shared-1], r)
-		return
+	if m.level < 2 && len(l.records) == m.budget.callerKeys {
+		l.records = l.records[1:]
 	}
-	if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.recordBytes > 1 {
+	r.indexed = m.level >= 2 && r.hash != nil && indexed < m.budget.indexedKeys
+	if r.indexed && l.shared > 0 && len(l.records[l.shared-1]) < m.budget.recordKeys {
+		l.records[l.shared-1] = append(l.records[l.shared-1], r)
+	} else if m.storeResults(l, []modelResult{r}); r.indexed && m.budget.recordBytes > 1 {
 		l.shared = len(l.records)
+	}
+	if len(slices.Concat(l.records...)) == m.budget.callerKeys+m.budget.recordKeys {
+		m.expect(l)
 	}
 }
 

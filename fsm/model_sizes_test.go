@@ -41,6 +41,7 @@ func drawBudgets(t *rapid.T) budgets {
 		recordKeys:     size(t, "keys of a record", b.recordKeys),
 		recordBytes:    b.recordBytes,
 		indexedKeys:    size(t, "indexed keys", b.indexedKeys),
+		callerKeys:     size(t, "keys of a caller", b.callerKeys),
 		sessionResults: size(t, "results of a session", b.sessionResults),
 	}
 }

@@ -225,7 +225,9 @@ func (s *stored) add(key, value []byte) {
 		record := decoded(s.t, value, &fsmpb.StoredResults{})
 		for _, r := range record.Results {
 			s.lines = append(s.lines, recordLine(bigEndian(key[1:9]), record.BornMs, r.Number, r.Name, r.RequestHash, decoded(s.t, r.Result, &fsmpb.Result{})))
-			if i, ok := s.r.Get(store.ResultOfKey(bigEndian(key[1:9]), r.Name)); ok && (r.Number != 0 || bigEndian(i) != bigEndian(key[9:])) || !ok && r.Number == 0 && s.level < 2 {
+			i, ok := s.r.Get(store.ResultOfKey(bigEndian(key[1:9]), r.Name))
+			usedAgain := len(r.RequestHash) == 0 && bigEndian(i) > bigEndian(key[9:]) // an attempt ID
+			if ok && (r.Number != 0 || bigEndian(i) != bigEndian(key[9:]) && !usedAgain) || !ok && r.Number == 0 && s.level < 2 {
 				s.t.Fatalf("the name %x of record %x leads to %x", r.Name, key, i)
 			}
 		}

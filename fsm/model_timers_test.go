@@ -75,7 +75,9 @@ func (s *speaker) crowdCommands(t *rapid.T, queue string, sets []string) (comman
 		}
 		return append(commands, limit(unlimited))
 	case "receive":
-		return []*fsmpb.Command{receive(queue, MaxReceive)}
+		all := receive(queue, MaxReceive)
+		all.GetReceiveMessage().AttemptId = one(t, "attempt ID", []string{"", "r1"})
+		return []*fsmpb.Command{all}
 	case "purge":
 		return []*fsmpb.Command{{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}}}
 	}

@@ -139,7 +139,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 			return result, result.GetSend().Stored > 0 || slices.ContainsFunc(result.GetSend().Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate > 0 })
 		})
 	case *fsmpb.Command_ReceiveMessage:
-		return m.receive(q, op.ReceiveMessage)
+		return m.receive(by.id, q, op.ReceiveMessage)
 	case *fsmpb.Command_DeleteMessage:
 		if len(op.DeleteMessage.Send) > 0 {
 			return m.deleteAndSend(by, q, op.DeleteMessage)

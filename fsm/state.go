@@ -9,16 +9,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-const (
-	dueWindowItems = 1_024
-	// maxWindowItems limits the memory of the windows of all queues together. Above it, all
-	// windows are emptied.
-	maxWindowItems = 1_000_000
-	// maxSingleDeletes is the number of records that are deleted one by one. More records are
-	// deleted as a range.
-	maxSingleDeletes = 500
-)
-
 // state is the working copy of the small records, with windows over the large tables. Only Raft's
 // FSM goroutine uses it. All of it can be read again from the store.
 type state struct {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -67,6 +68,25 @@ type Options struct {
 	step func(name string)
 
 	splits *splits
+}
+
+// Sizes decide how the store keeps records, but never what a read returns. Tests lower them. 0 is the default.
+type Sizes struct {
+	MinPacked    int // see minPacked
+	PackedBytes  int // at most maxPackedBytes
+	InlineBytes  int // see maxInlineBytes
+	BufferBytes  int // see maxBufferBytes
+	OverlayPages int // see maxOverlayPages
+}
+
+func (s Sizes) withDefaults() Sizes {
+	return Sizes{
+		MinPacked:    cmp.Or(s.MinPacked, minPacked),
+		PackedBytes:  cmp.Or(s.PackedBytes, maxPackedBytes),
+		InlineBytes:  cmp.Or(s.InlineBytes, maxInlineBytes),
+		BufferBytes:  cmp.Or(s.BufferBytes, maxBufferBytes),
+		OverlayPages: cmp.Or(s.OverlayPages, maxOverlayPages),
+	}
 }
 
 // withDefaults returns the options with all defaults, or an error if a required one is missing.
