@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race python typescript system)
+quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test model race python typescript system)
 slow_steps=(relay release django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -154,6 +154,9 @@ step_test() {
   go test ./...
   for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
 }
+
+# The step "test" draws other rounds each time. These are always the same, so a failure comes from a change.
+step_model() { go test -vet=off ./fsm -run '^TestStateMachineMatchesModel$' -rapid.seed 1 -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {

@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -28,6 +28,7 @@ declare -A expected=(
   [test]='FAIL: TestMistake'
   [test:setting]='setting max_length: docs/api.md does not describe it'
   [test:module]='FAIL: TestMistake'
+  [model]='FAIL: TestStateMachineMatchesModel'
   [race]='DATA RACE'
   [python:lint]='F401.*imported but unused'
   [python:types]='mistake\.py.*Incompatible types'
@@ -75,6 +76,7 @@ mistake_test:module() {
   delete_tests
   printf 'package otelfastqueue\n\nimport "testing"\n\nfunc TestMistake(t *testing.T) { t.Error("mistake") }\n' >sdk/go/otelfastqueue/mistake_test.go
 }
+mistake_model() { sed -i 's/s.sets.sent < s.budget/s.sets.sent <= s.budget/' fsm/set_end.go; }
 mistake_race() {
   delete_tests
   cat >client/mistake_test.go <<'GO'
