@@ -98,6 +98,7 @@ func restore(s *stock, before facts, source, logStore string) {
 	t := s.t
 	c := newCluster(t, todaysProgram(t), 1, "--log-store="+logStore)
 	n := c.Nodes[0]
+	output(t, "", c.Binary, "restore", source, "--check") // nothing that a release leaves is a problem
 	output(t, "", c.Binary, "restore", source, "--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", logStore)
 	must(t, c.Open(t.Context()))
 	maps.DeleteFunc(before, func(fact string, _ bool) bool { return strings.HasPrefix(fact, "/v1/cluster/join-tokens ") })
