@@ -57,10 +57,11 @@ func (k *packer) passPage(p *page) (err error) {
 			k.gone = 0
 		}
 	}
+	k.deleted.count(p.key[0], (single & p.deleted).count())
 	for slot := range single.all() {
 		k.key[len(k.key)-1] = p.key[len(p.key)-1] | byte(slot)
 		if p.deleted.has(slot) {
-			err = k.delete(k.key)
+			err = k.to.Delete(k.key, nil)
 		} else {
 			err = k.to.Set(k.key, p.value(slot), nil)
 		}
@@ -71,11 +72,9 @@ func (k *packer) passPage(p *page) (err error) {
 	return nil
 }
 
-// delete counts the deletions that free the space of contents.
+// delete deletes the head or the values of a block.
 func (k *packer) delete(key []byte) error {
-	if key[0] == tableMessage || key[0] == tableValues {
-		k.deleted.messages.Add(1)
-	}
+	k.deleted.count(key[0], 1)
 	return k.to.Delete(key, nil)
 }
 
@@ -165,7 +164,7 @@ func (k *packer) rewrite(old head, kept slots, p *page, fresh slots) (err error)
 	h := head{live: kept | fresh, stored: kept | fresh}
 	switch size := all.size(h.stored); {
 	case h.live == 0:
-		return k.to.Delete(headKey(k.other[:0], k.key), nil)
+		return k.delete(headKey(k.other[:0], k.key))
 	case size <= k.sizes.InlineBytes, fresh != 0 && k.isLast && !fresh.has(pageKeys-1):
 		// A block that can still grow stays in its head. Otherwise each file of values would overlap the next one, and Pebble would
 		// write both again.

@@ -18,7 +18,7 @@ import (
 // when new writes push it, and deletions are too small for that. Reclaim does it for a store with few writes.
 
 const (
-	// Deleted messages justify a flush if they may take minFlushGarbage bytes and one part in flushShare of the state.
+	// Deleted records justify a flush if they may take minFlushGarbage bytes and one part in flushShare of the state.
 	minFlushGarbage = 8 << 20
 	flushShare      = 16
 	// A merge must free one part in mergeShare of what it reads.
@@ -31,8 +31,42 @@ const (
 
 // deletions counts what Pebble has received since Reclaim last flushed it.
 type deletions struct {
-	messages atomic.Uint64
-	ranges   atomic.Bool
+	records [128]atomic.Uint64 // by table
+	ranges  atomic.Bool
+}
+
+func (d *deletions) count(table byte, records int) {
+	if records > 0 {
+		d.records[table%128].Add(uint64(records))
+	}
+}
+
+// garbage returns the bytes of all files, and how many of them the deletions may free. It assumes that each table has lost records
+// of the file in which they are largest.
+func (d *deletions) garbage(files []pebble.SSTableInfo) (state, garbage uint64) {
+	var tables [len(d.records)]struct{ size, record uint64 }
+	for _, f := range files {
+		t := &tables[f.Smallest.UserKey[0]%128]
+		t.size += f.Size
+		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; stored > 0 {
+			t.record = max(t.record, f.Size/stored)
+		}
+	}
+	for i, t := range tables {
+		state += t.size
+		garbage += min(t.size, d.records[i].Load()*t.record)
+	}
+	if d.ranges.Load() {
+		return state, state
+	}
+	return state, garbage
+}
+
+func (d *deletions) reset() {
+	for i := range d.records {
+		d.records[i].Store(0)
+	}
+	d.ranges.Store(false)
 }
 
 // Space describes the disk for Reclaim.
@@ -85,35 +119,17 @@ func (s *Store) flushDeletions(g *generation, space Space) error {
 	if err := g.buffer.pass(g.db, nil); err != nil {
 		return err
 	}
-	deleted := &g.buffer.deleted
-	messages, ranges := deleted.messages.Load(), deleted.ranges.Load()
-	if messages == 0 && !ranges {
-		return nil
-	}
 	levels, err := g.db.SSTables()
 	if err != nil {
 		return err
 	}
-	var state, message uint64 // bytes
-	for _, f := range slices.Concat(levels...) {
-		state += f.Size
-		if stored := f.TableStats.NumEntries - f.TableStats.NumDeletions; hasContents(f.Smallest.UserKey[0]) && stored > 0 {
-			message = max(message, f.Size/stored)
-		}
-	}
-	garbage := messages * message // at most
-	if ranges {
-		garbage = state
-	}
-	if !space.Low && garbage < max(minFlushGarbage, state/flushShare) {
+	state, garbage := g.buffer.deleted.garbage(slices.Concat(levels...))
+	if garbage == 0 || !space.Low && garbage < max(minFlushGarbage, state/flushShare) {
 		return nil
 	}
-	deleted.messages.Store(0)
-	deleted.ranges.Store(false)
+	g.buffer.deleted.reset()
 	return s.flush(g)
 }
-
-func hasContents(t byte) bool { return t == tableMessage || t == tableValues || t == tableOutput }
 
 // merge is a compaction of the keys of one file with deletions.
 type merge struct {

@@ -17,12 +17,16 @@ const (
 
 // sendBacklog stores messages that cannot be compressed, and writes them to disk.
 func (f *fixture) sendBacklog(queue, messages uint64, size int) {
+	f.storeRandom(messages, size, func(number uint64) []byte { return MessageKey(queue, number) })
+}
+
+func (f *fixture) storeRandom(records uint64, size int, key func(number uint64) []byte) {
 	random := rand.NewChaCha8([32]byte{})
 	b := f.NewBatch()
-	for number := range messages {
+	for number := range records {
 		body := make([]byte, size)
 		_, _ = random.Read(body) // never fails
-		b.Add(MessageKey(queue, number), body)
+		b.Add(key(number), body)
 	}
 	b.Commit(at(f.Position().Index + 1))
 	if err := f.flush(f.current()); err != nil {
@@ -78,6 +82,37 @@ func TestReclaim(t *testing.T) {
 				}
 				if got := len(f.contents()); got != test.messages {
 					t.Errorf("%d messages are left, want %d", got, test.messages)
+				}
+			})
+		})
+	}
+}
+
+func TestReclaimFreesEveryTable(t *testing.T) {
+	for _, test := range []struct {
+		name string
+		size int
+		key  func(number uint64) []byte
+	}{
+		{"large results", 256 << 10, func(n uint64) []byte { return OutputKey(1, n) }},
+		{"small results and progress", 2 << 10, func(n uint64) []byte { return StateKey(1, n) }},
+		{"failures", 4 << 10, func(n uint64) []byte { return FailuresKey(1, n) }},
+		{"stored results", 16 << 10, func(n uint64) []byte { return ResultKey(1, n) }},
+		{"messages of sets", 16 << 10, SetMessageKey},
+		{"short queues, whose blocks are in their heads", 1 << 10, func(n uint64) []byte { return MessageKey(n/32, n%32) }},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, records := openStore(t, vfs.NewMem()), uint64(minFlushGarbage*5/4/test.size)
+				f.UseBlocks()
+				f.storeRandom(records, test.size, test.key)
+				b := f.NewBatch()
+				for number := range records {
+					b.Delete(test.key(number))
+				}
+				b.Commit(at(f.Position().Index + 1))
+				if left := f.reclaimed(Space{Free: 1 << 40}); left > 5 {
+					t.Errorf("%d %% of the state are left", left)
 				}
 			})
 		})
