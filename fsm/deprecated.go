@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -100,10 +99,15 @@ func (s *state) checkKeyLimits(owner string) *fsmpb.Result {
 
 // deleteKeysOf deletes the keys that a user owns.
 func (s *state) deleteKeysOf(u *fsmpb.User) {
-	for _, id := range slices.Sorted(maps.Keys(s.keyIDs)) {
-		if s.keyIDs[id].Owner == u.Name {
-			s.applyDeleteAPIKey(&fsmpb.DeleteAPIKey{Id: id})
+	var owned []uint64
+	for id, k := range s.keyIDs {
+		if k.Owner == u.Name {
+			owned = append(owned, id)
 		}
+	}
+	slices.Sort(owned)
+	for _, id := range owned {
+		s.applyDeleteAPIKey(&fsmpb.DeleteAPIKey{Id: id})
 	}
 }
 

@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -14,10 +16,11 @@ import (
 
 // sets are the working copies of all sets.
 type sets struct {
-	byName map[string]*set
-	byID   map[uint64]*set
-	ended  window[moment] // all that have ended, by the time and their ID
-	dirty  []*set         // records to write at the end of the batch
+	byName  map[string]*set
+	byID    map[uint64]*set
+	byQueue map[uint64]map[uint64]*set // those with open members in a queue, by its ID and theirs
+	ended   window[moment]             // all that have ended, by the time and their ID
+	dirty   []*set                     // records to write at the end of the batch
 
 	complete []*set // sealed sets whose last open member has just ended
 	sent     int    // sets that have ended in the current entry without a timer
@@ -154,6 +157,9 @@ func withoutQueues(rec *fsmpb.Set) *fsmpb.Set {
 func (all *sets) add(rec *fsmpb.Set) *set {
 	t := &set{rec: rec}
 	all.byName[rec.Name], all.byID[rec.Id] = t, t
+	for _, open := range rec.Open {
+		all.link(t, open.Queue)
+	}
 	if rec.EndedMs != 0 {
 		all.ended.insert(moment{rec.EndedMs, rec.Id})
 	}
@@ -171,6 +177,7 @@ func (s *state) dropSet(t *set) {
 		q := s.byID[open.Queue]
 		s.touch(q)
 		q.rec.Members -= open.Count
+		s.sets.unlink(t, open.Queue)
 	}
 	s.sets.ended.remove(moment{t.rec.EndedMs, t.rec.Id})
 	delete(s.sets.byName, t.rec.Name)
@@ -201,7 +208,11 @@ func (s *state) flushSets() {
 }
 
 func (s *state) loadSets(r scanner) (err error) {
-	s.sets = sets{byName: map[string]*set{}, byID: map[uint64]*set{}, ended: newWindow(MaxSets, momentBefore, true)}
+	s.sets = sets{
+		byName: map[string]*set{}, byID: map[uint64]*set{}, byQueue: map[uint64]map[uint64]*set{},
+		ended: newWindow(MaxSets, momentBefore, true),
+	}
+	var records []*fsmpb.Set
 	lower, upper := store.SetsAfter("")
 	r.Scan(lower, upper, func(key, value []byte) bool {
 		rec := &fsmpb.Set{}
@@ -209,9 +220,14 @@ func (s *state) loadSets(r scanner) (err error) {
 			err = fmt.Errorf("set record %q: %w", key[1:], err)
 			return false
 		}
-		s.sets.add(rec)
+		records = append(records, rec)
 		return true
 	})
+	// In any other order, each set that has ended would move the later ones in their window.
+	slices.SortFunc(records, func(a, b *fsmpb.Set) int { return cmp.Or(cmp.Compare(a.EndedMs, b.EndedMs), cmp.Compare(a.Id, b.Id)) })
+	for _, rec := range records {
+		s.sets.add(rec)
+	}
 	return err
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -100,17 +101,9 @@ func (s *state) memberReturns(q, to *queue, m *message, died bool) {
 
 // cancelMembers counts all open members in a queue as cancelled, without reading them.
 func (s *state) cancelMembers(q *queue) {
-	if q.rec.Members == 0 {
-		return
-	}
-	var affected []*set
-	for _, t := range s.sets.byID {
-		if _, ok := t.openIn(q); ok {
-			affected = append(affected, t)
-		}
-	}
-	slices.SortFunc(affected, func(a, b *set) int { return cmp.Compare(a.rec.Id, b.rec.Id) })
-	for _, t := range affected {
+	affected := s.sets.byQueue[q.rec.Id]
+	for _, id := range slices.Sorted(maps.Keys(affected)) {
+		t := affected[id]
 		i, _ := t.openIn(q)
 		n := t.rec.Open[i].Count
 		t.rec.Cancelled += n
@@ -131,12 +124,28 @@ func (s *state) countOpen(t *set, q *queue, n int64) {
 	i, found := t.openIn(q)
 	if !found {
 		t.rec.Open = slices.Insert(t.rec.Open, i, &fsmpb.OpenMembers{Queue: q.rec.Id})
+		s.sets.link(t, q.rec.Id)
 		s.setError(t, nil) // it is no longer complete
 	}
 	if t.rec.Open[i].Count += uint64(n); t.rec.Open[i].Count > 0 {
 		return
 	}
+	s.sets.unlink(t, q.rec.Id)
 	if t.rec.Open = slices.Delete(t.rec.Open, i, i+1); isComplete(t.rec) {
 		s.sets.complete = append(s.sets.complete, t)
+	}
+}
+
+// link records that a set has open members in a queue.
+func (all *sets) link(t *set, queue uint64) {
+	if all.byQueue[queue] == nil {
+		all.byQueue[queue] = map[uint64]*set{}
+	}
+	all.byQueue[queue][t.rec.Id] = t
+}
+
+func (all *sets) unlink(t *set, queue uint64) {
+	if delete(all.byQueue[queue], t.rec.Id); len(all.byQueue[queue]) == 0 {
+		delete(all.byQueue, queue)
 	}
 }

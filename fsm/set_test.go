@@ -56,3 +56,13 @@ func TestPurgeEndsMoreSetsThanOneEntry(t *testing.T) {
 		}
 	}
 }
+
+func TestPurgeLooksOnlyAtTheSetsOfItsQueue(t *testing.T) {
+	s := newScenario(t)
+	s.run("create-queue a\ncreate-queue b\ncreate-set s a\nsend a 1 set=s\nsend b 2 set=s\n----")
+	s.fsm.state.sets.byID[1<<32] = nil // a look at this one panics
+	s.run("purge-queue a\ndelete-queue b\n----")
+	if got := s.command("set s"); got != "s takes members: total=2 cancelled=2\n" || len(s.fsm.state.sets.byQueue) != 0 {
+		t.Errorf("the set is %q, and the queues have the sets %v", got, s.fsm.state.sets.byQueue)
+	}
+}
