@@ -22,6 +22,7 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 		s.corrupt(fmt.Errorf("log entry %d: %w", index, errNewer))
 	}
 	s.moved, s.sets.sent = 0, 0
+	s.batch.Step()
 	s.advance(entry.NowMs)
 	s.endSets()
 	results := make([]*fsmpb.Result, len(entry.Commands))
@@ -34,6 +35,7 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 		if command.Op == nil || commandFields.level(data) > MaxLevel {
 			s.corrupt(fmt.Errorf("log entry %d: %w", index, errNewer))
 		}
+		s.batch.Step()
 		results[i] = s.applyOnce(i, command)
 	}
 	s.storeNumbered(s.addToHash(index, results))

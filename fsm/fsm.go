@@ -170,7 +170,7 @@ func (f *FSM) fatal(err error) {
 // Apply applies one log entry.
 func (f *FSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch applies log entries as one atomic batch of the store. After a restart it skips the
+// ApplyBatch applies log entries as one atomic batch of the store, or as several if that gets full. After a restart it skips the
 // entries that the store already has and returns nil for them.
 func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	results, err := f.TryBatch(logs)
@@ -207,8 +207,17 @@ func (f *FSM) TryBatch(logs []*raft.Log) (_ []any, err error) {
 			position.ConfigurationIndex = l.Index
 		}
 		position.Index, position.Term = l.Index, l.Term
+		if i == len(logs)-1 || s.batch.IsFull() {
+			f.applying.first = max(logs[0].Index, f.Applied()+1)
+			f.commit(position)
+		}
 	}
-	f.applying.first = max(logs[0].Index, f.Applied()+1)
+	return results, nil
+}
+
+// commit stores and publishes the entries up to a position. The batch is then empty.
+func (f *FSM) commit(position store.Position) {
+	s := f.state
 	touched := append([]*queue(nil), s.dirty...)
 	s.flush()
 	s.batch.Commit(position)
@@ -216,7 +225,6 @@ func (f *FSM) TryBatch(logs []*raft.Log) (_ []any, err error) {
 	f.publishQueues(touched)
 	f.publish(position.Index)
 	f.publishChanges()
-	return results, nil
 }
 
 // publishQueues publishes the number of ready messages of each queue that a batch changed.
@@ -287,8 +295,8 @@ func (f *FSM) Now() int64 { return f.now.Load() }
 // The leader then proposes a tick. If the time is not after Now, advance has more timers to handle.
 func (f *FSM) NextDue() int64 { return f.nextDue.Load() }
 
-// Progress counts the batches that ApplyBatch has started and finished. A watchdog uses it to
-// detect a batch that hangs.
+// Progress counts the batches that ApplyBatch has started and finished. A watchdog uses it with
+// Store.Steps to tell a batch that hangs from a long one.
 func (f *FSM) Progress() (started, finished uint64) {
 	finished = f.finished.Load()
 	return f.started.Load(), finished

@@ -59,6 +59,7 @@ func drawOptions(t *rapid.T, fs vfs.FS, b budgets) Options {
 				PackedBytes:  one(t, "bytes in a block", []int{0, 0, 30, 1}),
 				InlineBytes:  one(t, "bytes in a head", []int{0, 1, 60}),
 				BufferBytes:  one(t, "write buffer", []int{0, 1, 5_000}),
+				BatchBytes:   one(t, "bytes of a batch", []int{0, 0, 3_000}),
 				OverlayPages: one(t, "pages of a scan", []int{0, 1, 10}),
 			},
 		},

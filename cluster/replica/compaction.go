@@ -119,8 +119,8 @@ func (r *Replica) watchProgress() {
 		case <-r.ctx.Done():
 			return
 		case <-ticker.C:
-			if started, finished := r.fsm.Progress(); apply.stalled(started != finished, started) {
-				r.config.Fatal(fmt.Errorf("applying committed entries has not finished for %s: the disk of %s is full or hangs", applyStallTimeout, r.config.StateDir))
+			if apply.stalled(r.applyProgress()) {
+				r.config.Fatal(fmt.Errorf("applying committed entries has made no progress for %s: the disk of %s is full or hangs", applyStallTimeout, r.config.StateDir))
 			}
 			if bytes, arriving := r.fsm.Store().ReceivingSnapshot(); arrival.stalled(arriving, bytes) {
 				r.log.Warn("snapshot transfer stalled, closing Raft connections", "seconds", snapshotStallTimeout.Seconds(), "bytes", bytes)
@@ -140,6 +140,12 @@ func (r *Replica) watchProgress() {
 			}
 		}
 	}
+}
+
+// applyProgress reports whether the state machine is in a batch, and a number that grows unless it hangs there.
+func (r *Replica) applyProgress() (working bool, progress uint64) {
+	started, finished := r.fsm.Progress()
+	return started != finished, started + r.fsm.Store().Steps()
 }
 
 // stallWatch detects work without progress. It counts its checks instead of reading a clock, so that

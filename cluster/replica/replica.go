@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	applyStallTimeout = 10 * time.Second // for one Apply
+	applyStallTimeout = 10 * time.Second // without a step of the state machine
 	watchInterval     = time.Second
 	raftTimeout       = 5 * time.Second // of one Raft RPC, except snapshots
 )

@@ -18,17 +18,39 @@ type Batch struct {
 	engine *pebble.Batch // based on the database with an empty write buffer; nil until a scan or range deletion needs it
 	arena  []byte        // memory of the values that Get returns
 	finder finder
-	ranges bool // engine has a range deletion
+	ranges int // calls of DeleteRange
 }
 
 // batchPages is the number of pages for which a batch keeps its memory.
 const batchPages = 1_024
+
+// After a range deletion, the next read makes Pebble sort all range deletions of the batch or the memtable again. So both get only a few.
+const (
+	batchRanges    = 64
+	memTableRanges = 1_024
+)
+
+// batchBytes is the size of the writes from which a batch is full.
+const batchBytes = 8 << 20
 
 // NewBatch returns the batch of the store, which is empty. The previous batch must have ended.
 func (s *Store) NewBatch() *Batch {
 	s.batch.s, s.batch.g = s, s.current()
 	return s.batch
 }
+
+// IsFull reports whether the batch should be committed before the next log entry. Otherwise an entry would cost more the more entries
+// come before it, and Commit could take as long as a disk that hangs.
+func (b *Batch) IsFull() bool {
+	size := b.writes.bytes
+	if b.engine != nil {
+		size += b.engine.Len()
+	}
+	return size >= b.s.o.Sizes.BatchBytes || b.ranges >= batchRanges
+}
+
+// Step counts a piece of work for Store.Steps.
+func (b *Batch) Step() { b.s.counts.steps.Add(1) }
 
 // Get returns the value of key. It remains valid until the batch ends. Do not change it.
 func (b *Batch) Get(key []byte) ([]byte, bool) {
@@ -45,6 +67,7 @@ func (b *Batch) Get(key []byte) ([]byte, bool) {
 }
 
 func (b *Batch) read(r pebble.Reader, key []byte) ([]byte, bool) {
+	b.Step()
 	v, ok, err := b.finder.find(r, key)
 	if b.s.must("read", err); ok {
 		v = b.keep(v)
@@ -85,12 +108,13 @@ func (b *Batch) Delete(key []byte) { b.writes.put(key, write{deleted: true}) }
 // until the next flush of Pebble, so use Delete for a few keys. For tables with blocks, the range must cover whole queues.
 func (b *Batch) DeleteRange(start, end []byte) {
 	b.s.must("write", deleteRange(b.indexed(), start, end))
-	b.ranges = true
+	b.ranges++
 }
 
 // Scan calls f for the keys from lower to below upper until f returns false. The slices are valid
 // during the call only. The scan does not see writes that f makes.
 func (b *Batch) Scan(lower, upper []byte, f func(key, value []byte) bool) {
+	b.Step()
 	if b.engine == nil {
 		done, err := b.g.scanBuffered(&b.writes, lower, upper, f)
 		if b.s.must("scan", err); done {
@@ -118,6 +142,7 @@ func (b *Batch) indexed() *pebble.Batch {
 // Commit makes the batch the current state at position p and ends it. The next flush writes it to
 // disk, and the Raft log holds the entries until then. p must come after the current position.
 func (b *Batch) Commit(p Position) {
+	b.Step()
 	last := b.s.Position()
 	if p.Index <= last.Index || p.Term < last.Term {
 		b.s.must("commit", fmt.Errorf("entry %d of term %d does not follow %d of term %d", p.Index, p.Term, last.Index, last.Term))
@@ -127,11 +152,22 @@ func (b *Batch) Commit(p Position) {
 	} else if b.g.buffer.put(&b.writes, p) {
 		b.s.must("commit", b.g.buffer.pass(b.g.db, nil))
 	}
-	if b.ranges {
-		b.g.buffer.deleted.ranges.Store(true)
+	if b.ranges > 0 {
+		b.s.must("flush", b.g.countRanges(b.ranges))
 	}
 	b.s.position.Store(&p)
 	b.Close()
+}
+
+// countRanges counts committed range deletions, and begins a new memtable after memTableRanges.
+func (g *generation) countRanges(n int) error {
+	g.buffer.deleted.ranges.Store(true)
+	if g.ranges += n; g.ranges < memTableRanges {
+		return nil
+	}
+	g.ranges = 0
+	_, err := g.db.AsyncFlush()
+	return err
 }
 
 // CommitInstalled is Commit for a state whose Raft log begins after p.
@@ -146,5 +182,5 @@ func (b *Batch) Close() {
 		b.s.must("close batch", b.engine.Close())
 	}
 	b.writes.empty()
-	b.engine, b.arena, b.ranges = nil, nil, false
+	b.engine, b.arena, b.ranges = nil, nil, 0
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
@@ -127,4 +128,54 @@ func TestCheckAddsFindsExistingKey(t *testing.T) {
 		b.Close()
 	}()
 	b.Add([]byte("key"), nil)
+}
+
+func TestBatchGetsFull(t *testing.T) {
+	f, value := openStore(t, vfs.NewMem()), make([]byte, batchBytes*valueShare/batchRanges)
+	for name, write := range map[string]func(*Batch, uint64){
+		"values": func(b *Batch, n uint64) { b.Set(MessageKey(1, n), value) },
+		"ranges": func(b *Batch, n uint64) { b.DeleteRange(Messages(n)) },
+	} {
+		b := f.NewBatch()
+		for n := range uint64(batchRanges) {
+			if write(b, n); b.IsFull() != (n == batchRanges-1) {
+				t.Errorf("after %d %s, IsFull is %t", n+1, name, b.IsFull())
+			}
+		}
+		b.Close()
+	}
+}
+
+func TestRangeDeletionsLeaveTheMemTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := openStore(t, vfs.NewMem())
+		flushesAfter := func(ranges uint64) int64 {
+			before, b := f.current().db.Metrics().Flush.Count, f.NewBatch()
+			for n := range ranges {
+				b.DeleteRange(States(n))
+			}
+			b.Commit(at(f.Position().Index + 1))
+			synctest.Wait()
+			return f.current().db.Metrics().Flush.Count - before
+		}
+		flushesAfter(memTableRanges - 2)
+		if got := [...]int64{flushesAfter(1), flushesAfter(1), flushesAfter(1)}; got != [...]int64{0, 1, 0} {
+			t.Errorf("the range deletions around the limit have caused %v flushes", got)
+		}
+	})
+}
+
+// Readers can be served from the cache while the disk hangs, so they must not look like progress.
+func TestOnlyTheBatchMakesSteps(t *testing.T) {
+	f, key := openStore(t, vfs.NewMem()), []byte("key")
+	f.Get(key)
+	if f.contents(); f.Steps() != 0 {
+		t.Errorf("readers have made %d steps", f.Steps())
+	}
+	b := f.NewBatch()
+	b.Get(key)
+	b.Scan(key, []byte("l"), nil)
+	if b.Commit(at(1)); f.Steps() != 3 {
+		t.Errorf("a read, a scan and a commit have made %d steps", f.Steps())
+	}
 }

@@ -19,6 +19,7 @@ type generation struct {
 	buffer writeBuffer
 
 	flushesSeen int64 // of Pebble, when Reclaim last returned
+	ranges      int   // range deletions since countRanges last flushed. Only Raft's FSM goroutine uses it
 
 	mu       sync.Mutex
 	refs     int

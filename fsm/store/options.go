@@ -77,6 +77,7 @@ type Sizes struct {
 	InlineBytes  int // see maxInlineBytes
 	BufferBytes  int // see maxBufferBytes
 	OverlayPages int // see maxOverlayPages
+	BatchBytes   int // see batchBytes
 }
 
 func (s Sizes) withDefaults() Sizes {
@@ -86,6 +87,7 @@ func (s Sizes) withDefaults() Sizes {
 		InlineBytes:  cmp.Or(s.InlineBytes, maxInlineBytes),
 		BufferBytes:  cmp.Or(s.BufferBytes, maxBufferBytes),
 		OverlayPages: cmp.Or(s.OverlayPages, maxOverlayPages),
+		BatchBytes:   cmp.Or(s.BatchBytes, batchBytes),
 	}
 }
 

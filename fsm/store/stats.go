@@ -17,7 +17,7 @@ type Stats struct {
 }
 
 type counts struct {
-	received, sent, installs, flushes atomic.Uint64
+	received, sent, installs, flushes, steps atomic.Uint64
 
 	flushTime, lastFlush atomic.Int64 // ns
 	arriving             atomic.Int64 // snapshots that are being received
@@ -35,6 +35,9 @@ func (s *Store) ReceivingSnapshot() (bytes uint64, now bool) {
 	now = s.counts.arriving.Load() > 0
 	return s.counts.received.Load(), now
 }
+
+// Steps grows while a batch makes progress: with each of its reads from Pebble, scans, commits and calls of Step. Readers do not change it.
+func (s *Store) Steps() uint64 { return s.counts.steps.Load() }
 
 // Stats returns the current measurements.
 func (s *Store) Stats() Stats {
