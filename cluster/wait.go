@@ -15,9 +15,9 @@ import (
 // wait is Read for a query with a wait time. It continues with the next leader, and ends early if this node is stopping.
 func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	until := time.Now().Add(time.Duration(q.WaitMs) * time.Millisecond)
-	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey {
+	if peek := q.GetPeekMessages(); peek.GetKey() != "" && !peek.ForKey || q.GetGetSet() != nil && n.Level() >= fsm.SetNameLevel {
 		var err error
-		if q, err = n.byNumber(ctx, q); err != nil {
+		if q, err = n.byID(ctx, q); err != nil {
 			return nil, err
 		}
 	}
@@ -38,8 +38,8 @@ func (n *Node) wait(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, er
 	}
 }
 
-// byNumber returns a query for the job that has the key of q now. The key can be free again when the job has ended.
-func (n *Node) byNumber(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, error) {
+// byID returns a query for the job that has the key of q now, or for the set that has its name. Others can take both during the wait.
+func (n *Node) byID(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderWait)
 	defer cancel()
 	q = proto.CloneOf(q)
@@ -47,6 +47,10 @@ func (n *Node) byNumber(ctx context.Context, q *fsmpb.Query) (*fsmpb.Query, erro
 	found, err := n.Read(ctx, q)
 	if err != nil {
 		return nil, err
+	}
+	if set := q.GetGetSet(); set != nil {
+		set.Id = found.GetSet().GetId()
+		return q, nil
 	}
 	peek := q.GetPeekMessages()
 	peek.Number, peek.Key, peek.Group = found.GetPeek().GetMessages()[0].GetNumber(), "", ""

@@ -176,6 +176,26 @@ func TestWaitEndsWithItsSet(t *testing.T) {
 	})
 }
 
+func TestWaitDoesNotPassToANewSetWithItsName(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
+		create := func() {
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Name: "s", Queue: "q"}}})
+		}
+		c.createQueue(0, "q")
+		create()
+		q, err := c.nodes[1].byID(c.t.Context(), &fsmpb.Query{Principal: admin, Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: "s"}}})
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: "s"}}})
+		create() // before the leader looks again
+		if result, isOver := c.nodes[c.leader()].FSM().Look(q); !isOver || result.Error.GetCode() != fsm.CodeSetNotFound {
+			c.t.Errorf("the wait finds %v", result)
+		}
+	})
+}
+
 func TestWaitTimesOutWithoutLogEntries(t *testing.T) {
 	t.Parallel()
 	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {

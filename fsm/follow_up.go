@@ -32,6 +32,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	s.clearReusedSetName(q, &m, c.Send)
 	if i, err := s.checkFollowUps(by, q, &m, c.Send); err != nil {
 		return followUpRejected(i, err)
 	}

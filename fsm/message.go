@@ -61,7 +61,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		s.leave(q, &m)
 		until := s.now + visibility*1000
 		d := s.deliver(&m, c.Worker, until)
-		d.KeepS, d.Member = keepOf(q.rec, &m), m.set != 0
+		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
 		if c.Pushed {
 			s.pushed(q, &m, d)
 		}

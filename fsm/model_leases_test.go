@@ -46,7 +46,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool { return f.Error == "lease_expired" })
 		result.Deliveries = append(result.Deliveries, &fsmpb.Delivery{
 			Number: x.number, Delivery: x.deliveries, Count: x.attempts, FirstReceiveMs: x.firstMS,
-			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keeps(x), Member: x.member != nil,
+			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keeps(x), Member: x.member != nil && !m.hasLostName(x),
 			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease,
 		})
 	}

@@ -45,7 +45,7 @@ func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key stri
 	m.sent++
 	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS}
 	if set != nil {
-		x.set, x.member, set.members = set.Name, set, append(set.members, x)
+		x.set, x.setID, x.member, set.members = set.Name, set.Id, set, append(set.members, x)
 		set.JoinedMs, set.Error, set.FailingMs = m.now, nil, 0
 	}
 	wait := int64(q.settings.DelayS) * 1000

@@ -23,7 +23,7 @@ func (x *modelMessage) hasState(f *fsmpb.MessageFilter) bool {
 }
 
 // peek returns the numbers of the messages that match a filter, in the order of PeekMessages.
-func (q *modelQueue) peek(f *fsmpb.MessageFilter) (numbers []uint64) {
+func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64) {
 	found := slices.DeleteFunc(slices.Concat(q.messages, q.finished), func(x *modelMessage) bool { return !x.hasState(f) })
 	slices.SortFunc(found, func(a, b *modelMessage) int {
 		if a.isFinished() {
@@ -45,7 +45,7 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter) (numbers []uint64) {
 			reason = x.failures[n-1].Error
 		}
 		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
-		if inSet && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
+		if inSet && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
 			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) {
 			numbers = append(numbers, x.number)
 		}
@@ -89,7 +89,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		}
 		peek.After, more = page.GetNext(), page.GetNext() != nil
 	}
-	if want := q.peek(filter); fmt.Sprint(got) != fmt.Sprint(want) {
+	if want := q.peek(filter, m.idOfSet(filter.Set)); fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Fatalf("peek with %v returned %v, the model has %v", filter, got, want)
 	}
 }

@@ -118,12 +118,19 @@ func (c *comparison) finishJobs(t *rapid.T) {
 		say(deleteQueue(q[0]))
 		say(create)
 	}
-	say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: "s1"}}})
-	say(&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, "s1", "c")}})
-	sendTo("a")
+	replaceSet := func() {
+		say(&fsmpb.Command{Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Name: "s1"}}})
+		say(&fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: s.newSet(t, "s1", "c")}})
+		sendTo("a")
+	}
+	replaceSet()
 	steps := draw(t, "steps", 10, 25)
 	seal := draw(t, "seal", 0, steps/2)
+	again := draw(t, "steps before the name is reused", 0, 3*steps)
 	for i := range steps {
+		if i == again {
+			replaceSet()
+		}
 		if i == seal {
 			say(&fsmpb.Command{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{Name: "s1"}}})
 		}

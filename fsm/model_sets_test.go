@@ -177,7 +177,8 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 	t, err := m.setOf(by, name)
 	inherits := t != nil && parent != nil && parent.member == t
 	switch {
-	case name == "", parent != nil && (t == nil || t.hasExpired()), inherits && t.EndedMs != 0:
+	case name == "", parent != nil && (t == nil || t.hasExpired()), inherits && t.EndedMs != 0,
+		parent != nil && parent.set == name && m.hasLostName(parent):
 		return nil, nil
 	case err != nil:
 		return nil, err.Error
@@ -188,6 +189,17 @@ func (m *model) setToJoin(by *modelCaller, name string, parent *modelMessage) (*
 	}
 	return t, nil
 }
+
+// idOfSet returns the ID of the set that has a name, or 0. Below level 3, only names count.
+func (m *model) idOfSet(name string) uint64 {
+	if m.level < 3 || m.sets[name] == nil {
+		return 0
+	}
+	return m.sets[name].Id
+}
+
+// hasLostName reports whether a later set has the name of the one that a message has joined.
+func (m *model) hasLostName(x *modelMessage) bool { return m.idOfSet(x.set) > x.setID }
 
 // changeMember calls change, and notes if it has ended the last open member of a set. t can be nil.
 func (m *model) changeMember(t *modelSet, change func()) {

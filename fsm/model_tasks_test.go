@@ -47,6 +47,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 		return coded(CodeTaskRunning)
 	}
 	t := &fsmpb.Task{Id: m.newID(), Create: proto.CloneOf(c), Queue: q.id, CreatedMs: m.now, CreatedBy: by.name, End: m.sent + 1}
+	t.Set = m.idOfSet(c.Filter.GetSet())
 	m.tasks = append(m.tasks, t)
 	return showTask(t)
 }
@@ -166,7 +167,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, c *fsmpb.CreateTask) (cod
 
 // matching returns the messages that a task has not handled, with the lowest number first.
 func (m *model) matching(t *fsmpb.Task) (numbers []uint64) {
-	for _, number := range m.queueOf(store.Due{Owner: t.Queue}).peek(t.Create.Filter) {
+	for _, number := range m.queueOf(store.Due{Owner: t.Queue}).peek(t.Create.Filter, t.Set) {
 		if number > t.Position && number < t.End {
 			numbers = append(numbers, number)
 		}

@@ -90,6 +90,7 @@ type modelMessage struct {
 	output   string    // progress, result, or the queue that a note names
 	diedHere bool      // of a note
 	set      string    // that it has joined
+	setID    uint64    // of this set
 	member   *modelSet // nil: it has joined none, or has been in a dead-letter queue
 	end      string    // how it has left its set for good
 }

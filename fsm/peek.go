@@ -16,6 +16,7 @@ type page struct {
 	v      *View
 	queue  *fsmpb.Queue
 	query  *fsmpb.PeekMessages
+	set    uint64 // see setOfFilter
 	result *fsmpb.PeekResult
 
 	last     *fsmpb.PeekPosition // of the last examined message
@@ -34,7 +35,7 @@ func (v *View) peek(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	p := &page{v: v, queue: q, query: c, result: &fsmpb.PeekResult{}, last: c.After}
+	p := &page{v: v, queue: q, query: c, set: v.setOfFilter(c.Filter), result: &fsmpb.PeekResult{}, last: c.After}
 	p.fill()
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: p.result}}
 }
@@ -186,7 +187,7 @@ func (p *page) matches(m *fsmpb.Message) bool {
 	if f.GetSentBeforeMs() != 0 && m.SentMs >= f.GetSentBeforeMs() {
 		return false
 	}
-	if f.GetSet() != "" && f.GetSet() != m.Set || f.GetOpenIn() != 0 && f.GetOpenIn() != m.SetId {
+	if f.GetSet() != "" && f.GetSet() != m.Set || p.set != 0 && p.set != m.SetId || f.GetOpenIn() != 0 && f.GetOpenIn() != m.SetId {
 		return false
 	}
 	if f.GetText() == "" && len(f.GetAttributes()) == 0 {

@@ -233,7 +233,7 @@ func (s *state) loadSets(r scanner) (err error) {
 
 func (v *View) getSet(by *caller, c *fsmpb.GetSet) *fsmpb.QueryResult {
 	rec := get(v, store.SetKey(c.Name), &fsmpb.Set{})
-	if rec == nil {
+	if rec == nil || c.Id != 0 && c.Id != rec.Id {
 		return &fsmpb.QueryResult{Error: reject(CodeSetNotFound)}
 	}
 	if err := by.lacks(fsmpb.Verb_SEND, rec.Queue); err != nil {

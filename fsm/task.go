@@ -67,6 +67,7 @@ func (s *state) startTask(by *caller, q *queue, c *fsmpb.CreateTask) *fsmpb.Task
 		s.dropTask(oldest.Id)
 	}
 	t := &fsmpb.Task{Id: s.newID(), Create: c, Queue: q.rec.Id, CreatedMs: s.now, CreatedBy: by.name, End: s.nextNumber}
+	t.Set = s.setOfFilter(c.Filter)
 	s.tasks = append(s.tasks, t)
 	s.saveTask(t)
 	return t

@@ -5313,6 +5313,7 @@ type Task struct {
 	InSecond      uint32                 `protobuf:"varint,14,opt,name=in_second,json=inSecond,proto3" json:"in_second,omitempty"` // messages done in it
 	Recent        []*Burst               `protobuf:"bytes,15,rep,name=recent,proto3" json:"recent,omitempty"`                      // messages done in the last second, if there is a limit
 	Error         *Error                 `protobuf:"bytes,16,opt,name=error,proto3" json:"error,omitempty"`                        // why the task could not continue. Its status is CANCELLED
+	Set           uint64                 `protobuf:"varint,17,opt,name=set,proto3" json:"set,omitempty"`                           // Set.id of the set that its filter named at its creation; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5457,6 +5458,13 @@ func (x *Task) GetError() *Error {
 		return x.Error
 	}
 	return nil
+}
+
+func (x *Task) GetSet() uint64 {
+	if x != nil {
+		return x.Set
+	}
+	return 0
 }
 
 // Cluster is shared by all members.
@@ -6985,7 +6993,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01\x12 \n" +
 	"\bfinished\x18\f \x01(\x04B\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
 	"\atrimmed\x18\r \x01(\x04B\x04\x88\xb5\x18\x02R\atrimmedB\r\n" +
-	"\v_long_polls\"\x84\x04\n" +
+	"\v_long_polls\"\x9c\x04\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -7005,7 +7013,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06second\x18\r \x01(\x03R\x06second\x12\x1b\n" +
 	"\tin_second\x18\x0e \x01(\rR\binSecond\x122\n" +
 	"\x06recent\x18\x0f \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x02R\x06recent\x120\n" +
-	"\x05error\x18\x10 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x02R\x05error\"/\n" +
+	"\x05error\x18\x10 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x02R\x05error\x12\x16\n" +
+	"\x03set\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\x03set\"/\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\"i\n" +

@@ -235,6 +235,7 @@ func (x *ListSets) GetLimit() uint32 {
 type GetSet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Id            uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"` // of a wait, which must not find a later set with this name; 0: any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -274,6 +275,13 @@ func (x *GetSet) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *GetSet) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
 }
 
 type SetList struct {
@@ -603,9 +611,10 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x06cancel\x18\x02 \x01(\bR\x06cancel\"6\n" +
 	"\bListSets\x12\x14\n" +
 	"\x05after\x18\x01 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x1c\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"2\n" +
 	"\x06GetSet\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"K\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x02id\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x02id\"K\n" +
 	"\aSetList\x12,\n" +
 	"\x04sets\x18\x01 \x03(\v2\x18.fastqueue.fsm.admin.SetR\x04sets\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xc9\x05\n" +

@@ -1,0 +1,60 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// Clients know a set only by its name, which a new set can take while jobs of the old one still exist. This file keeps the two apart.
+
+// SetNameLevel is the level from which follow-up jobs, deliveries, filters and waits tell two sets with one name apart.
+const SetNameLevel = 3
+
+// reusedSetName returns the name of the set that a message has joined, if another set has this name now. Otherwise it returns "".
+func (s *state) reusedSetName(q *queue, m *message) string {
+	if s.sets.byID[m.set] != nil || !s.hasLevel(SetNameLevel) {
+		return ""
+	}
+	content := s.content(q, m.number) // a dead letter has its set only there
+	if t := s.sets.byName[content.Set]; t == nil || t.rec.Id == content.SetId {
+		return ""
+	}
+	return content.Set
+}
+
+// showsSet reports whether the delivery of a message has the name of its set.
+func (s *state) showsSet(q *queue, m *message) bool {
+	return m.set != 0 && s.reusedSetName(q, m) == ""
+}
+
+// clearReusedSetName removes the set from the follow-up jobs that mean the deleted set of their parent.
+func (s *state) clearReusedSetName(q *queue, parent *message, jobs []*fsmpb.QueuedMessage) {
+	if !slices.ContainsFunc(jobs, func(f *fsmpb.QueuedMessage) bool { return f.Message.GetSet() != "" }) {
+		return
+	}
+	name := s.reusedSetName(q, parent)
+	for _, f := range jobs {
+		if name != "" && f.Message.GetSet() == name {
+			f.Message.Set = ""
+		}
+	}
+}
+
+// setOfFilter returns the ID of the set that a filter names. If there is none, it returns 0, and the filter matches the jobs of all
+// deleted sets with this name.
+func (s *state) setOfFilter(f *fsmpb.MessageFilter) uint64 {
+	if t := s.sets.byName[f.GetSet()]; t != nil && s.hasLevel(SetNameLevel) {
+		return t.rec.Id
+	}
+	return 0
+}
+
+// setOfFilter is state.setOfFilter for a query.
+func (v *View) setOfFilter(f *fsmpb.MessageFilter) uint64 {
+	if f.GetSet() == "" || v.Cluster().GetLevel() < SetNameLevel {
+		return 0
+	}
+	return get(v, store.SetKey(f.Set), &fsmpb.Set{}).GetId()
+}
