@@ -20,7 +20,7 @@ type budgets struct {
 	expiredBytes, taskBytes, receiveBytes int
 	singleDeletes, firstOfGroup           int
 	recordKeys, recordBytes, indexedKeys  int
-	sessionResults, callerKeys            int
+	sessionResults, callerKeys, sets      int
 }
 
 var defaultBudgets = budgets{
@@ -29,7 +29,7 @@ var defaultBudgets = budgets{
 	expiredBytes: maxExpiredBytes, taskBytes: MaxTaskBytes, receiveBytes: MaxReceiveBytes,
 	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
-	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys,
+	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

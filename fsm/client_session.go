@@ -118,8 +118,11 @@ func (s *state) admit(by *caller, c *client, part *fsmpb.Part, o *fsmpb.Operatio
 	return c, nil
 }
 
-// isUsedUp reports whether a limit is reached. One caller can use three quarters of it.
-func isUsedUp(own, all, limit int) bool { return all >= limit || own >= limit-limit/4 }
+// isUsedUp reports whether a limit is reached, or the share of one caller.
+func isUsedUp(own, all, limit int) bool { return all >= limit || own >= shareOf(limit) }
+
+// shareOf returns the part of a limit that one caller can use, which is three quarters.
+func shareOf(limit int) int { return limit - limit/4 }
 
 // remember stores the result of an operation.
 func (s *state) remember(c *client, number, line uint64, result *fsmpb.OperationResult) {

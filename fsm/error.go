@@ -65,6 +65,7 @@ const (
 	CodeSetExpired        = "set_expired"
 	CodeSetNoQueue        = "queue_not_found.set" // of the message of a set
 	CodeTooManySets       = "limit_reached.sets"
+	CodeTooManyOwnSets    = "limit_reached.own_sets"
 	CodeTooManyWaits      = "limit_reached.waits"
 	CodeLimitReached      = "limit_reached"
 	CodeTooManyUsers      = "limit_reached.users"

@@ -57,6 +57,7 @@ func modelRound(t *rapid.T) {
 		"append more":  c.append,
 		"fail jobs":    c.failJobs,
 		"finish jobs":  c.finishJobs,
+		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
 		"stream":       c.stream,
 		"tick":         c.catchUp,

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -85,6 +86,35 @@ func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
 		c.Message.Key, c.Message.Set = "", ""
 	}
 	return c
+}
+
+// crowdSets lets a new user who can only send compete with the admin for the last sets.
+func (c *comparison) crowdSets(t *rapid.T) {
+	s := c.speaker
+	if c.model.level < ResultsLevel || c.model.budget.sets == MaxSets {
+		t.Skip("the limit of sets is out of reach")
+	}
+	say := func(p *fsmpb.Principal, command *fsmpb.Command) {
+		command.Principal = p
+		s.now++
+		c.add(s.now, []*fsmpb.Command{command})
+	}
+	say(s.users[0], createQueue("a"))
+	say(s.users[0], &fsmpb.Command{Op: &fsmpb.Command_RegisterUser{RegisterUser: &fsmpb.RegisterUser{
+		Name: "producer", Can: []*fsmpb.Right{{Verb: fsmpb.Verb_SEND, Pattern: "a"}},
+	}}})
+	u := c.model.users["producer"]
+	producer := &fsmpb.Principal{Name: u.GetName(), User: u.GetId(), Version: u.GetVersion()}
+	for i := range 10 {
+		p, name := one(t, "creator", []*fsmpb.Principal{producer, producer, s.users[0]}), fmt.Sprint("crowd", i)
+		say(p, &fsmpb.Command{Op: &fsmpb.Command_CreateSet{CreateSet: &fsmpb.CreateSet{Name: name, Queue: "a"}}})
+		if rapid.Bool().Draw(t, "ends") {
+			say(p, sealSet(name))
+		}
+	}
+	for i := range 10 { // so that other sets can replace them
+		say(s.users[0], sealSet(fmt.Sprint("crowd", i)))
+	}
 }
 
 // finishJobs replaces the queues and the set s1, and lets its members end in every way. Independent random commands seldom end a set.

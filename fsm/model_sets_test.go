@@ -145,10 +145,33 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 		return coded(CodeSetExists)
 	case t.HasMessage && q.invalid(t.withCounts()) != "":
 		return coded(q.invalid(t.withCounts()))
+	case !m.makeRoomForSet(by):
+		return coded(CodeLimitReached)
 	}
 	t.Id, m.sets[c.Name] = m.newID(), t
 	m.planSet(t, m.now+modelDay)
 	return showSet(t)
+}
+
+// makeRoomForSet reports whether a caller can have another set. That may cost one that has ended.
+func (m *model) makeRoomForSet(by *modelCaller) bool {
+	endedOf := func(all []*modelSet) []*modelSet {
+		return slices.DeleteFunc(slices.Clone(all), func(t *modelSet) bool { return t.EndedMs == 0 })
+	}
+	isShare := func(n int) bool {
+		return m.level >= 3 && by.lacks(fsmpb.Verb_ADMIN, "") != nil && 4*n >= 3*m.budget.sets
+	}
+	own, ended := slices.DeleteFunc(m.setsByID(), func(t *modelSet) bool { return t.Creator != by.id }), endedOf(m.setsByID())
+	if isShare(len(own)) {
+		ended = endedOf(own)
+	}
+	if isShare(len(own) - len(endedOf(own))) {
+		return false
+	}
+	if len(m.sets) == m.budget.sets && len(ended) > 0 {
+		m.deleteSet(by, slices.MinFunc(ended, func(a, b *modelSet) int { return cmp.Compare(a.EndedMs, b.EndedMs) }), false)
+	}
+	return len(m.sets) < m.budget.sets
 }
 
 func (m *model) deleteSet(by *modelCaller, t *modelSet, cancel bool) *fsmpb.Result {

@@ -43,6 +43,7 @@ func drawBudgets(t *rapid.T) budgets {
 		indexedKeys:    size(t, "indexed keys", b.indexedKeys),
 		callerKeys:     size(t, "keys of a caller", b.callerKeys),
 		sessionResults: size(t, "results of a session", b.sessionResults),
+		sets:           one(t, "sets", []int{b.sets, b.sets, 4, 5}),
 	}
 }
 

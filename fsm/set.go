@@ -16,11 +16,12 @@ import (
 
 // sets are the working copies of all sets.
 type sets struct {
-	byName  map[string]*set
-	byID    map[uint64]*set
-	byQueue map[uint64]map[uint64]*set // those with open members in a queue, by its ID and theirs
-	ended   window[moment]             // all that have ended, by the time and their ID
-	dirty   []*set                     // records to write at the end of the batch
+	byName    map[string]*set
+	byID      map[uint64]*set
+	byCreator map[uint64]*ownSets
+	byQueue   map[uint64]map[uint64]*set // those with open members in a queue, by its ID and theirs
+	ended     window[moment]             // all that have ended, by the time and their ID
+	dirty     []*set                     // records to write at the end of the batch
 
 	complete []*set // sealed sets whose last open member has just ended
 	sent     int    // sets that have ended in the current entry without a timer
@@ -65,12 +66,8 @@ func (s *state) applyCreateSet(by *caller, c *fsmpb.CreateSet) *fsmpb.Result {
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if len(s.sets.byID) >= MaxSets {
-		first, ok := s.sets.ended.first(nil)
-		if !ok {
-			return limitReached(CodeTooManySets, len(s.sets.byID), MaxSets)
-		}
-		s.dropSet(s.sets.byID[first.number])
+	if full := s.makeRoomForSet(by); full != nil {
+		return full
 	}
 	t := s.sets.add(&fsmpb.Set{
 		Id: s.newID(), Name: c.Name, Queue: c.Queue, HasMessage: c.Message != nil, Creator: by.id, CreatedBy: by.name, CreatedMs: s.now,
@@ -160,9 +157,7 @@ func (all *sets) add(rec *fsmpb.Set) *set {
 	for _, open := range rec.Open {
 		all.link(t, open.Queue)
 	}
-	if rec.EndedMs != 0 {
-		all.ended.insert(moment{rec.EndedMs, rec.Id})
-	}
+	all.count(rec)
 	if rec.Error != nil {
 		all.failing++
 	}
@@ -179,7 +174,7 @@ func (s *state) dropSet(t *set) {
 		q.rec.Members -= open.Count
 		s.sets.unlink(t, open.Queue)
 	}
-	s.sets.ended.remove(moment{t.rec.EndedMs, t.rec.Id})
+	s.sets.uncount(t.rec)
 	delete(s.sets.byName, t.rec.Name)
 	delete(s.sets.byID, t.rec.Id)
 	s.batch.Delete(store.SetKey(t.rec.Name))
@@ -210,7 +205,7 @@ func (s *state) flushSets() {
 func (s *state) loadSets(r scanner) (err error) {
 	s.sets = sets{
 		byName: map[string]*set{}, byID: map[uint64]*set{}, byQueue: map[uint64]map[uint64]*set{},
-		ended: newWindow(MaxSets, momentBefore, true),
+		byCreator: map[uint64]*ownSets{}, ended: newWindow(MaxSets, momentBefore, true),
 	}
 	var records []*fsmpb.Set
 	lower, upper := store.SetsAfter("")

@@ -116,7 +116,7 @@ func (s *state) setError(t *set, err *fsmpb.Error) {
 // endSet ends a set that has sent its message or has expired.
 func (s *state) endSet(t *set) {
 	t.rec.EndedMs = s.now
-	s.sets.ended.insert(moment{s.now, t.rec.Id})
+	s.sets.countEnd(t.rec)
 	if t.rec.HasMessage {
 		s.batch.Delete(store.SetMessageKey(t.rec.Id))
 	}

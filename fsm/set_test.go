@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -65,4 +66,36 @@ func TestPurgeLooksOnlyAtTheSetsOfItsQueue(t *testing.T) {
 	if got := s.command("set s"); got != "s takes members: total=2 cancelled=2\n" || len(s.fsm.state.sets.byQueue) != 0 {
 		t.Errorf("the set is %q, and the queues have the sets %v", got, s.fsm.state.sets.byQueue)
 	}
+}
+
+func TestOneCallerCannotTakeAllSets(t *testing.T) {
+	s := newScenarioAt(t, 2)
+	want := func(command, result string) {
+		t.Helper()
+		if got := s.command(command); !strings.Contains(got, result) {
+			t.Errorf("%s: got %q, want %q", command, got, result)
+		}
+	}
+	const created, overShare = "takes members", CodeTooManyOwnSets
+	s.run("create-queue q\nregister ada can=send:q\nregister bob can=send:q\ncreate-set a1 q as=ada\ncreate-set admin1 q\n----")
+	all := &s.fsm.state.sets
+	for _, own := range all.byCreator {
+		own.count = 75_000
+	}
+	want("create-set a2 q as=ada", created)
+	s.run("raise-level 3\ndelete-set a2\n----")
+	want("create-set a2 q as=ada", overShare)
+	want("create-set admin2 q", created)
+	want("create-set b1 q as=bob", created)
+
+	s.run("seal-set b1\ntick 1s\nseal-set a1\n----")
+	for i := uint64(1 << 32); len(all.byID) < MaxSets; i++ {
+		all.byID[i] = nil
+	}
+	want("create-set a2 q as=ada", created)
+	want("set a1", CodeSetNotFound)
+	want("set b1", "has ended")
+	want("create-set a3 q as=ada", overShare)
+	want("create-set b2 q as=bob", created)
+	want("set b1", CodeSetNotFound)
 }

@@ -118,6 +118,7 @@ var explanations = map[string]explanation{
 	fsm.CodeSetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs of its members can join it. Use another set."},
 	fsm.CodeSetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},
 	fsm.CodeTooManySets:        {http.StatusConflict, "The cluster has {count} sets that have not ended, and the limit is {limit}. Seal or delete a set first."},
+	fsm.CodeTooManyOwnSets:     {http.StatusConflict, "You have {count} sets that have not ended, and the limit for one caller is {limit}. Seal or delete one of them first."},
 	fsm.CodeTooManyWaits:       {http.StatusConflict, "{count} callers are waiting for jobs and sets, and the limit is {limit}. Retry later, or ask without waiting."},
 	fsm.CodeTooManyIssuers:     {http.StatusConflict, "The cluster has {count} trusted issuers, and the limit is {limit}. Delete one first."},
 	fsm.CodeTooManySchedules:   {http.StatusConflict, "The cluster has {count} schedules, and the limit is {limit}. Delete a schedule first."},

@@ -1146,7 +1146,7 @@ paths:
         '409':
           description: |
             - `set_exists`: There is already a set with this name. It may have ended.
-            - `limit_reached`: The cluster has 100,000 sets that have not ended.
+            - `limit_reached`: The cluster has 100,000 sets that have not ended, or a caller who is no admin has three quarters of that.
             - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
