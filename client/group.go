@@ -10,7 +10,7 @@ type Group struct {
 	Name             string `json:"name"` // empty: the messages without a group
 	Ready            int64  `json:"ready"`
 	Leased           int64  `json:"leased"`
-	OldestMessageAge int64  `json:"oldest_message_age"` // seconds since the oldest ready message was sent, or 0
+	OldestMessageAge int64  `json:"oldest_message_age"` // seconds since the oldest ready message was first ready, or 0
 }
 
 // Groups returns the groups of a queue that have ready or leased messages. It ends after an error.

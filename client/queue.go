@@ -51,7 +51,7 @@ type QueueDetails struct {
 	Delayed          int64     `json:"delayed"`
 	Dead             int64     `json:"dead"`
 	Finished         int64     `json:"finished"`           // jobs that are kept after their end; not part of MessageCount
-	OldestMessageAge int64     `json:"oldest_message_age"` // seconds since the oldest ready message was sent, or 0
+	OldestMessageAge int64     `json:"oldest_message_age"` // seconds since the oldest ready message was first ready, or 0
 	Created          time.Time `json:"created"`
 	Modified         time.Time `json:"modified"` // last update of the settings
 }

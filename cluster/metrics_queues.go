@@ -31,7 +31,7 @@ func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
 	return &queueCollector{
 		n: n, match: match,
 		messages:  desc("queue_messages", "Messages in the queue by state: delayed, ready, leased or dead.", "queue", "state"),
-		oldest:    desc("queue_oldest_message_age_seconds", "Time since the oldest ready message was sent, or 0 if there is none.", "queue"),
+		oldest:    desc("queue_oldest_message_age_seconds", "Time since the oldest ready message was first ready, or 0 if there is none.", "queue"),
 		maxLength: desc("queue_max_length", "Maximum number of messages in the queue.", "queue"),
 		longPolls: desc("queue_long_polls", "Long polls that are waiting for messages. Leader only.", "queue"),
 		paused:    desc("queue_paused", "1 if the queue is paused, otherwise 0.", "queue"),

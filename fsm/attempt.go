@@ -55,6 +55,9 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 func (s *state) restart(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	died := dies(q, m, r)
 	next, at := s.stateAfter(died, to != q, int64(r.GetDelayS())*1000)
+	if m.state == dead || m.source != "" || m.state == delayed || next == delayed {
+		s.startAge(m, max(s.now, at))
+	}
 	m.deliveries++
 	m.attempts, m.first, m.received, m.kept = 0, 0, 0, true
 	s.place(q, to, m, died, next, at)
@@ -86,6 +89,7 @@ func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageSta
 		before := *m
 		if m.source = ""; died {
 			m.source = q.rec.Name
+			s.startAge(m, s.now)
 		}
 		s.move(q, to, m)
 		s.leaveNote(q, to, m, before, died)

@@ -133,7 +133,7 @@ func (s *state) keepFinished(q *queue, m message, how fsmpb.MessageState, output
 	}
 	all, keep := q.rec.Finished, keepOf(q.rec, &m)
 	m.state, m.since, m.at = how, s.now, (s.now+999)/1000*1000+int64(keep)*1000
-	m.keep, m.set, m.output = keep+1, 0, output
+	m.keep, m.set, m.readyMS, m.output = keep+1, 0, 0, output
 	if m.flags |= finishedFlags(how); m.failed {
 		m.flags |= hasFailures
 	}

@@ -15,16 +15,15 @@ func (v *View) listGroups(by *caller, c *fsmpb.ListGroups) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	out, read := &fsmpb.GroupList{}, 0
+	out, oldest := &fsmpb.GroupList{}, v.searchOldest(q)
 	add := func(g *fsmpb.Group) bool {
-		if out.More = len(out.Groups) == int(c.Limit) || read >= maxPeekBytes; out.More {
+		if out.More = len(out.Groups) == int(c.Limit) || oldest.read >= maxPeekBytes; out.More {
 			return false
 		}
 		one := &fsmpb.GroupInfo{Name: g.Name, Ready: g.Ready, Leased: g.Held - g.Delayed}
 		if g.Ready > 0 {
-			oldest := v.readyMessage(q, v.oldestOfGroup(q.Id, hashOfGroup(g.Name), MaxPriority, 0))
-			one.OldestMs = oldest.SentMs
-			read += len(oldest.Content)
+			oldest.addGroup(hashOfGroup(g.Name), g)
+			one.OldestMs = oldest.take()
 		}
 		out.Groups = append(out.Groups, one)
 		return true

@@ -52,14 +52,19 @@ type message struct {
 	left *group // that it has just left; nil: none. It is not stored
 }
 
-// extras are the parts of a message that only results, progress and sets use. They exist from level 2.
+// extras are the parts of a message that only results, progress, sets and the age use. They exist from level 2.
 type extras struct {
 	set    uint64 // Set.id of the message's set; 0: none
 	sender uint64 // of a note, which has no content
 	output string // progress of a leased message, small result of a finished job, or the queue that a note names
 	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says
 	flags  finishedFlags
+
+	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send. From level 3
 }
+
+// readyTimeBit is stored with the flags of the extras if readyMS follows their numbers.
+const readyTimeBit = 1 << 8
 
 // extrasOf returns the extras of a new message.
 func extrasOf(content *fsmpb.Message) extras {
@@ -118,8 +123,15 @@ func (m *message) encode() []byte {
 		b = binary.AppendUvarint(b, v)
 	}
 	if hasExtras {
-		for _, v := range [...]uint64{uint64(m.state), uint64(m.flags), uint64(m.keep), m.set, m.sender} {
+		flags := uint64(m.flags)
+		if m.readyMS != 0 {
+			flags |= readyTimeBit
+		}
+		for _, v := range [...]uint64{uint64(m.state), flags, uint64(m.keep), m.set, m.sender} {
 			b = binary.AppendUvarint(b, v)
+		}
+		if m.readyMS != 0 {
+			b = binary.AppendUvarint(b, uint64(m.readyMS))
 		}
 		b = appendText(b, m.output)
 	}
@@ -183,6 +195,12 @@ func decodeMessage(number uint64, b []byte) (m message, ok bool) {
 		}
 		m.state, highest = fsmpb.MessageState(min(fields[0], 0xff)), moved
 		m.extras = extras{flags: finishedFlags(fields[1]), keep: uint32(fields[2]), set: fields[3], sender: fields[4]}
+		if fields[1]&readyTimeBit != 0 {
+			if b, ok = cutNumbers(b, fields[:1]); !ok {
+				return m, false
+			}
+			m.readyMS = int64(fields[0])
+		}
 		if m.output, b, ok = cutText(b); !ok {
 			return m, false
 		}
@@ -273,17 +291,23 @@ func (r readyMessage) encode() []byte {
 
 // readyMessage reads an item under store.ReadyKey.
 func (s *state) readyMessage(key, value []byte) readyMessage {
+	r, ok := decodeReady(key, value)
+	if !ok {
+		s.corrupt(fmt.Errorf("ready message under %q is damaged", string(key)))
+	}
+	return r
+}
+
+// decodeReady returns false if the value is damaged.
+func decodeReady(key, value []byte) (readyMessage, bool) {
 	var v [3]uint64
 	rest, ok := cutNumbers(value, v[:1])
 	if len(rest) > 0 {
 		_, ok = cutNumbers(rest, v[1:])
 	}
-	if !ok {
-		s.corrupt(fmt.Errorf("ready message under %q is damaged", string(key)))
-	}
 	return readyMessage{
 		number: store.Number(key), size: uint32(v[0] >> 1), priority: store.ReadyPriority(key), stored: v[0]&1 == 1, set: v[1], keep: uint32(v[2]),
-	}
+	}, ok
 }
 
 // moment is an item of the delayed or of the leased messages of a queue.

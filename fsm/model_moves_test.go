@@ -43,6 +43,9 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	if died && to.settings.Fifo != 0 && m.level >= 2 {
 		x.diedMS = m.now
 	}
+	if died && m.level >= 3 {
+		x.readyMS = m.now
+	}
 	for name, q := range m.queues {
 		if died && q == from {
 			x.source = name
@@ -87,6 +90,9 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		m.takeKey(to, key, x.number)
 	} else if holder != x.number {
 		return nil, CodeKeyTaken
+	}
+	if m.level >= 3 && (x.place == "dead" || x.place == "delayed" || x.source != "" || r.GetDelayS() > 0) {
+		x.readyMS = m.now + int64(r.GetDelayS())*1000
 	}
 	x.deliveries++ // no receipt is valid any more
 	x.attempts, x.firstMS, x.receivedMS, x.kept = 0, 0, 0, true

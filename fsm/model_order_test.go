@@ -14,6 +14,9 @@ import (
 // put changes the place of a message. If no other message counts for its group, the group joins the others as if it had just
 // been served.
 func (m *model) put(q *modelQueue, x *modelMessage, place string, at int64) {
+	if m.level >= 3 && x.place == "delayed" && x.deliveries == 0 {
+		x.readyMS = x.atMS
+	}
 	x.place, x.atMS, x.sinceMS = place, at, m.now
 	joined := place == "ready" || q.holds(x)
 	if joined && !x.joined && !slices.ContainsFunc(q.messages, func(o *modelMessage) bool { return o.joined && o.group == x.group }) {

@@ -53,6 +53,26 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 	return numbers
 }
 
+// wantOldest compares the age of the oldest ready message. With many of them, a sample may miss it.
+func (q *modelQueue) wantOldest(t *rapid.T, f *FSM, name string) {
+	var times []int64
+	for _, x := range q.messages {
+		if x.place == "ready" && x.deliveries == 0 {
+			times = append(times, cmp.Or(x.readyMS, x.sinceMS))
+		} else if x.place == "ready" {
+			times = append(times, cmp.Or(x.readyMS, x.sentMS))
+		}
+	}
+	if len(times) == 0 {
+		times = []int64{0}
+	}
+	v := f.View()
+	defer v.Close()
+	if got := v.Queue(name).OldestMs; !slices.Contains(times, got) || len(times) <= oldestSample && got != slices.Min(times) {
+		t.Fatalf("the oldest message of %s was first ready at %d, the model has %d", name, got, times)
+	}
+}
+
 // wantPeek looks at the messages of a queue page by page, and compares them with the model.
 func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	name := one(t, "peek at", []string{"a", "b"})
@@ -60,6 +80,7 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if q == nil {
 		return
 	}
+	q.wantOldest(t, f, name)
 	filter := &fsmpb.MessageFilter{
 		Worker: one(t, "by", []string{"", "", "w1"}), Error: one(t, "because", []string{"", "", "time", "lease_expired"}),
 		MinAttempts: uint32(draw(t, "attempts", 0, 2)), Group: one(t, "of", []string{"", "", "g1", "g2"}),

@@ -68,6 +68,7 @@ type modelMessage struct {
 	content     []byte
 	key         string
 	sentMS      int64
+	readyMS     int64  // from when its age counts; 0: from sentMS
 	diedMS      int64  // when it moved here from a FIFO queue in which it died; 0: its retention counts from sentMS
 	outlived    bool   // the retention from diedMS has ended, but it never expires
 	atMS        int64  // when it leaves its place, or when it died; 0 while ready

@@ -8,6 +8,15 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
+// The age of a message counts from the moment at which it was first ready. Retries and moves keep it, so a job that fails again
+// and again gets old. It starts again in a dead-letter queue, and if an operator revives the message or changes its delay.
+//
+// No table has the messages in this order, because each job would pay for it. But most are ready since they were sent, and no
+// message with a higher number can be older than such a one. So a search only reads the states of those in front of it.
+
+// readyTimeLevel is the level of extras.readyMS.
+const readyTimeLevel = 3
+
 // The search for the oldest message of a queue examines at most this many groups. A group whose record does not have all ready
 // messages counts as several.
 const (
@@ -15,79 +24,141 @@ const (
 	oldestScanCost    = 10
 )
 
-// oldestMessage caches when the oldest ready message of a queue was sent, because this time is stored
-// with the content, which can be large.
+// A search reads the states of oldestSample messages, and then of one in oldestSample, until it has passed maxOldestPassed.
+const (
+	oldestSample    = 100
+	maxOldestPassed = 10_000
+)
+
+// startAge makes the age of a message count from a time. The caller stores its state.
+func (s *state) startAge(m *message, at int64) {
+	if s.hasLevel(readyTimeLevel) {
+		m.readyMS = at
+	}
+}
+
+// oldestMessage caches when a message was sent, because this time is stored with the content, which can be large.
 type oldestMessage struct {
 	queue, number uint64
 	sentMS        int64
 }
 
-// oldestMS returns when the oldest ready message of a queue was sent, or 0 if there is none. Other
+// oldestSearch finds the ready message with the highest age.
+type oldestSearch struct {
+	v *View
+	q *fsmpb.Queue
+
+	number  uint64 // the first message whose age counts from its send
+	readyMS int64  // the earliest time of the others
+
+	passed int // messages with a state
+	read   int // bytes of contents
+}
+
+func (v *View) searchOldest(q *fsmpb.Queue) *oldestSearch {
+	v.freeze()
+	return &oldestSearch{v: v, q: q, number: math.MaxUint64, readyMS: math.MaxInt64}
+}
+
+// oldestMS returns when the oldest ready message of a queue was first ready, or 0 if there is none. Other
 // messages wait for the end of a delay, for their worker or for an operator.
 func (v *View) oldestMS(q *fsmpb.Queue) int64 {
 	if q.Ready == 0 {
 		return 0
 	}
-	v.freeze()
-	number := uint64(math.MaxUint64)
+	o := v.searchOldest(q)
 	if q.Plain.GetReady() > 0 {
-		number = v.oldestOfGroup(q.Id, 0, int8(q.Plain.Priority), q.Plain.Low)
+		o.addGroup(0, q.Plain)
 	}
 	if q.Ready > q.Plain.GetReady() {
-		number = min(number, v.oldestWithGroup(q.Id))
+		o.addGroups()
 	}
-	p := v.f.published(q.Name)
-	if known := p.oldest.Load(); known != nil && known.queue == q.Id && known.number == number {
-		return known.sentMS
-	}
-	m := v.readyMessage(q, number)
-	p.oldest.Store(&oldestMessage{q.Id, number, m.SentMs})
-	return m.SentMs
+	return o.take()
 }
 
-// readyMessage returns the content of a message that must exist.
-func (v *View) readyMessage(q *fsmpb.Queue, number uint64) *fsmpb.Message {
-	m := v.Message(q.Id, number)
-	if m == nil {
-		v.f.fatal(fmt.Errorf("message %d of queue %s is ready and has no content", number, q.Name))
+// take returns the earliest time of the messages that were added, and forgets them. There must be one.
+func (o *oldestSearch) take() int64 {
+	number, readyMS := o.number, o.readyMS
+	if o.number, o.readyMS = math.MaxUint64, math.MaxInt64; number == math.MaxUint64 {
+		return readyMS
 	}
-	return m
+	cache := &o.v.f.published(o.q.Name).oldest
+	known := cache.Load()
+	if known == nil || known.queue != o.q.Id || known.number != number {
+		m := o.v.Message(o.q.Id, number)
+		if m == nil {
+			o.v.f.fatal(fmt.Errorf("message %d of queue %s is ready and has no content", number, o.q.Name))
+		}
+		o.read += len(m.Content)
+		known = &oldestMessage{o.q.Id, number, m.SentMs}
+		cache.Store(known)
+	}
+	return min(readyMS, known.sentMS)
 }
 
-// oldestOfGroup returns the oldest ready message of a group. The caller knows that none comes before priority and low.
-func (v *View) oldestOfGroup(queue, group uint64, priority int8, low uint64) (oldest uint64) {
-	oldest = math.MaxUint64
-	for more := true; more; priority, low = priority-1, 0 { // the first message with each priority
-		more = false
-		lower, upper := store.ReadyAfter(queue, group, priority, low)
-		v.scan(lower, upper, func(key, _ []byte) bool {
-			oldest, priority, more = min(oldest, store.Number(key)), store.ReadyPriority(key), true
-			return false
+// add examines a message, and reports whether to go on with later ones. The first of a group and priority is never skipped.
+func (o *oldestSearch) add(r readyMessage, isFirst bool) (more bool) {
+	if r.number > o.number || !r.stored {
+		o.number = min(o.number, r.number)
+		return false
+	}
+	if o.passed++; isFirst || o.passed <= oldestSample || o.passed%oldestSample == 0 {
+		key := store.StateKey(o.q.Id, r.number)
+		value, _ := o.v.get(key)
+		switch m, ok := decodeMessage(r.number, value); {
+		case !ok:
+			o.v.f.fatal(fmt.Errorf("message state under %q is damaged", key))
+		case m.readyMS != 0:
+			o.readyMS = min(o.readyMS, m.readyMS)
+		case m.deliveries == 0: // its delay may have expired below readyTimeLevel
+			o.readyMS = min(o.readyMS, m.since)
+		default:
+			o.number = r.number
+		}
+	}
+	return o.passed < maxOldestPassed
+}
+
+// addGroup examines the ready messages of a group, and returns what that counts for maxOldestExamined.
+func (o *oldestSearch) addGroup(hash uint64, rec *fsmpb.Group) (cost int) {
+	if g := (group{rec: rec}); rec.Ready == uint64(len(rec.First)) {
+		for i := range rec.First {
+			o.add(g.at(i), i == 0 || g.at(i).priority != g.at(i-1).priority)
+		}
+		return 1
+	}
+	priority, low := int8(MaxPriority), uint64(0)
+	if hash == 0 {
+		priority, low = int8(rec.Priority), rec.Low
+	}
+	for found := true; found; priority, low = priority-1, 0 { // one scan for each priority that has messages
+		found = false
+		lower, upper := store.ReadyAfter(o.q.Id, hash, priority, low)
+		o.v.scan(lower, upper, func(key, value []byte) bool {
+			r, ok := decodeReady(key, value)
+			if !ok {
+				o.v.f.fatal(fmt.Errorf("ready message under %q is damaged", key))
+			}
+			isFirst := !found || r.priority != priority
+			found, priority = true, r.priority
+			return o.add(r, isFirst)
 		})
 	}
-	return oldest
+	return 1 + oldestScanCost
 }
 
-// oldestWithGroup returns the oldest ready message that has a group. There must be one. If there are too many groups, it examines
-// those with the lowest hashes, which are a random sample.
-func (v *View) oldestWithGroup(queue uint64) (oldest uint64) {
-	examined := 0
-	lower, upper := store.Groups(queue)
-	v.scan(lower, upper, func(key, value []byte) bool {
+// addGroups examines the messages that have a group. If there are too many groups, it takes those with the lowest hashes, which
+// are a random sample.
+func (o *oldestSearch) addGroups() {
+	examined, found := 0, false
+	lower, upper := store.Groups(o.q.Id)
+	o.v.scan(lower, upper, func(key, value []byte) bool {
 		g := &fsmpb.Group{}
 		if err := decode(value, g); err != nil {
-			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
+			o.v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
 		}
-		first := g.First
-		if examined++; g.Ready > uint64(len(first)) {
-			first, examined = []uint64{v.oldestOfGroup(queue, store.Number(key), MaxPriority, 0)}, examined+oldestScanCost
-		}
-		for _, number := range first {
-			if oldest == 0 || number < oldest {
-				oldest = number
-			}
-		}
-		return oldest == 0 || examined < maxOldestExamined
+		examined += o.addGroup(store.Number(key), g)
+		found = found || g.Ready > 0
+		return !found || examined < maxOldestExamined
 	})
-	return oldest
 }

@@ -27,11 +27,11 @@ func TestOldestMessageOfAQueue(t *testing.T) {
 		{"return q r2", 1_000},
 		{"delete q m2", 2_000},
 		{"send q d delay=10s\nreceive q", -1},
-		{"tick 10s", 3_000},
+		{"tick 10s", 13_000},
 		{"purge-queue q", -1},
 		{"send q e", 13_000},
 		{"receive q\nreturn q r4 dead=yes\ntick 1s\nsend q g", 14_000},
-		{"return q m5", 13_000}, // the dead one
+		{"return q m5", 14_000}, // the dead one
 		{"delete-queue q\ncreate-queue q\ntick 1s\nsend q f", 15_000},
 	} {
 		s.run(step.commands + "\n----\n")
@@ -40,7 +40,7 @@ func TestOldestMessageOfAQueue(t *testing.T) {
 		earlier, shown = append(earlier, v), append(shown, step.want)
 		for i, v := range earlier {
 			if got := oldest(v); got != shown[i] {
-				t.Errorf("after %q, view %d says that the oldest message was sent at %d ms, want %d", step.commands, i, got, shown[i])
+				t.Errorf("after %q, view %d says that the oldest message was first ready at %d ms, want %d", step.commands, i, got, shown[i])
 			}
 		}
 	}
@@ -86,5 +86,21 @@ func TestOldestMessageAgeDoesNotReadContent(t *testing.T) {
 	b.Commit(store.Position{Index: s.fsm.Applied() + 1, Term: 1})
 	if got := age(); got != s.now {
 		t.Errorf("without the content, the message was sent at %d, want %d", got, s.now)
+	}
+}
+
+// A burst of delayed messages gets in front of one that has waited for longer.
+func TestOldestMessageBehindManyDelayedOnes(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	d.apply(createQueue("q"), delayedSend("q", 900, 60))
+	d.apply(send("q", 1))
+	want := d.now
+	d.now += 60_000
+	d.apply()
+	v := d.fsm.View()
+	defer v.Close()
+	if q := v.Queue("q"); q.Ready != 901 || q.OldestMs != want {
+		t.Errorf("the oldest of %d messages was first ready at %d, want %d", q.Ready, q.OldestMs, want)
 	}
 }

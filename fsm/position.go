@@ -59,6 +59,9 @@ func (s *state) isLate(q *queue) bool {
 // enter adds a message to the list of its new state. at is the time for message.at.
 func (s *state) enter(q *queue, m *message, state fsmpb.MessageState, at int64) {
 	s.touch(q)
+	if m.state == delayed && m.deliveries == 0 {
+		s.startAge(m, m.at)
+	}
 	m.state, m.at, m.since = state, at, s.now
 	*q.counter(state)++
 	if m.stored {

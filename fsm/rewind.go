@@ -173,6 +173,11 @@ func (r *rewind) messages(q *queue) {
 		if m.since > r.to || q.isFIFO() || m.state > dead {
 			m.at = r.time(at)
 		}
+		if m.readyMS == at { // an operator has delayed it
+			m.readyMS = m.at
+		} else {
+			m.readyMS = r.time(m.readyMS)
+		}
 		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
 		r.set(key, m.encode())
 		if m.state > dead {

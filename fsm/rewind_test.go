@@ -170,3 +170,15 @@ func TestRewindOfScenarios(t *testing.T) {
 		}
 	}
 }
+
+func TestRewindOfAges(t *testing.T) {
+	s := newScenario(t)
+	right := s.now
+	s.run("create-queue q\ntick 8760h\nsend q a delay=1s\ntick 1s\n----")
+	s.fsm.Rewind(right, nil)
+	v := s.fsm.View()
+	defer v.Close()
+	if got := v.Queue("q").OldestMs; got != right {
+		t.Errorf("the message was first ready at %d, want %d", got, right)
+	}
+}

@@ -48,7 +48,7 @@ func (s *scenario) groups(queue string, a arguments) string {
 		for _, g := range result.GetGroups().Groups {
 			fmt.Fprintf(&out, "%q ready=%d leased=%d", g.Name, g.Ready, g.Leased)
 			if g.OldestMs != 0 {
-				fmt.Fprintf(&out, " oldest sent %s ago", -s.until(g.OldestMs))
+				fmt.Fprintf(&out, " oldest ready %s ago", -s.until(g.OldestMs))
 			}
 			out.WriteString("\n")
 			c.After = g.Name

@@ -2560,7 +2560,7 @@ components:
         name: {type: string, description: 'The `MessageGroupId`, or an empty string for the messages without one.'}
         ready: {type: integer, description: Messages that are ready.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
-        oldest_message_age: {type: integer, description: 'The age in seconds of the oldest ready message, or 0 if there is none.'}
+        oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
     Workers:
       type: object
       required: [workers, missing_nodes]
@@ -2638,7 +2638,7 @@ components:
         delayed: {type: integer, description: Messages whose delay has not passed.}
         dead: {type: integer, description: Messages that have failed and get no more attempts.}
         finished: {type: integer, description: 'Kept jobs that are done, cancelled or expired. They are not in `message_count`.'}
-        oldest_message_age: {type: integer, description: 'The age in seconds of the oldest ready message, or 0 if there is none.'}
+        oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         long_polls: {type: integer, description: Receives that wait for a message. It is missing with `consistency=stale`.}

@@ -4522,7 +4522,7 @@ type GroupInfo struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the messages without a group
 	Ready         uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
 	Leased        uint64                 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
-	OldestMs      int64                  `protobuf:"varint,4,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was sent; 0: there is none
+	OldestMs      int64                  `protobuf:"varint,4,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was first ready; 0: there is none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5162,7 +5162,7 @@ type QueueInfo struct {
 	Leased        uint64                 `protobuf:"varint,4,opt,name=leased,proto3" json:"leased,omitempty"`
 	Delayed       uint64                 `protobuf:"varint,5,opt,name=delayed,proto3" json:"delayed,omitempty"`
 	CreatedMs     int64                  `protobuf:"varint,6,opt,name=created_ms,json=createdMs,proto3" json:"created_ms,omitempty"`
-	OldestMs      int64                  `protobuf:"varint,7,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest message that is not dead was sent; 0: there is none. Set by GetQueue, and by ListQueues with details
+	OldestMs      int64                  `protobuf:"varint,7,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was first ready; 0: there is none. Set by GetQueue, and by ListQueues with details
 	Dead          uint64                 `protobuf:"varint,8,opt,name=dead,proto3" json:"dead,omitempty"`
 	ModifiedMs    int64                  `protobuf:"varint,9,opt,name=modified_ms,json=modifiedMs,proto3" json:"modified_ms,omitempty"`     // when the settings were last updated
 	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`                            // messages that were deleted at the end of their retention
