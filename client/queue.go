@@ -19,6 +19,9 @@ type Queue struct {
 	MessageCount      int64  `json:"message_count"`      // all messages that are not deleted
 	MaxLength         int64  `json:"max_length"`         // a longer queue rejects messages
 	VisibilityTimeout int64  `json:"visibility_timeout"` // seconds
+
+	// Warning names settings that contradict each other. Only CreateQueue, UpdateQueue and Queue set it.
+	Warning string `json:"warning,omitzero"`
 }
 
 // QueueDetails has all settings of a queue and the states of its messages. MessageCount is the sum
@@ -70,7 +73,7 @@ type QueueSettings struct {
 	VisibilityTimeout   int64             `json:"visibility_timeout,omitzero"`    // seconds, at most 43,200; default 30
 	MaxAttempts         int64             `json:"max_attempts,omitzero"`          // a message is dead if it fails after this many, at most 1,000; default: no limit
 	RetryDelay          int64             `json:"retry_delay,omitzero"`           // seconds after the first attempt, at most 86,400; it doubles with each attempt; default 1
-	MaxRetryDelay       int64             `json:"max_retry_delay,omitzero"`       // seconds, at most 86,400; default 300
+	MaxRetryDelay       int64             `json:"max_retry_delay,omitzero"`       // seconds, at most 86,400; default 300, or RetryDelay if that is longer
 	DeadLetterQueue     string            `json:"dead_letter_queue,omitzero"`     // messages that die move there; default: they stay
 	Delay               int64             `json:"delay,omitzero"`                 // seconds until messages without a Delay are ready, at most 900
 	Retention           int64             `json:"retention,omitzero"`             // messages are deleted this many seconds after they were sent, 60 to 315,360,000; default: never

@@ -143,7 +143,8 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 		c.Op = &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: queue, Settings: &fsmpb.QueueSettings{
 			RetentionS: one(t, "retention", []uint32{0, 0, 0, 5, 60}), MaxPerSecond: one(t, "max_per_second", []uint32{0, 0, 0, 0, 3}),
 			MaxLength: one(t, "max_length", []uint64{3, 20, unlimited, unlimited, unlimited}), VisibilityTimeoutS: uint32(draw(t, "visibility", 0, 5)),
-			MaxAttempts: one(t, "max_attempts", []uint32{0, 0, 1, 2, 5}), RetryDelayS: one(t, "retry_delay", []uint32{0, 1, 3}), MaxRetryDelayS: 8,
+			MaxAttempts: one(t, "max_attempts", []uint32{0, 0, 1, 2, 5}), RetryDelayS: one(t, "retry_delay", []uint32{0, 1, 3}),
+			MaxRetryDelayS:       one(t, "max_retry_delay", []uint32{8, 8, 300}),
 			DeadLetterQueue:      one(t, "dead_letter_queue", []string{"", "a", "b", "c"}),
 			DeduplicationWindowS: one(t, "deduplication_window", []uint32{0, 0, 1, 4, 300}),
 			DeduplicateContent:   one(t, "deduplicate_content", []uint32{0, 0, 0, 0, 1}), DeduplicatePerGroup: one(t, "deduplicate_per_group", []uint32{0, 0, 0, 0, 1}),
@@ -197,6 +198,9 @@ func (s *speaker) update(t *rapid.T, queue string) *fsmpb.UpdateQueue {
 		u.MaxAttempts = proto.Uint32(uint32(draw(t, "max_attempts", 0, 3)))
 		u.RetryDelayS = proto.Uint32(uint32(draw(t, "retry_delay", 0, 10)))
 		u.MaxRetryDelayS = proto.Uint32(uint32(draw(t, "max_retry_delay", 0, 10)))
+	} else if draw(t, "with long retries", 0, 1) == 0 {
+		u.RetryDelayS = new(one(t, "retry_delay", []uint32{1, 400, 500}))
+		u.MaxRetryDelayS = one(t, "max_retry_delay", []*uint32{nil, nil, new(uint32(300))})
 	}
 	if draw(t, "with window", 0, 2) == 0 {
 		u.DeduplicationWindowS = proto.Uint32(one(t, "deduplication_window", []uint32{0, 1, 4}))

@@ -232,6 +232,9 @@ func (m *model) updateQueue(c *fsmpb.UpdateQueue) *fsmpb.Result {
 		q.settings.MaxAttempts = *c.MaxAttempts
 	}
 	if c.RetryDelayS != nil {
+		if longest := q.settings.MaxRetryDelayS; m.level >= 3 && (longest == 300 || longest > 300 && longest == q.settings.RetryDelayS) {
+			q.settings.MaxRetryDelayS = max(longest, *c.RetryDelayS)
+		}
 		q.settings.RetryDelayS = *c.RetryDelayS
 	}
 	if c.MaxRetryDelayS != nil {

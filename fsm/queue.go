@@ -180,6 +180,9 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 		return &fsmpb.Result{Error: err}
 	}
 	before, next := q.rec.Settings, updated(q.rec.Settings, c) // a copy, because other goroutines may still read the old settings in a result
+	if s.raisesMaxRetryDelay(before, c) {
+		next.MaxRetryDelayS = next.RetryDelayS
+	}
 	if err := contradiction(next); err != nil {
 		return &fsmpb.Result{Error: err}
 	}

@@ -30,7 +30,7 @@ var QueueSettings = []QueueSetting{
 	{Name: "visibility_timeout", Seconds: true, Max: int64(MaxVisibilityTimeout.Seconds()), Default: 30},
 	{Name: "max_attempts", Max: 1_000}, // 0: no limit
 	{Name: "retry_delay", Seconds: true, Max: maxRetryDelay, Default: 1},
-	{Name: "max_retry_delay", Seconds: true, Max: maxRetryDelay, Default: 300},
+	{Name: "max_retry_delay", Seconds: true, Max: maxRetryDelay, Default: DefaultMaxRetryDelay(0)},
 	{Name: "delay", Seconds: true, Max: 900},
 	{Name: "retention", Seconds: true, Max: int64(MaxDelay.Seconds())}, // 0: forever; see MinRetention
 	{Name: "wait_time", Seconds: true, Max: int64(MaxWait.Seconds())},
@@ -48,6 +48,25 @@ var QueueSettings = []QueueSetting{
 }
 
 const maxRetryDelay = 24 * 3_600 // seconds
+
+// DefaultMaxRetryDelay returns the default of max_retry_delay, which never cuts retry_delay. Both are in seconds.
+func DefaultMaxRetryDelay(retryDelay int64) int64 { return max(300, retryDelay) }
+
+// retryDelayLevel is the level from which an update of retry_delay can raise max_retry_delay.
+const retryDelayLevel = 3
+
+// raisesMaxRetryDelay reports whether a default would cut the retry_delay of an update. Records do not say whether a user has
+// chosen a value, so one that equals the default counts as the default.
+func (s *state) raisesMaxRetryDelay(before *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) bool {
+	longest := int64(before.GetMaxRetryDelayS())
+	isDefault := longest == DefaultMaxRetryDelay(0) || longest == DefaultMaxRetryDelay(int64(before.GetRetryDelayS()))
+	return isDefault && update.MaxRetryDelayS == nil && int64(update.GetRetryDelayS()) > longest && s.hasLevel(retryDelayLevel)
+}
+
+// SettingsByName returns a function that looks up the numbers and switches of a queue.
+func SettingsByName(settings *fsmpb.QueueSettings) func(name string) int64 {
+	return func(name string) int64 { return QueueSettingOf(name).Of(settings) }
+}
 
 // QueueSettingOf returns the setting with this name.
 func QueueSettingOf(name string) QueueSetting {

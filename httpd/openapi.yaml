@@ -2078,7 +2078,7 @@ components:
         warning: {$ref: '#/components/schemas/Warning'}
     Warning:
       type: string
-      description: Only if FastQueue ignored a field that looks like a mistake. It suggests the right name.
+      description: Only if FastQueue ignored a field that looks like a mistake, or if settings of a queue contradict each other.
     Confirmation:
       type: object
       required: [message]
@@ -2439,7 +2439,7 @@ components:
       type: integer
       minimum: 0
       maximum: 86400
-      description: The delay after a failed attempt does not grow beyond this number of seconds. The default is 300.
+      description: The delay after a failed attempt does not grow beyond this number of seconds. The default is 300, or `retry_delay` if that is longer.
     DeadLetterQueue:
       type: string
       pattern: '^([A-Za-z0-9_-][A-Za-z0-9._-]{0,79})?$'
@@ -2642,6 +2642,7 @@ components:
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         long_polls: {type: integer, description: Receives that wait for a message. It is missing with `consistency=stale`.}
+        warning: {$ref: '#/components/schemas/Warning'}
 
     SendMessage:
       type: object

@@ -41,6 +41,7 @@ func (s *Server) createQueue(ctx context.Context, r *request) (any, error) {
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
 		Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: in.name, Settings: settings}},
 	})
+	r.warnOfSettings(result.GetQueue())
 	return viewOf(result.GetQueue()), err
 }
 
@@ -96,6 +97,7 @@ func (s *Server) getQueue(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.warnOfSettings(result.GetQueue())
 	return s.detailsOf(result.GetQueue()), nil
 }
 
@@ -168,6 +170,7 @@ func (s *Server) updateQueue(ctx context.Context, r *request) (any, error) {
 	}
 	update.Name = r.queue
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: update}})
+	r.warnOfSettings(result.GetQueue())
 	return viewOf(result.GetQueue()), err
 }
 

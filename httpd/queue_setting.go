@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/input"
 )
 
 // queueSettings are the settings in a request.
@@ -51,6 +52,9 @@ func (q *queueSettings) given(s fsm.QueueSetting) integer {
 // put checks the settings and adds the numbers and switches to a command. A new queue gets the defaults of missing ones.
 func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	for _, setting := range fsm.QueueSettings {
+		if setting.Name == "max_retry_delay" {
+			setting.Default = fsm.DefaultMaxRetryDelay(q.numbers["retry_delay"].value)
+		}
 		value, err := q.given(setting).between(setting.Name, setting.Min, setting.Max, setting.Default)
 		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && !q.given(setting).quoted && (err != nil || value > 0 && value < least) {
 			return invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
@@ -115,6 +119,11 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
 	return u, q.put(u, false)
+}
+
+// warnOfSettings adds a warning to the response if settings of a queue contradict each other. q can be nil.
+func (r *request) warnOfSettings(q *fsmpb.QueueInfo) {
+	r.warning = strings.TrimSpace(r.warning + " " + input.QueueWarning(fsm.SettingsByName(q.GetSettings())))
 }
 
 // viewOfSettings returns the JSON of all settings of a queue.

@@ -105,3 +105,40 @@ func TestQueuesAreSelected(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultDoesNotCutRetryDelay(t *testing.T) {
+	a := newStateAPI(t)
+	for i, c := range []struct {
+		create, update string
+		longest        float64
+		warning        string
+	}{
+		{`"retry_delay":3600`, ``, 3600, ""},
+		{`"retry_delay":60`, ``, 300, ""},
+		{`"retry_delay":60`, `"retry_delay":3600`, 3600, ""},
+		{`"max_retry_delay":0`, ``, 0, ""},
+		{`"retry_delay":3600,"max_retry_delay":300`, ``, 300, "max_retry_delay (300 s) cuts retry_delay (3600 s)"},
+		{`"max_retry_delay":60`, `"retry_delay":3600`, 60, "max_retry_delay (60 s) cuts"},
+		{`"retry_delay":3600`, `"max_retry_delay":300`, 300, "max_retry_delay (300 s) cuts"},
+		{`"retry_delay":3600`, `"retention":600`, 3600, "expire before their second attempt"},
+		{`"retry_delay":3600,"max_attempts":1`, `"retention":600`, 3600, ""},
+		{`"max_leased":5,"max_leased_per_group":6`, ``, 300, "max_leased (5) cuts max_leased_per_group (6)"},
+	} {
+		path := fmt.Sprint("/v1/queues/q", i)
+		changed := a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d",%s}`, i, c.create))
+		if c.update != "" {
+			changed = a.must("PATCH", path, "{"+c.update+"}")
+		}
+		shown, warning := a.must("GET", path, ""), changed.text("warning")
+		if shown.fields["max_retry_delay"] != c.longest || shown.text("warning") != warning ||
+			!strings.Contains(warning, c.warning) || (warning == "") != (c.warning == "") {
+			t.Errorf("%+v: max_retry_delay is %v, with the warnings %q and %q", c, shown.fields["max_retry_delay"], warning, shown.text("warning"))
+		}
+	}
+}
+
+func TestConsoleWarnsOfContradictingSettings(t *testing.T) {
+	p := newLoginProvider(t)
+	p.must("POST", "/v1/queues", `{"name":"q","retry_delay":3600,"max_retry_delay":300}`)
+	p.loggedIn("ops").open("/console/queue/settings?name=q", "", 200, "max_retry_delay (300 s) cuts")
+}

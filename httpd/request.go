@@ -47,7 +47,7 @@ type request struct {
 
 	replayed bool   // this is the stored response to an earlier request
 	ignored  string // header Ignored-Fields; empty: none
-	warning  string // field of the response about ignored fields; empty: none
+	warning  string // field of the response about ignored fields or contradicting settings; empty: none
 
 	tooNew []string // fields that were removed from the body, because the cluster is not upgraded yet
 

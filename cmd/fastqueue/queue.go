@@ -71,6 +71,7 @@ queue twice.`,
 			return fmt.Errorf("create queue %s: %w", args[0], err)
 		}
 		settings.warn(c, api, args[0])
+		warnOfSettings(c, q)
 		return out.print(c.OutOrStdout(), q, queueTable(q))
 	})
 	settings.add(c.Flags(), true)
@@ -153,6 +154,7 @@ a new --deduplication-window applies to later sends. A queue cannot become a FIF
 			return fmt.Errorf("update queue %s: %w", args[0], err)
 		}
 		settings.warn(c, api, args[0])
+		warnOfSettings(c, q)
 		return out.print(c.OutOrStdout(), q, queueTable(q))
 	})
 	settings.add(c.Flags(), false)

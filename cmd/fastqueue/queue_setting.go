@@ -22,7 +22,7 @@ var settingUsages = map[string]string{
 	"visibility_timeout":    "how long consumers lease a message, at most MAX; DEFAULT in a new queue",
 	"max_attempts":          "attempts after which a failing message is dead, at most MAX; 0 means no limit, as in a new queue",
 	"retry_delay":           "time before the second attempt, at most MAX; it doubles with each attempt; DEFAULT in a new queue",
-	"max_retry_delay":       "longest time between two attempts, at most MAX; DEFAULT in a new queue",
+	"max_retry_delay":       "longest time between two attempts, at most MAX; DEFAULT in a new queue, or the retry delay if that is longer",
 	"delay":                 "time until messages are ready that were sent without a delay, at most MAX; 0 in a new queue",
 	"retention":             "delete messages this long after they were sent, 1m to MAX; 0 means never, as in a new queue",
 	"wait_time":             "how long a receive without a wait time waits for a message, at most MAX; 0 in a new queue",
@@ -228,5 +228,12 @@ func (q *queueFlags) warn(c *cobra.Command, api *client.Client, name string) {
 		c.PrintErrf("Warning: there is no queue %s yet. Until you create it, dead messages stay in %s.\n", q.deadLetterQueue, name)
 	case err != nil:
 		c.PrintErrf("Warning: it is not known whether the dead-letter queue %s exists: %v\n", q.deadLetterQueue, err)
+	}
+}
+
+// warnOfSettings prints what the node has said about the settings of a queue.
+func warnOfSettings(c *cobra.Command, q client.Queue) {
+	if q.Warning != "" {
+		c.PrintErrln("Warning:", q.Warning)
 	}
 }

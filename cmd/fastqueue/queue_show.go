@@ -29,6 +29,7 @@ func newQueueShowCommand() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("show queue %s: %w", args[0], err)
 		}
+		warnOfSettings(c, q.Queue)
 		return out.print(c.OutOrStdout(), q, detailTable(&q))
 	})
 }

@@ -16,6 +16,7 @@ func TestWhatUsersType(t *testing.T) {
 	for name, try := range map[string]func(fieldTest){
 		"lines": fieldTest.savedLines, "body": fieldTest.savedBody, "full": fieldTest.fullQueue, "at": fieldTest.sendAt,
 		"update": fieldTest.updateOnlyTyped, "keys": fieldTest.savedKeys, "labels": fieldTest.labels, "task": fieldTest.cancelledTask,
+		"retry": fieldTest.longRetryDelay,
 	} {
 		t.Run(name, func(t *testing.T) { try(fieldTest{t, n, name}) })
 	}
@@ -177,4 +178,34 @@ func TestPasswordsAsSaved(t *testing.T) {
 	f.command("", "queue", "list", "--username", "cy")
 	f.check(f.api.Register(t.Context(), "dee", "\ufeff"+password))
 	f.command("", "queue", "list", "--username", "dee", "--password-file", writeConfig(t, fromNotepad(password+"\n")))
+}
+
+func (f fieldTest) longRetryDelay() {
+	const file = "queues:\n  - name: retry\n    retry_delay: "
+	for _, step := range []struct {
+		command, file   string
+		longest         int64
+		warns, exported bool
+	}{
+		{"queue create retry --retry-delay 30m --max-retry-delay 5m", "", 300, true, true},
+		{"queue show retry", "", 300, true, true},
+		{"apply -f -", file + "1h\n    max_retry_delay: 5m", 300, true, true},
+		{"apply -f -", file + "1h", 3_600, false, false},
+		{"queue update retry --retry-delay 2h", "", 7_200, false, false},
+		{"queue update retry --max-retry-delay 1h", "", 3_600, true, true},
+		{"apply -f -", file + "5s", 300, false, false},
+	} {
+		_, stderr, err := typed(f.T, step.file, strings.Fields(step.command)...)
+		f.check(err)
+		q, err := f.api.Queue(f.Context(), f.name)
+		f.check(err)
+		exported, _, err := typed(f.T, "", "export")
+		f.check(err)
+		_, exported, _ = strings.Cut(exported, "name: retry\n")
+		exported, _, _ = strings.Cut(exported, "name:")
+		if q.MaxRetryDelay != step.longest || strings.Contains(stderr, "cuts retry_delay") != step.warns ||
+			strings.Contains(exported, "max_retry_delay") != step.exported {
+			f.Errorf("%+v: max_retry_delay is %d, with the warning %q and the export %q", step, q.MaxRetryDelay, stderr, exported)
+		}
+	}
 }

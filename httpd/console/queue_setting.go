@@ -26,7 +26,7 @@ var settingRows = []setting{
 	{Section: "Attempts", Name: "visibility_timeout", Label: "Visibility timeout", Unit: "seconds", Help: "How long a lease lasts if the worker does not renew it."},
 	{Name: "max_attempts", Label: "Attempts", Help: "After the last failed attempt, a message is dead. 0 means no limit."},
 	{Name: "retry_delay", Label: "Retry delay", Unit: "seconds", Help: "After the first failed attempt. It doubles with each further one."},
-	{Name: "max_retry_delay", Label: "Longest retry delay", Unit: "seconds", Help: "The delay stops doubling here."},
+	{Name: "max_retry_delay", Label: "Longest retry delay", Unit: "seconds", Help: "The delay stops doubling here. The default rises with a longer retry delay."},
 	{Section: "Limits", Name: "max_per_second", Label: "Deliveries per second", Help: "0 means no limit."},
 	{Name: "max_leased", Label: "Leased messages", Unit: "messages", Help: "How many jobs can run at the same time."},
 	{Name: "max_leased_per_group", Label: "Leased in each group", Unit: "messages", Help: "0 means no limit."},
@@ -101,6 +101,9 @@ func settings(p *page) (any, error) {
 	records, err := p.audit(&fsmpb.ListAudit{Queue: p.Queue.Name, Limit: 5})
 	return map[string]any{"Rows": rows, "Changes": changed(rows), "Effects": strings.Join(effects, " "), "Records": records}, err
 }
+
+// Warning names the settings of the queue that contradict each other.
+func (q *queue) Warning() string { return input.QueueWarning(fsm.SettingsByName(q.Settings)) }
 
 // effect says what a change does to the messages that the queue has now.
 func (q *queue) effect(s setting) string {

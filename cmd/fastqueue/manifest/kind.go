@@ -71,6 +71,8 @@ type field struct {
 	min, max   int64
 	initial    any     // what a missing field means; nil: the cluster leaves it out, too
 	fields     []field // of nested values
+
+	initialIn func(object) any // replaces initial if that depends on other fields
 }
 
 // object is JSON of the API: strings, int64, bool, []string, objects and []object by name.
@@ -158,7 +160,18 @@ func (f field) of(o object) any {
 	if v, ok := o[f.name]; ok {
 		return v
 	}
+	if f.initialIn != nil {
+		return f.initialIn(o)
+	}
 	return f.initial
+}
+
+// isInitial reports whether an object means the same without the field.
+func (f field) isInitial(o object) bool {
+	if f.initialIn != nil {
+		return f.of(o) == f.initialIn(o)
+	}
+	return f.same(o, nil)
 }
 
 // same reports whether a field means the same in two objects.

@@ -11,6 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/input"
 )
 
 func queueKind() *kind {
@@ -31,6 +32,9 @@ func queueFields() []field {
 			f.form = seconds
 		case strings.HasSuffix(s.Name, "_bytes"):
 			f.form = size
+		}
+		if s.Name == "max_retry_delay" {
+			f.initialIn = func(q object) any { return fsm.DefaultMaxRetryDelay(q.number("retry_delay")) }
 		}
 		fields = append(fields, f)
 	}
@@ -63,6 +67,12 @@ func (p *planner) queueAfter(name string) object {
 	return p.find(queues, name)
 }
 
+// queueSetting returns a number of a queue, or its default.
+func (e *entry) queueSetting(name string) int64 {
+	i := slices.IndexFunc(queues.fields, func(f field) bool { return f.name == name })
+	return queues.fields[i].of(e.object).(int64)
+}
+
 func planQueue(p *planner, e *entry) {
 	have := p.find(queues, e.name)
 	changes, lines := differences(queues.fields, have, e.object)
@@ -71,6 +81,12 @@ func planQueue(p *planner, e *entry) {
 		if have.on("fifo") != e.on("fifo") {
 			p.problems.add(e.at("fifo"), "the queue %s exists with fifo: %t, which cannot change: use another name", e.name, have.on("fifo"))
 		}
+	}
+	if changes["retry_delay"] != nil { // the file decides, and not the node
+		changes["max_retry_delay"] = e.queueSetting("max_retry_delay")
+	}
+	if warning := input.QueueWarning(e.queueSetting); warning != "" {
+		p.note(e.name, "has settings that contradict each other: %s", strings.TrimSuffix(warning, "."))
 	}
 	wave := p.deadLetterChain(e)
 	if have != nil && len(changes) == 0 || !p.require(e.start, fsmpb.Verb_MANAGE, e.name) {
@@ -125,6 +141,7 @@ func (p *planner) checkDeadLetterQueue(e *entry, name string) {
 
 func createQueue(ctx context.Context, api *client.Client, e *entry) error {
 	given := maps.Clone(e.object)
+	given["max_retry_delay"] = e.queueSetting("max_retry_delay") // older nodes have a fixed default
 	for name, v := range given {
 		if v == int64(0) {
 			given[name] = -1 // for the client, 0 means the default

@@ -186,6 +186,13 @@ assert is_child or os.wait()[1] == 0
     assert queue.details()["message_count"] == 101
 
 
+def test_contradicting_settings_are_logged(fastqueue_client, caplog):
+    assert fastqueue_client.queue("slow").create(retry_delay=3600).details()["max_retry_delay"] == 3600
+    assert "retry_delay" not in caplog.text
+    fastqueue_client.queue("cut").create(retry_delay=3600, max_retry_delay=60)
+    assert "Queue cut: max_retry_delay (60 s) cuts" in caplog.text
+
+
 def test_library_knows_all_settings_of_a_queue(queue):
     counts = {"message_count", "ready", "leased", "delayed", "dead", "finished", "oldest_message_age", "long_polls"}
     assert queue.details().keys() - counts - {"name", "created", "modified", "sqs_attributes"} == QueueSettings.__annotations__.keys()

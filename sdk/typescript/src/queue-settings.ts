@@ -36,6 +36,8 @@ export interface QueueDetails extends Required<QueueSettings> {
   dead: number;
   finished: number;
   oldestMessageAge: number;
+  /** Names settings that contradict each other. */
+  warning?: string;
 }
 
 /** @internal Nodes ignore unknown settings of a new queue, so the client checks the names. */

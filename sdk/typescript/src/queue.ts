@@ -51,7 +51,9 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   async create(settings: QueueSettings = {}): Promise<this> {
     checkOptions(settings, settingNames);
     try {
-      await this.#source.http.call({ method: "POST", path: "/queues", body: { ...snakeCase(settings), name: this.name }, expect: "name" });
+      const body = { ...snakeCase(settings), name: this.name };
+      const { warning } = await this.#source.http.call<{ warning?: string }>({ method: "POST", path: "/queues", body, expect: "name" });
+      if (warning) this.#connection.logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
     } catch (error) {
       if (!hasCode(error, "queue_exists")) throw error;
     }

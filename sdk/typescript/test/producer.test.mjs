@@ -36,6 +36,14 @@ test("a queue is created once, and deleted", async ({ expect }) => {
   expect(await failure(queue.details())).toBeInstanceOf(NotFoundError);
 });
 
+test("contradicting settings are logged", async ({ expect }) => {
+  const lines = [];
+  const logging = newClient({ logger: { warn: (line) => lines.push(line) } });
+  await logging.queue("slow-retries").create({ retryDelay: 3600 });
+  await logging.queue("cut-retries").create({ retryDelay: 3600, maxRetryDelay: 60 });
+  expect(lines).toEqual([expect.stringContaining("queue cut-retries: max_retry_delay (60 s) cuts")]);
+});
+
 test("sendMany splits by number and by size", async ({ expect }) => {
   const queue = await newQueue({}, { text: true });
   const large = Array.from({ length: 3 }, () => ({ data: "ü".repeat(250_000) }));

@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _tracing
-from ._calls import Api, Call
+from ._calls import Api, Call, log
 from ._codec import Codec
 from ._errors import (
     AuthError,
@@ -68,7 +68,9 @@ class QueueCalls(Generic[In, Out]):
     def _create(self, settings: QueueSettings) -> Call[None]:
         check_names(settings, QueueSettings)
         try:
-            yield from self._api.request("POST", "/v1/queues", {**settings, "name": self.name})
+            created = yield from self._api.request("POST", "/v1/queues", {**settings, "name": self.name})
+            if warning := created.get("warning"):
+                log.warning("Queue %s: %s", self.name, warning)
         except FastQueueError as error:
             if error.code != "queue_exists":
                 raise
