@@ -18,7 +18,7 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 		to = s.queues[r.Queue]
 	case died:
 		to = s.similar(q, q.rec.Settings.GetDeadLetterQueue())
-	case isID(r.GetReceipt()) && s.similar(q, m.source) != nil:
+	case isID(r.GetReceipt()) && s.similar(q, m.source) != nil: // needs no right there: it has chosen q, and gets its own message
 		to = s.queues[m.source]
 	}
 	limit := to.maxLength()
