@@ -136,14 +136,14 @@ func TestReceiveAtTheLeaseLimit(t *testing.T) {
 		t.Errorf("with the limit reached after the delete: %v, want a delete and no message", r)
 	}
 	wantReady(0)
-	if got := s.run("receive q\n----\n"); got != "receive q\n----\nnothing\n" {
+	if got := s.command("receive q"); got != "nothing\n" {
 		t.Errorf("at the limit: %s", got)
 	}
 	if r := receive(s.receipts[1]); r.DeleteErrors[0].Code != "" || len(r.Deliveries) != 1 {
 		t.Errorf("with room for one lease after the delete: %v, want a delete and one message", r)
 	}
 	*leases = MaxLeasesPerQueue - 1
-	s.run("send q \"d\" \"e\"\n----\n")
+	s.command("send q d e")
 	wantReady(1)
 }
 
