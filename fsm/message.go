@@ -278,7 +278,11 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 			result.Messages = append(result.Messages, &fsmpb.ReturnedMessage{Error: reject(CodeMessageNotFound)})
 			continue
 		}
-		result.Messages = append(result.Messages, s.returnMessage(q, r))
+		returned := s.returnMessage(q, r)
+		if returned.Error.GetCode() == CodeLeaseExpired && s.returnLate(q, r, p == nil) {
+			returned = &fsmpb.ReturnedMessage{State: ready}
+		}
+		result.Messages = append(result.Messages, returned)
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Return{Return: result}}
 }
