@@ -23,33 +23,42 @@ func (l *losingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// A delete is lost, and an operator moves the message to another queue before the retry. It is delivered again, so the delete must not report success.
+// A worker gives up on a message in a dead-letter queue, and then deletes it with its receipt. The request is lost, and an operator returns
+// the message to its source before the retry. It is delivered again, so the delete must not report success.
 func TestLostDeleteOfMovedMessageIsNotConfirmed(t *testing.T) {
 	c, ctx := startCluster(t, 1), t.Context()
-	must(t, c.CreateQueue(ctx, "jobs", client.QueueSettings{}))
-	must(t, c.CreateQueue(ctx, "later", client.QueueSettings{}))
+	must(t, c.CreateQueue(ctx, "letters", client.QueueSettings{}))
+	must(t, c.CreateQueue(ctx, "mortal", client.QueueSettings{MaxAttempts: 1, DeadLetterQueue: "letters"}))
 	transport := &losingTransport{}
 	other := c.client(0)
 	worker := c.newClient(client.Config{URLs: c.URLs(0), Token: c.Token(), Transport: transport, Protocol: client.OnlyHTTP, RetryTimeout: nodes.Timeout})
-	_, err := other.Send(ctx, "jobs", client.Message{Body: "job"})
+	receive := func(queue string) client.Delivery {
+		t.Helper()
+		got, err := worker.Receive(ctx, queue, client.ReceiveOptions{})
+		if err != nil || len(got) != 1 || got[0].Body != "job" {
+			t.Fatalf("%s delivered %v, %v", queue, got, err)
+		}
+		return got[0]
+	}
+	_, err := other.Send(ctx, "mortal", client.Message{Body: "job"})
 	must(t, err)
-	got, err := worker.Receive(ctx, "jobs", client.ReceiveOptions{})
-	if err != nil || len(got) != 1 {
-		t.Fatalf("received %v, %v", got, err)
+	_, err = worker.Return(ctx, "mortal", client.ByReceipt(receive("mortal").ReceiptHandle), client.ReturnOptions{Error: "failed"})
+	must(t, err)
+	letter := receive("letters")
+	state, err := worker.Return(ctx, "letters", client.ByReceipt(letter.ReceiptHandle), client.ReturnOptions{Dead: true})
+	if err != nil || state != client.Dead {
+		t.Fatalf("the message is %s in letters, %v", state, err)
 	}
 
-	move := func() {
-		if _, err := other.Return(ctx, "jobs", client.ByID(got[0].MessageID), client.ReturnOptions{Queue: "later"}); err != nil {
+	retryDead := func() {
+		if _, err := other.Return(ctx, "letters", client.ByID(letter.MessageID), client.ReturnOptions{}); err != nil {
 			t.Error(err)
 		}
 	}
-	transport.lose.Store(&move)
-	deleted := worker.Delete(ctx, "jobs", got[0].ReceiptHandle)
+	transport.lose.Store(&retryDead)
+	deleted := worker.Delete(ctx, "letters", letter.ReceiptHandle)
 
-	again, err := other.Receive(ctx, "later", client.ReceiveOptions{})
-	if err != nil || len(again) != 1 || again[0].Body != "job" {
-		t.Fatalf("the other queue delivered %v, %v", again, err)
-	}
+	receive("mortal")
 	if deleted == nil || client.OutcomeOf(deleted) != client.Unknown {
 		t.Errorf("the delete returned %v, but the message was delivered after it; want an unknown outcome", deleted)
 	}
