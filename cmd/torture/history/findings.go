@@ -46,6 +46,8 @@ const (
 	SetTwice        Kind = "I23 set with two messages"
 	SetEarly        Kind = "I23 set ended early"
 	SetCounts       Kind = "I23 wrong counts of a set"
+	BeganExpired    Kind = "I24 began after its lease"
+	BeganDeleted    Kind = "I24 began after its delete"
 )
 
 // Finding is one violation of a guarantee.
@@ -91,6 +93,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkSchedules()
 	c.checkResults()
 	c.checkSets()
+	c.checkBegins()
 	c.checkOperations()
 	return append(c.findings, h.seen...), c.undecided
 }

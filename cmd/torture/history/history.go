@@ -33,13 +33,16 @@ type History struct {
 	memberEnds map[string]time.Time // by body: the start of the first attempt that may have ended the member
 	setEnds    []*SetEnd
 
-	sendsOK, deletesOK int
+	handled map[string]*handled // by message ID
+
+	sendsOK, deletesOK, begins int
 }
 
 // New returns an empty history.
 func New() *History {
 	return &History{
 		sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}, sets: map[string]*Set{}, memberEnds: map[string]time.Time{},
+		handled: map[string]*handled{},
 	}
 }
 

@@ -18,6 +18,7 @@
 //	scheduled   do nothing; schedules send a message each minute
 //	kept        send jobs and wait for them, report their progress, finish them with results and read these later
 //	members     send members of sets and finish, cancel or give up on them, as in mortal-members; set-messages gets the ends
+//	handled     send jobs and run them with client.Work, over connections that sometimes stall
 //	handoff-*   send through one node and immediately receive through another; one worker for each queue
 //	register-*  create, change, read and delete queues and users
 //

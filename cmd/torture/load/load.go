@@ -94,7 +94,7 @@ func Start(ctx context.Context, c *nodes.Cluster, o Options) (*Load, error) {
 		o.Logf = func(string, ...any) {}
 	}
 	if !o.Streams {
-		o.Results, o.Sets = 0, 0
+		o.Results, o.Sets, o.Handlers = 0, 0, 0
 	}
 	h := history.New()
 	random := rand.New(rand.NewPCG(o.Seed, 0))
@@ -139,6 +139,11 @@ func (l *Load) prepare(ctx context.Context) error {
 	}
 	if l.o.Results+l.o.Sets > 0 {
 		if err := l.createResultQueues(ctx); err != nil {
+			return err
+		}
+	}
+	if l.o.Handlers > 0 {
+		if err := l.cluster.CreateQueue(ctx, handledQueue, client.QueueSettings{}); err != nil {
 			return err
 		}
 	}
@@ -188,6 +193,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Results, func(w *worker) func(context.Context) { return w.keepJob }},
 		{l.o.Sets, func(w *worker) func(context.Context) { return w.runSet }},
 		{l.o.Backlogs, func(w *worker) func(context.Context) { return (&backlog{worker: w}).step }},
+		{l.o.Handlers, func(w *worker) func(context.Context) { return w.runHandlers }},
 	}
 	for _, r := range roles {
 		for range r.n {

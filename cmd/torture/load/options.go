@@ -24,6 +24,8 @@ type Options struct {
 	// Results is the number of workers with kept jobs, and Sets that of workers with sets. Without Streams, there are none, because the
 	// cluster may have an older level.
 	Results, Sets int
+	// Handlers is the number of workers that run client.Work. Without Streams, there are none.
+	Handlers int
 	// Backlogs is the number of workers that keep many messages waiting. They need Mixed workers.
 	Backlogs int
 	// Scenarios is the number of workers for each fixed sequence of requests.
@@ -46,8 +48,8 @@ type Options struct {
 func Everything() Options {
 	return Options{
 		Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4, Streams: true, Subscribers: 7,
-		Backlogs: 1,
-		Results:  5, Sets: 5, // one for each value of protocolOf
+		Backlogs: 1, Handlers: 8,
+		Results: 5, Sets: 5, // one for each value of protocolOf
 	}
 }
 

@@ -194,6 +194,9 @@ func (r *round) summarize() {
 	if missing := unused(r.result.Streams, r.Load); len(missing) > 0 {
 		r.result.inconclusive("the streams carried no %s", strings.Join(missing, ", no "))
 	}
+	if r.Load.Streams && r.Load.Handlers > 0 && h.Begins() == 0 {
+		r.result.inconclusive("no handler of client.Work began a job")
+	}
 	r.result.Retries, r.result.StoredResults = r.countRetries()
 	r.checkExitCodes()
 	r.checkLogs()
