@@ -189,6 +189,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.useSQS }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.finishSlowJob }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.returnUniqueJob }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.reuseSetName }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.crowdTimers }},
 		{l.o.Subscribers, func(w *worker) func(context.Context) { return newSubscriber(w).step }},
 		{l.o.Results, func(w *worker) func(context.Context) { return w.keepJob }},
 		{l.o.Sets, func(w *worker) func(context.Context) { return w.runSet }},

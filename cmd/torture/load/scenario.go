@@ -95,6 +95,12 @@ func (s *scenario) send(messages ...client.Message) call {
 	}
 }
 
+// purge is a request that purges the queue.
+func (s *scenario) purge(ctx context.Context, api *client.Client) error {
+	_, err := api.PurgeQueue(ctx, s.name)
+	return err
+}
+
 // receive returns the sorted bodies of up to n messages.
 func (s *scenario) receive(n int) string {
 	var bodies []string

@@ -45,10 +45,7 @@ func (w *worker) fillAndPurge(ctx context.Context) {
 		s.expect(s.receive(10), "a b", history.Unique)
 		s.do(send("c"))
 		s.expectError(client.CodeQueueFull, history.Unexpected, send("d"))
-		s.do(func(ctx context.Context, api *client.Client) error {
-			_, err := api.PurgeQueue(ctx, s.name)
-			return err
-		})
+		s.do(s.purge)
 		s.do(send("d"))
 		s.expect(s.receive(10), "d", history.Redelivered)
 	})
