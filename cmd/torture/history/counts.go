@@ -65,15 +65,16 @@ func (c *check) since(m *message, counted []*Delivery, i int) time.Time {
 // shortestLease is a lower limit for the visibility timeouts of all receives.
 const shortestLease = time.Second
 
-// mayHaveMissed reports whether a fault or a failed receive can explain an attempt that no client
+// mayHaveMissed reports whether a fault or a failed or slow receive can explain an attempt that no client
 // saw. It only counts after its lease has expired.
 func (c *check) mayHaveMissed(m *message, from, to time.Time) bool {
 	if to.Sub(from) < minDuration(shortestLease) {
 		return false
 	}
 	s := c.h.sends[m.body]
-	return c.faults.any(from, to) || s != nil && c.failures[s.Queue].any(from, to) ||
-		slices.ContainsFunc(m.deliveries, func(d *Delivery) bool { return c.failures[d.Of.Queue].any(from, to) })
+	unseen := func(queue string) bool { return c.failures[queue].any(from, to) || c.mayHaveLapsed(queue, from, to) }
+	return c.faults.any(from, to) || s != nil && unseen(s.Queue) ||
+		slices.ContainsFunc(m.deliveries, func(d *Delivery) bool { return unseen(d.Of.Queue) })
 }
 
 // spans are times in which something failed.

@@ -107,7 +107,8 @@ type check struct {
 	faults   spans
 	findings []Finding
 
-	lastReceive map[string]time.Time // end of the last receive by queue
+	lastReceive map[string]time.Time  // end of the last receive by queue
+	slow        map[string][]*Receive // by queue
 
 	deletedBy map[*Task]int // missing messages that a task may have deleted
 	undecided []string
@@ -125,11 +126,14 @@ type message struct {
 func newCheck(h *History) *check {
 	c := &check{
 		h: h, messages: map[string]*message{}, byBody: map[string][]*message{}, failures: map[string]spans{}, deletedBy: map[*Task]int{},
-		lastReceive: map[string]time.Time{},
+		lastReceive: map[string]time.Time{}, slow: map[string][]*Receive{},
 	}
 	for _, r := range h.receives {
 		if r.End.After(c.lastReceive[r.Queue]) {
 			c.lastReceive[r.Queue] = r.End
+		}
+		if r.isSlow() {
+			c.slow[r.Queue] = append(c.slow[r.Queue], r)
 		}
 		for _, d := range r.Deliveries {
 			m := c.messages[d.MessageID]

@@ -93,8 +93,9 @@ type Receive struct {
 	Outcome    Outcome
 	Code       string // error code
 	Key        *Key
-	Pushed     bool        // it is a frame of a subscription, and starts when the worker gave the credit
-	Deliveries []*Delivery // in the order of the response
+	Lease      time.Duration // that it asks for
+	Pushed     bool          // it is a frame of a subscription, and starts when the worker gave the credit
+	Deliveries []*Delivery   // in the order of the response
 }
 
 // Delivery is one message in the response to a receive.

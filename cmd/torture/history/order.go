@@ -8,8 +8,8 @@ import (
 
 // checkOrder finds messages that were received too early or not at all while others were ready
 // (I5). A message is certainly ready from the response to its send until the start of its first
-// receive. The check ignores times near a failed receive, because it may have leased and returned
-// messages.
+// receive. The check ignores times near a failed receive and during a slow one, because they may
+// have leased and returned messages.
 //
 // Groups take turns. So their messages are only in order if they have different priorities or the same group.
 func (c *check) checkOrder() {
@@ -127,7 +127,7 @@ func (c *check) checkOvertaking(receives []*Receive, ready []readiness, position
 		}
 		m := longest.before(limit)
 		switch {
-		case m == nil || !m.until.After(r.End) || len(r.Deliveries) == 0 && c.mayBeEmpty(r):
+		case m == nil || !m.until.After(r.End) || len(r.Deliveries) == 0 && c.mayBeEmpty(r) || c.mayBeHeld(r):
 		case len(r.Deliveries) == 0:
 			c.violation(Empty, c.messages[m.id], "was ready, but a receive %s returned no message", r.Span)
 		default:

@@ -153,7 +153,7 @@ func (u *subscription) received(f *nodeFrame) error {
 	if u.time = f.Time; len(f.Messages) == 0 {
 		return nil
 	}
-	r := &history.Receive{Span: history.Span{Start: u.granted, End: time.Now()}, Queue: u.queue, Pushed: true}
+	r := &history.Receive{Span: history.Span{Start: u.granted, End: time.Now()}, Queue: u.queue, Lease: leaseOf(u.queue), Pushed: true}
 	for _, d := range f.Messages {
 		r.Deliveries = append(r.Deliveries, &history.Delivery{
 			Of: r, Body: d.Body, MessageID: d.MessageID, Handle: d.ReceiptHandle, Lease: leaseOf(u.queue), Count: d.ReceiveCount(), Confirm: d.Confirm,

@@ -1,0 +1,26 @@
+package history
+
+import (
+	"slices"
+	"time"
+)
+
+// A node returns messages whose lease is half over before it can deliver them, and receives again. No client sees this, but it happens
+// only within a receive that takes that long.
+
+func (r *Receive) isSlow() bool { return r.Lease > 0 && r.End.Sub(r.Start) > minDuration(r.Lease/2) }
+
+// mayBeHeld reports whether another receive may have held messages during r without delivering them. r can be the part of a group.
+func (c *check) mayBeHeld(r *Receive) bool {
+	return slices.ContainsFunc(c.slow[r.Queue], func(o *Receive) bool {
+		return o.Span != r.Span && o.Start.Before(r.End) && o.End.After(r.Start)
+	})
+}
+
+// mayHaveLapsed reports whether a whole lease can have passed within one receive, between two times.
+func (c *check) mayHaveLapsed(queue string, from, to time.Time) bool {
+	return slices.ContainsFunc(c.slow[queue], func(o *Receive) bool {
+		end := earlier(o.End, to)
+		return min(end.Sub(o.Start), end.Sub(from)) >= minDuration(o.Lease)
+	})
+}
