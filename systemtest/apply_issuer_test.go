@@ -1,38 +1,16 @@
 package systemtest
 
 import (
-	"crypto/ed25519"
-	"encoding/base64"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/golang-jwt/jwt/v5"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
-
-// startIssuer starts an issuer on loopback. It returns a token of ada, who is in the group ops.
-func startIssuer(t *testing.T) (url, token string) {
-	public, private, err := ed25519.GenerateKey(nil)
-	must(t, err)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // both documents in one
-		fmt.Fprintf(w, `{"issuer": "http://%s", "jwks_uri": "http://%[1]s/keys", "keys": [{"kty": "OKP", "crv": "Ed25519", "x": %q}]}`,
-			r.Host, base64.RawURLEncoding.EncodeToString(public))
-	}))
-	t.Cleanup(server.Close)
-	token, err = jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
-		"iss": server.URL, "aud": "queue", "sub": "ada", "groups": []string{"ops"}, "exp": time.Now().Add(time.Hour).Unix(),
-	}).SignedString(private)
-	must(t, err)
-	return server.URL, token
-}
 
 func TestApplyIssuers(t *testing.T) {
 	t.Parallel()
 	a := newApplier(t)
-	url, token := startIssuer(t)
+	url, token := fixture.StartIssuer(t)
 	file := `issuers:
   - name: company
     url: "` + url + `"
