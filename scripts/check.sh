@@ -181,7 +181,7 @@ step_race_slow() {
 }
 
 # The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
-library_users=(systemtest/libraries/testdata scripts/compare/libraries)
+library_users=(systemtest/compatibility/testdata systemtest/libraries/testdata scripts/compare/libraries)
 
 step_python() {
   need_python

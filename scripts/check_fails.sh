@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs licenses layout:name layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -41,6 +41,9 @@ declare -A expected=(
   [system:level]='Result\.mistake is newer than 151b220'
   [system:client]='MaxFollowUps: value changed'
   [system:flag]='flag --metrics-open of fastqueue serve'
+  [system:python]='JobHandle\.cancel: Public object was removed'
+  [system:typescript]='NodeOptions\.timeout: '
+  [system:helm]='replicas can be 7'
   [kubernetes]='kubernetes\.yaml is out of date'
   [relay]='the row has become 2 jobs'
   [fuzz]='FAIL: FuzzMistake'
@@ -130,6 +133,18 @@ mistake_system:client() {
 mistake_system:flag() {
   only_system_test TestSystemQuickCommandsAndFlags
   sed -i 's/"metrics-open"/"metrics-public"/' cmd/fastqueue/node_flags.go
+}
+mistake_system:python() {
+  only_system_test TestSystemQuickPythonNames
+  sed -i 's/def cancel(/def abort(/' sdk/python/src/fastqueue/_client.py
+}
+mistake_system:typescript() {
+  only_system_test TestSystemQuickTypeScriptNames
+  sed -i 's|^  timeout?:|  /** @internal */\n&|' sdk/typescript/src/testing.ts
+}
+mistake_system:helm() {
+  only_system_test TestSystemQuickHelmValues
+  sed -i 's/\[3, 5, 7]/[3, 5]/' deploy/helm/fastqueue/values.schema.json
 }
 mistake_kubernetes() {
   sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*_test.go

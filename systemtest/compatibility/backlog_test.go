@@ -18,17 +18,22 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 var backlogMessages = flag.Int("backlog", 1_000_000, "number of messages that the release stores in TestSystemUpgradeWithBacklog")
 
 const backlogQueue = "backlog"
 
-// The release stores each message in its own records, and today's level packs them into blocks. One queue gets both kinds.
+// Level 1 stores each message in its own records, and later levels pack them into blocks. A queue of level 1 gets both kinds.
 func TestSystemUpgradeWithBacklog(t *testing.T) {
+	eachReleaseFrom(t, release.Level1, upgradeWithBacklog)
+}
+
+func upgradeWithBacklog(t *testing.T, commit string) {
 	n, began := *backlogMessages, time.Now()
 	step := func(what string) { t.Logf("%s after %s", what, time.Since(began).Round(time.Second)) }
-	u := startUpgrade(t, "wal", load.Options{Plain: 8, Interval: 50 * time.Millisecond}, "--log-level=info")
+	u := startUpgrade(t, commit, "wal", load.Options{Plain: 8, Interval: 50 * time.Millisecond}, "--log-level=info")
 	must(t, u.CreateQueue(t.Context(), backlogQueue, client.QueueSettings{VisibilityTimeout: 3600}))
 	b := &backlog{t: t, api: u.admin()}
 	for len(b.text) < 1<<16 {

@@ -38,18 +38,29 @@ var clientExceptions = map[string][]string{
 
 func TestSystemQuickClientNames(t *testing.T) {
 	t.Parallel()
+	comparePackage(t, "client", release.Schema2, clientExceptions)
+}
+
+func TestSystemNamesOfOtherGoPackages(t *testing.T) {
+	for _, dir := range []string{"client/clienttest", "sdk/go/otelfastqueue"} {
+		t.Run(filepath.Base(dir), func(t *testing.T) { comparePackage(t, dir, release.Level2, nil) })
+	}
+}
+
+// comparePackage compares the exported names of a Go package with those of each release from first on.
+func comparePackage(t *testing.T, dir, first string, exceptions map[string][]string) {
 	exported := func(t *testing.T, source string) string {
 		file := filepath.Join(t.TempDir(), "client.api")
-		output(t, source, "go", "run", apidiff, "-w", file, "./client")
+		output(t, filepath.Join(source, dir), "go", "run", apidiff, "-w", file, ".")
 		return file
 	}
 	today := exported(t, todaysSource(t))
-	eachRelease(t, func(t *testing.T, commit string) {
+	eachReleaseFrom(t, first, func(t *testing.T, commit string) {
 		var lost []string
 		for line := range strings.Lines(output(t, "", "go", "run", apidiff, "-incompatible", exported(t, release.Source(t, commit)), today)) {
 			lost = append(lost, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
 		}
-		reportLost(t, lost, clientExceptions[commit])
+		reportLost(t, lost, exceptions[commit])
 	})
 }
 
@@ -62,7 +73,9 @@ func TestSystemQuickReleasedClientWithTodaysNode(t *testing.T) {
 
 func TestSystemQuickTodaysClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	runUsersProgram(t, release.Latest, todaysSource(t), release.Program(t, release.Latest))
+	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+		runUsersProgram(t, commit, todaysSource(t), release.Program(t, commit))
+	})
 }
 
 // The programs expect nothing that their own release did not do.

@@ -13,12 +13,14 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // cluster is a cluster of real processes. Its methods end the test if they fail.
 type cluster struct {
 	*nodes.Cluster
-	t *testing.T
+	t      *testing.T
+	origin string // release that has created the data; empty: it gets no stock
 }
 
 // newCluster prepares nodes without starting them. If the test fails, it prints the end of their logs, unless a single node
@@ -35,7 +37,7 @@ func newCluster(t *testing.T, program string, size int, flags ...string) *cluste
 			}
 		}
 	})
-	return &cluster{c, t}
+	return &cluster{Cluster: c, t: t}
 }
 
 // startNode starts a cluster of one node with flags that every release knows.
@@ -49,6 +51,9 @@ func startNode(t *testing.T, program string) *cluster {
 	must(t, n.WaitReady(t.Context()))
 	return c
 }
+
+// hasLevel2Data reports whether the cluster has had results, sets, issuers and streams from its start.
+func (c *cluster) hasLevel2Data() bool { return c.origin != release.Level1 }
 
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {

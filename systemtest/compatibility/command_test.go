@@ -29,6 +29,13 @@ var choices = map[string][]string{
 		"queue list --output=table --output=json",
 	},
 	release.Level1: {"peek --state=delayed --state=ready --state=leased --state=dead --state=any"},
+	release.Level2: {
+		"peek --state=done --state=cancelled --state=expired --state=finished",
+		"bench --stream=auto --stream=always --stream=never",
+		"dev --log-level=trace --log-level=debug --log-level=info --log-level=warn --log-level=error",
+		"relay --log-format=text --log-format=json",
+		"restore --log-store=wal --log-store=bolt",
+	},
 }
 
 // Nothing here runs a command: each command line has --help.

@@ -31,6 +31,17 @@ func (c *cluster) contents() facts {
 		name := q.(map[string]any)["name"].(string)
 		read(http.MethodGet, "/v1/queues/"+name+"/groups", "")
 		read(http.MethodPost, "/v1/queue/"+name, `{"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}`)
+		if q.(map[string]any)["finished"] != 0.0 && c.hasLevel2Data() { // the fragment only names the facts
+			read(http.MethodPost, "/v1/queue/"+name+"#finished", `{"Action": "PeekMessage", "Filter": {"State": "finished"}, "MaxNumberOfMessages": 100}`)
+		}
+	}
+	if c.hasLevel2Data() {
+		read(http.MethodGet, "/v1/auth/issuers", "")
+		for set, err := range c.admin().Sets(c.t.Context()) {
+			if must(c.t, err); strings.HasPrefix(set.Name, stockPrefix) {
+				read(http.MethodGet, "/v1/sets/"+set.Name, "")
+			}
+		}
 	}
 	return f.requireSome(c.t, 500)
 }

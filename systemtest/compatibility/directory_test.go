@@ -14,7 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// The directories of older releases go through scripts/migrate, which systemtest/migration tests.
+// The directories of releases before level 1 go through scripts/migrate, which systemtest/migration tests.
 
 func TestSystemQuickDirectoryAfterKill(t *testing.T) {
 	t.Parallel()
@@ -27,28 +27,36 @@ func TestSystemDirectoryAfterStop(t *testing.T) { openDirectories(t, "wal", (*cl
 
 func TestSystemDirectoryAfterStopWithBolt(t *testing.T) { openDirectories(t, "bolt", (*cluster).stop) }
 
-// startReleased starts nodes of the latest release.
-func startReleased(t *testing.T, size int, flags ...string) *cluster {
+// startReleased starts nodes of a release.
+func startReleased(t *testing.T, commit string, size int, flags ...string) *cluster {
 	t.Helper()
-	c := newCluster(t, release.Program(t, release.Latest), size, flags...)
+	c := newCluster(t, release.Program(t, commit), size, flags...)
+	c.origin = commit
 	must(t, c.Open(t.Context()))
 	return c
 }
 
-// openDirectories ends all nodes of the release at once, and starts today's program in their directories.
 func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes.Node)) {
+	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
+}
+
+// openDirectoriesOf ends all nodes of a release at once, and starts today's program in their directories.
+func openDirectoriesOf(t *testing.T, commit, logStore string, end func(*cluster, ...*nodes.Node)) {
 	today := todaysProgram(t)
-	c := startReleased(t, 3, "--log-store="+logStore)
+	c := startReleased(t, commit, 3, "--log-store="+logStore)
 	flushed := c.newStock("flushed")
 	c.stop(c.Nodes...) // writes the state to disk
 	c.start(c.Binary, c.Nodes...)
+	if flushed.level2 != nil {
+		flushed.level2.thinBlocks()
+	}
 	logged := c.newStock("logged") // after a kill, only the Raft log has it
 	before := c.contents()
 	end(c, c.Nodes...)
 
 	c.start(today, c.Nodes...)
 	c.requireContents("after the upgrade", before)
-	c.waitLevel(releasedLevel(t))
+	c.waitLevel(releasedLevel(t, commit))
 	logged.use()
 
 	before = c.contents()
@@ -70,7 +78,11 @@ func TestSystemQuickBackup(t *testing.T) {
 func TestSystemBackupWithBolt(t *testing.T) { restoreBackup(t, "bolt") }
 
 func restoreBackup(t *testing.T, logStore string) {
-	old := startReleased(t, 1, "--log-store="+logStore)
+	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
+}
+
+func restoreBackupOf(t *testing.T, commit, logStore string) {
+	old := startReleased(t, commit, 1, "--log-store="+logStore)
 	s := old.newStock("saved")
 	before := old.contents()
 	file := get(os.Create(filepath.Join(t.TempDir(), "cluster.fqb")))(t)
@@ -84,11 +96,13 @@ func restoreBackup(t *testing.T, logStore string) {
 func TestSystemRestoreDirectory(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
-			old := startReleased(t, 1, "--log-store="+logStore)
-			s := old.newStock("saved")
-			before := old.contents()
-			old.kill(old.Nodes...)
-			restore(s, before, old.Nodes[0].DataDir, logStore)
+			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+				old := startReleased(t, commit, 1, "--log-store="+logStore)
+				s := old.newStock("saved")
+				before := old.contents()
+				old.kill(old.Nodes...)
+				restore(s, before, old.Nodes[0].DataDir, logStore)
+			})
 		})
 	}
 }
@@ -97,12 +111,15 @@ func TestSystemRestoreDirectory(t *testing.T) {
 func restore(s *stock, before facts, source, logStore string) {
 	t := s.t
 	c := newCluster(t, todaysProgram(t), 1, "--log-store="+logStore)
+	c.origin = s.c.origin
+	c.shortenLevelDelay()
 	n := c.Nodes[0]
 	output(t, "", c.Binary, "restore", source, "--check") // nothing that a release leaves is a problem
 	output(t, "", c.Binary, "restore", source, "--data-dir", n.DataDir, "--node-name", n.Name, "--log-store", logStore)
 	must(t, c.Open(t.Context()))
 	maps.DeleteFunc(before, func(fact string, _ bool) bool { return strings.HasPrefix(fact, "/v1/cluster/join-tokens ") })
 	c.requireContents("after the restore", before)
+	c.waitLevel(fsm.MaxLevel)
 	s.c, s.api = c, c.admin()
 	s.useRestored()
 }

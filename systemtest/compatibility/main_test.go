@@ -4,6 +4,7 @@ package compatibility
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -49,14 +50,19 @@ var listTree = sync.OnceValue(func() error {
 func todaysSource(t *testing.T) string {
 	t.Helper()
 	must(t, listTree())
-	return tree
+	return get(filepath.Abs(tree))(t)
 }
+
+var givenProgram = flag.String("program", "", "absolute path of today's program (default: build that of the working tree)")
 
 var buildToday = sync.OnceValue(func() error { return nodes.Build(context.Background(), filepath.Join(scratch, "fastqueue")) })
 
 // todaysProgram returns the program of the working tree.
 func todaysProgram(t *testing.T) string {
 	t.Helper()
+	if *givenProgram != "" {
+		return *givenProgram
+	}
 	must(t, listTree())
 	must(t, buildToday())
 	return filepath.Join(scratch, "fastqueue")
@@ -64,7 +70,12 @@ func todaysProgram(t *testing.T) string {
 
 // eachRelease runs a subtest for each released commit.
 func eachRelease(t *testing.T, test func(t *testing.T, commit string)) {
-	for _, commit := range release.Commits {
+	eachReleaseFrom(t, release.Commits[0], test)
+}
+
+// eachReleaseFrom leaves out the releases before first.
+func eachReleaseFrom(t *testing.T, first string, test func(t *testing.T, commit string)) {
+	for _, commit := range release.Commits[slices.Index(release.Commits, first):] {
 		t.Run(commit, func(t *testing.T) { test(t, commit) })
 	}
 }
@@ -117,9 +128,15 @@ func command(t *testing.T, program string, args ...string) *exec.Cmd {
 // output runs a program that must succeed in a directory, and returns its standard output.
 func output(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
-	var errs strings.Builder
 	cmd := command(t, program, args...)
-	cmd.Dir, cmd.Stderr = dir, &errs
+	cmd.Dir = dir
+	return outputOf(t, cmd)
+}
+
+func outputOf(t *testing.T, cmd *exec.Cmd) string {
+	t.Helper()
+	var errs strings.Builder
+	cmd.Stderr = &errs
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &errs)

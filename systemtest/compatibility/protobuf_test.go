@@ -36,9 +36,9 @@ func TestSystemQuickProtobufNumbers(t *testing.T) {
 
 // Nodes of the release stop at what they do not know. The option "level" tells the leader when it may use a field.
 func TestSystemQuickProtobufLevels(t *testing.T) {
-	level := releasedLevel(t)
-	if fsm.MinLevel > level {
-		t.Errorf("MinLevel in fsm/level.go is %d, but clusters of %s have level %d", fsm.MinLevel, release.Latest, level)
+	level := releasedLevel(t, release.Latest)
+	if oldest := releasedLevel(t, release.Level1); fsm.MinLevel > oldest {
+		t.Errorf("MinLevel in fsm/level.go is %d, but clusters of %s have level %d", fsm.MinLevel, release.Level1, oldest)
 	}
 	released, today := compileProtobuf(t, release.Source(t, release.Latest)), compileProtobuf(t, todaysSource(t))
 	guarded := today.reachedAbove(level)
@@ -74,12 +74,12 @@ func leaderKnowsLevel(t *testing.T, value protoreflect.EnumValueDescriptor, leve
 	return value.Parent().FullName() == state.Descriptor().FullName() && !fsm.Known(command, level-1) && fsm.Known(command, level)
 }
 
-// releasedLevel returns the level of the clusters of the latest release.
-func releasedLevel(t *testing.T) uint32 {
+// releasedLevel returns the level of the clusters of a release.
+func releasedLevel(t *testing.T, commit string) uint32 {
 	t.Helper()
-	found := regexp.MustCompile(`MaxLevel = (\d+)`).FindStringSubmatch(readFile(t, release.Source(t, release.Latest), "fsm/level.go"))
+	found := regexp.MustCompile(`MaxLevel = (\d+)`).FindStringSubmatch(readFile(t, release.Source(t, commit), "fsm/level.go"))
 	if found == nil {
-		t.Fatalf("fsm/level.go of %s has no MaxLevel", release.Latest)
+		t.Fatalf("fsm/level.go of %s has no MaxLevel", commit)
 	}
 	level, err := strconv.ParseUint(found[1], 10, 32)
 	must(t, err)

@@ -27,7 +27,7 @@ const (
 	hour         = 3600 // seconds; nothing that lasts so long ends during a test
 )
 
-// stock is data that uses every feature of the latest release, with the secrets and handles that its clients keep. A cluster can
+// stock is data that uses every feature of its cluster's release, with the secrets and handles that its clients keep. A cluster can
 // hold several stocks.
 type stock struct {
 	t      *testing.T
@@ -45,6 +45,8 @@ type stock struct {
 	idempotent, unique, done client.Sent
 	last                     client.Sent // has the highest ID of its queue, and is deleted
 	sqsReceipt               string
+
+	level2 *level2Stock // nil: the release is older
 }
 
 func (c *cluster) newStock(name string) *stock {
@@ -56,6 +58,9 @@ func (c *cluster) newStock(name string) *stock {
 	s.storeOrder()
 	s.storeJobs()
 	s.storeSQS()
+	if c.hasLevel2Data() {
+		s.level2 = newLevel2Stock(s)
+	}
 	return s
 }
 

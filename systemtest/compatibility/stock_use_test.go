@@ -15,6 +15,9 @@ import (
 func (s *stock) use() {
 	s.useLogins()
 	s.useReceipts()
+	if s.level2 != nil {
+		s.level2.useSession()
+	}
 	s.useRestored()
 }
 
@@ -24,6 +27,9 @@ func (s *stock) useRestored() {
 	s.useKeys()
 	s.useOrder()
 	s.useJobs()
+	if s.level2 != nil {
+		s.level2.useData()
+	}
 }
 
 func (s *stock) useLogins() {

@@ -15,11 +15,12 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 func TestSystemQuickRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	u := startUpgrade(t, "wal", load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond})
+	u := startUpgrade(t, release.Latest, "wal", load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond})
 	u.run(func() {})
 }
 
@@ -27,29 +28,39 @@ func TestSystemQuickRollingUpgrade(t *testing.T) {
 func TestSystemRollingUpgrade(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
-			o := load.Everything()
-			o.Scenarios, o.Streams, o.Subscribers = 0, false, 0 // they use features that the release lacks
-			// raft-wal serves compacted entries until their whole segment is deleted.
-			u := startUpgrade(t, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
-			u.run(u.sendSnapshot)
+			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+				o := load.Everything()
+				o.Scenarios = 0 // they expect today's rules
+				if commit == release.Level1 {
+					o.Streams, o.Subscribers = false, 0
+				}
+				// raft-wal serves compacted entries until their whole segment is deleted.
+				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
+				u.run(u.sendSnapshot)
+			})
 		})
 	}
 }
 
-// upgrade is a cluster of the latest release under load.
+// upgrade is a cluster of a release under load.
 type upgrade struct {
 	*cluster
 	load            *load.Load
 	released, today string // programs
+	workers         []*worker
 }
 
-func startUpgrade(t *testing.T, logStore string, o load.Options, flags ...string) *upgrade {
+func startUpgrade(t *testing.T, commit, logStore string, o load.Options, flags ...string) *upgrade {
 	today := todaysProgram(t)
 	defaults := []string{"--log-store=" + logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug"} // faults read the log
-	c := startReleased(t, 3, append(defaults, flags...)...)
+	c := startReleased(t, commit, 3, append(defaults, flags...)...)
 	o.Seed, o.Logf = 1, t.Logf
 	o.Clients = func(worker int, base http.RoundTripper) (*client.Client, error) {
-		return c.NewClient(client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base})
+		config := client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base}
+		if c.hasLevel2Data() && worker%5%2 == 1 { // the workers that the load puts on the stream
+			config.Protocol = client.OnlyStream
+		}
+		return c.NewClient(config)
 	}
 	l := get(load.Start(t.Context(), c.Cluster, o))(t)
 	t.Cleanup(l.Stop)
@@ -61,6 +72,9 @@ func startUpgrade(t *testing.T, logStore string, o load.Options, flags ...string
 func (u *upgrade) run(mixed func()) {
 	t := u.t
 	first, others := u.Nodes[0], u.Nodes[1:]
+	if u.hasLevel2Data() {
+		u.workers = u.startWorkers()
+	}
 	ofRelease := u.newStock("release")
 	shown := u.stockContents()
 	u.install(u.today, first)
@@ -69,7 +83,7 @@ func (u *upgrade) run(mixed func()) {
 	mixed()
 	u.install(u.today, others...)
 	ofToday := u.newStock("today")
-	u.waitLevel(releasedLevel(t))
+	u.waitLevel(releasedLevel(t, u.origin))
 
 	before := u.stockContents().onlyFieldsOf(shown).requireSome(t, 2*len(shown))
 	u.install(u.released, first)
@@ -92,10 +106,10 @@ func (u *upgrade) run(mixed func()) {
 }
 
 // stockContents returns the contents without those of the load.
-func (u *upgrade) stockContents() facts {
-	f := u.contents()
+func (c *cluster) stockContents() facts {
+	f := c.contents()
 	maps.DeleteFunc(f, func(fact string, _ bool) bool { return !strings.Contains(fact, stockPrefix) })
-	return f.requireSome(u.t, 500)
+	return f.requireSome(c.t, 500)
 }
 
 // install restarts nodes with a program, one after the other.
@@ -111,6 +125,9 @@ func (u *upgrade) install(program string, some ...*nodes.Node) {
 func (u *upgrade) waitProgress() {
 	u.t.Helper()
 	must(u.t, u.load.WaitAcknowledged(u.t.Context(), 50, 10))
+	for _, w := range u.workers {
+		w.waitProgress()
+	}
 }
 
 func (u *upgrade) lead(n *nodes.Node) {
@@ -140,7 +157,7 @@ func (u *upgrade) sendSnapshot() {
 // releaseCannotReturn checks that the old program rejects a directory of a higher level, and leaves it usable.
 func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
 	u.t.Helper()
-	if fsm.MaxLevel == releasedLevel(u.t) {
+	if fsm.MaxLevel == releasedLevel(u.t, u.origin) {
 		return
 	}
 	u.stop(n)
@@ -155,6 +172,9 @@ func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
 // finish empties the queues of the load, and checks that no confirmed message was lost.
 func (u *upgrade) finish() {
 	u.t.Helper()
+	for _, w := range u.workers {
+		w.finish()
+	}
 	must(u.t, u.load.Finish(u.t.Context()))
 	findings, undecided := u.load.History().Findings()
 	for _, finding := range findings {

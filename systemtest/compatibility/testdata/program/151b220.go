@@ -27,6 +27,19 @@ func useRelease() {
 	check(admin.DeleteQueueIfEmpty(ctx, "empty"))
 }
 
+// work runs jobs until the one with the body last.
+func work(c *client.Client, queue, last string, job func(context.Context, client.Delivery) error) error {
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	options := client.WorkerOptions{VisibilityTimeout: 4 * time.Second, Wait: time.Second}
+	return c.Work(working, queue, options, func(running context.Context, d client.Delivery) error {
+		if d.Body == last {
+			defer stop()
+		}
+		return job(running, d)
+	})
+}
+
 func useResults(c *client.Client, queue string) {
 	m := get(client.JSONMessage(21))
 	m.Key, m.Keep = "double", 2*time.Hour
@@ -39,7 +52,7 @@ func useResults(c *client.Client, queue string) {
 	equal(get(c.Return(ctx, queue, client.ByReceipt(d.ReceiptHandle), client.ReturnOptions{})), client.Ready)
 
 	double := client.JSONJob(func(_ context.Context, _ client.Delivery, n int) (int, error) { return 2 * n, nil })
-	check(c.Work(ctx, queue, client.WorkerOptions{Limit: 1, OnError: check}, double))
+	check(work(c, queue, "21", double))
 	equal(get(client.JSONResult[int](ctx, c, queue, job)), 42)
 	equal(all(c.Peek(ctx, queue, client.Filter{State: client.Finished}))[0].KeepSeconds, 7200)
 }
@@ -50,7 +63,7 @@ func useSets(c *client.Client, queue string) {
 	get(c.SendBatch(ctx, queue, []client.Message{{Body: "parent", Set: name}, {Body: "bad", Set: name}}))
 	equal(get(c.SealSet(ctx, name)).Open, 2)
 	var counts client.SetCounts
-	check(c.Work(ctx, queue, client.WorkerOptions{Limit: 4}, func(_ context.Context, d client.Delivery) error {
+	check(work(c, queue, "summary", func(_ context.Context, d client.Delivery) error {
 		switch d.Body {
 		case "parent":
 			d.Send(queue, client.Message{Body: "child", Set: d.Set()})
@@ -69,8 +82,7 @@ func useSets(c *client.Client, queue string) {
 // useCancellation cancels a job while it runs.
 func useCancellation(c *client.Client, queue string) {
 	job := client.ByID(get(c.Send(ctx, queue, client.Message{Body: "endless"})).MessageID)
-	options := client.WorkerOptions{Limit: 1, VisibilityTimeout: 2 * time.Second}
-	check(c.Work(ctx, queue, options, func(running context.Context, _ client.Delivery) error {
+	check(work(c, queue, "endless", func(running context.Context, _ client.Delivery) error {
 		check(admin.Cancel(ctx, queue, job))
 		<-running.Done()
 		equal(errors.Is(context.Cause(running), client.ErrLeaseLost), true)

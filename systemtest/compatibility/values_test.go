@@ -1,0 +1,105 @@
+//go:build system
+
+package compatibility
+
+import (
+	"encoding/json"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+const chart = "deploy/helm/fastqueue"
+
+func TestSystemQuickHelmValues(t *testing.T) {
+	t.Parallel()
+	defaults := func(t *testing.T, source string) facts {
+		var values map[string]any
+		must(t, yaml.Unmarshal([]byte(readFile(t, source, chart, "values.yaml")), &values))
+		f := facts{}
+		f.addJSON("default ", values)
+		return f.requireSome(t, 50)
+	}
+	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) {
+		reportLost(t, defaults(t, release.Source(t, commit)).without(defaults(t, todaysSource(t))), nil)
+		compareSchema(t, commit, chart+"/values.schema.json")
+	})
+}
+
+func TestSystemQuickFilesOfApply(t *testing.T) {
+	t.Parallel()
+	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) { compareSchema(t, commit, "docs/apply.schema.json") })
+}
+
+// compareSchema fails if today's JSON Schema may reject a file that the release accepts. It cannot tell whether another pattern
+// or limit is wider, so such a change needs an exception.
+func compareSchema(t *testing.T, commit, file string) {
+	released, today := readSchema(t, release.Source(t, commit), file), readSchema(t, todaysSource(t), file)
+	lost := released.offers.requireSome(t, 100).without(today.offers)
+	for _, rule := range today.rules.without(released.rules) {
+		if value, _, _ := strings.Cut(rule, " "); released.offers[value] {
+			lost = append(lost, rule+", which is new")
+		}
+	}
+	reportLost(t, lost, nil)
+}
+
+// valueSchema describes a JSON Schema. Each fact begins with the path of a value.
+type valueSchema struct {
+	offers, rules facts
+	definitions   map[string]any
+}
+
+func readSchema(t *testing.T, source, file string) *valueSchema {
+	var root map[string]any
+	must(t, json.Unmarshal([]byte(readFile(t, source, file)), &root))
+	s := &valueSchema{offers: facts{}, rules: facts{}}
+	s.definitions, _ = root["definitions"].(map[string]any)
+	s.add("$", root)
+	return s
+}
+
+func (s *valueSchema) add(at string, schema any) {
+	keywords, ok := schema.(map[string]any)
+	if !ok { // false: there is no such value
+		return
+	}
+	s.offers[at] = true
+	for keyword, value := range keywords {
+		items, isList := value.([]any)
+		if !isList {
+			items = []any{value}
+		}
+		for _, item := range items {
+			s.addKeyword(at, keyword, item)
+		}
+	}
+}
+
+func (s *valueSchema) addKeyword(at, keyword string, value any) {
+	switch keyword {
+	case "$schema", "title", "description", "definitions":
+	case "$ref":
+		s.add(at, s.definitions[path.Base(value.(string))])
+	case "properties", "patternProperties":
+		for name, property := range value.(map[string]any) {
+			s.add(at+"."+name, property)
+		}
+	case "items", "additionalProperties":
+		s.rules.add("%s restricts its %s", at, keyword)
+		s.add(at+".*", value)
+	case "anyOf", "oneOf":
+		s.add(at, value)
+	case "default":
+		s.offers.add("%s has the default %v", at, value)
+	case "type", "enum":
+		s.rules.add("%s has the rule %s", at, keyword)
+		s.offers.add("%s can be %v", at, value)
+	default:
+		s.rules.add("%s has the rule %s %v", at, keyword, value)
+	}
+}

@@ -1,0 +1,124 @@
+//go:build system
+
+package compatibility
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+// worker is a process of a library that runs jobs during an upgrade, as systemtest/contract describes it. It has a queue of
+// its own, with a steady flow of short jobs and one job that lasts until the end.
+type worker struct {
+	t     *testing.T
+	api   *client.Client
+	queue string
+	dir   string // has its log, and the file that ends the long job
+
+	producer sync.WaitGroup
+	stopped  atomic.Bool
+	sent     atomic.Int64 // short jobs
+}
+
+var shortJobLine = regexp.MustCompile(`begin job-.*\n`)
+
+// startWorkers starts a worker of each library, both of the cluster's release and of today.
+func (c *cluster) startWorkers() (workers []*worker) {
+	t := c.t
+	key := get(c.admin().CreateAPIKey(t.Context(), "workers", []string{"receive worker-*"}, 0))(t)
+	for version, source := range map[string]string{"released": release.Source(t, c.origin), "today": todaysSource(t)} {
+		program := filepath.Join(t.TempDir(), "goworker")
+		output(t, source, "go", "build", "-o", program, get(filepath.Abs("testdata/worker.go"))(t))
+		for language, cmd := range map[string]*exec.Cmd{
+			"go":         command(t, program),
+			"python":     python(t, source, filepath.Join(source, "sdk/python/tests/contract_worker.py"), "thread"),
+			"typescript": command(t, "node", filepath.Join(typeScriptPackage(t, source), "test/contract-worker.mjs")),
+		} {
+			workers = append(workers, c.startWorker("worker-"+version+"-"+language, c.withKey(cmd, key)))
+		}
+	}
+	for _, w := range workers {
+		w.waitProgress()
+	}
+	return workers
+}
+
+func (c *cluster) startWorker(queue string, cmd *exec.Cmd) *worker {
+	t := c.t
+	w := &worker{t: t, api: c.admin(), queue: queue, dir: t.TempDir()}
+	get(w.api.CreateQueue(t.Context(), queue, client.QueueSettings{KeepFinished: hour}))(t)
+	get(w.api.Send(t.Context(), queue, client.Message{Body: "long wait " + filepath.Join(w.dir, "end")}))(t)
+	log := get(os.Create(filepath.Join(w.dir, "log")))(t)
+	defer log.Close()
+	cmd.Args = append(cmd.Args, queue, "4", "20", "0", "0") // slots, visibility timeout, and two defaults
+	cmd.Stdout, cmd.Stderr = log, log
+	must(t, cmd.Start())
+	w.producer.Go(func() { w.produce(t.Context()) })
+	t.Cleanup(func() { // the end of the test's context stops both
+		w.producer.Wait()
+		if err := cmd.Wait(); t.Failed() {
+			t.Logf("%s ended with %v:\n%s", queue, err, shortJobLine.ReplaceAllString(readFile(t, w.dir, "log"), ""))
+		}
+	})
+	return w
+}
+
+func (w *worker) produce(ctx context.Context) {
+	for !w.stopped.Load() {
+		if _, err := w.api.Send(ctx, w.queue, client.Message{Body: fmt.Sprintf("job-%d ok", w.sent.Load())}); err != nil {
+			if ctx.Err() == nil {
+				w.t.Errorf("send to %s: %v", w.queue, err)
+			}
+			return
+		}
+		w.sent.Add(1)
+		nodes.Pause(ctx, 100*time.Millisecond)
+	}
+}
+
+// waitProgress waits until the worker has a subscription, and has begun the newest job.
+func (w *worker) waitProgress() {
+	w.t.Helper()
+	line := fmt.Sprintf("begin job-%d ", max(0, w.sent.Load()-1))
+	must(w.t, nodes.Until(w.t.Context(), nodes.Timeout, w.queue+" gets jobs on the stream", func() error {
+		if !strings.Contains(readFile(w.t, w.dir, "log"), line) {
+			return fmt.Errorf("it has not printed %q", line)
+		}
+		list, err := w.api.Workers(w.t.Context(), w.queue)
+		if err == nil && len(list.Workers) == 0 {
+			err = errors.New("it has no subscription")
+		}
+		return err
+	}))
+}
+
+// finish checks that each job was stored once, has begun once, and is done.
+func (w *worker) finish() {
+	t := w.t
+	w.stopped.Store(true)
+	w.producer.Wait()
+	must(t, os.WriteFile(filepath.Join(w.dir, "end"), nil, 0o600))
+	jobs := w.sent.Load() + 1
+	must(t, nodes.Until(t.Context(), nodes.Timeout, w.queue+" has done all jobs", func() error {
+		q, err := w.api.Queue(t.Context(), w.queue)
+		if err == nil && (q.MessageCount != 0 || q.Finished != jobs) {
+			err = fmt.Errorf("%d of %d are finished, and %d are left", q.Finished, jobs, q.MessageCount)
+		}
+		return err
+	}))
+	equal(t, "jobs that "+w.queue+" has begun", int64(strings.Count("\n"+readFile(t, w.dir, "log"), "\nbegin ")), jobs)
+}
