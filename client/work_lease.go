@@ -220,6 +220,13 @@ func (w *worker) heard(jobs []*job, lost []int, err *Error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err != nil && err.Code == CodeNoLeader && w.source != nil { // the subscription then ends without an error
+		w.held++ // Work waits for OnError
+		go func() {
+			defer w.settled()
+			w.o.OnError(fmt.Errorf("heartbeat for %s, will connect again: %w", w.queue, err))
+		}()
+	}
 	for _, i := range lost {
 		if i >= 0 && i < len(jobs) {
 			w.lose(jobs[i], errors.New("the message was cancelled, or another worker has it"))

@@ -40,8 +40,10 @@ func (w *writes) heartbeat(in *heartbeat) {
 	}
 	wait := requestTime
 	if !contact.Current {
-		waited := min(contact.Silence, time.Since(st.opened)) // so workers move slowly if no node has a leader
-		wait = min(wait, max(contact.Election-waited, shortestLeaderWait))
+		// A worker that has come during the silence may find no leader at any node, so it must not move on quickly.
+		if contact.Silence < time.Since(st.opened) {
+			wait = min(wait, max(contact.Election-contact.Silence, shortestLeaderWait))
+		}
 	} else if result, err := st.caller.ReadStale(st.ctx, query); err == nil && len(result.GetLostLeases().GetPositions()) == 0 {
 		st.succeed(in.Number)
 		return

@@ -113,14 +113,16 @@ func (r *rig) heartbeatsWithoutLeader() {
 	const busyAndIdle = `{"Heartbeat":[{"Number":%d,$Q,"ReceiptHandles":[%q]},{"Number":%d}]}`
 
 	reads := r.node.reads.Load()
-	r.node.silence.Store(int64(time.Millisecond)) // an election
+	r.node.election.Store(int64(time.Minute))
+	r.node.silence.Store(1)
 	p.send(busyAndIdle, 2, p.jobs[0].ReceiptHandle, 3)
 	p.expect(3, "")
 	r.until("the question to the leader", func() bool { return r.node.reads.Load() > reads })
 	r.node.silence.Store(0)
 	p.expect(2, "")
 
-	r.node.silence.Store(int64(time.Minute))
+	r.node.election.Store(1)
+	r.node.silence.Store(2)
 	p.send(busyAndIdle, 4, p.jobs[0].ReceiptHandle, 5)
 	p.expect(4, "no_leader")
 	p.expect(5, "no_leader")

@@ -120,6 +120,7 @@ type hinderedNode struct {
 	*cluster.Node
 	starting, stopping, old, broken atomic.Bool
 	ahead                           atomic.Int64 // of its clock
+	election                        atomic.Int64 // how long one can take
 	silence                         atomic.Int64 // of its leader; unless it is 0, reads wait
 	stall                           atomic.Int64 // after the next receive
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
@@ -139,7 +140,7 @@ func (n *hinderedNode) Now() time.Time { return n.Node.Now().Add(time.Duration(n
 
 func (n *hinderedNode) Contact() cluster.Contact {
 	if silence := time.Duration(n.silence.Load()); silence > 0 {
-		return cluster.Contact{Silence: silence, Election: time.Second}
+		return cluster.Contact{Silence: silence, Election: time.Duration(n.election.Load())}
 	}
 	return n.Node.Contact()
 }
