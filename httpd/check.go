@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/console"
 )
 
 // The functions of this file check the JSON of requests without a node, so that "fastqueue apply" can reject a file before its
@@ -75,3 +76,6 @@ func sentenceOf(err error) error {
 	}
 	return err
 }
+
+// QueueWarning returns the warning that the API and the console give for settings that contradict each other, or an empty text.
+func QueueWarning(setting func(name string) int64) string { return console.QueueWarning(setting) }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/input"
 )
 
 // queueSettings are the settings in a request.
@@ -123,7 +122,7 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 
 // warnOfSettings adds a warning to the response if settings of a queue contradict each other. q can be nil.
 func (r *request) warnOfSettings(q *fsmpb.QueueInfo) {
-	r.warning = strings.TrimSpace(r.warning + " " + input.QueueWarning(fsm.SettingsByName(q.GetSettings())))
+	r.warning = strings.TrimSpace(r.warning + " " + QueueWarning(fsm.SettingsByName(q.GetSettings())))
 }
 
 // viewOfSettings returns the JSON of all settings of a queue.

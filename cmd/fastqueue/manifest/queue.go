@@ -11,7 +11,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
-	"github.com/fastqueue/fastqueue/input"
 )
 
 func queueKind() *kind {
@@ -85,7 +84,7 @@ func planQueue(p *planner, e *entry) {
 	if changes["retry_delay"] != nil { // the file decides, and not the node
 		changes["max_retry_delay"] = e.queueSetting("max_retry_delay")
 	}
-	if warning := input.QueueWarning(e.queueSetting); warning != "" {
+	if warning := httpd.QueueWarning(e.queueSetting); warning != "" {
 		p.note(e.name, "has settings that contradict each other: %s", strings.TrimSuffix(warning, "."))
 	}
 	wave := p.deadLetterChain(e)
