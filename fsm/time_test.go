@@ -125,3 +125,26 @@ func TestTimerWithoutOwnerIsDropped(t *testing.T) {
 		t.Error(firstDifference(got, before))
 	}
 }
+
+// TestTimerWithoutOwnerIsSetAgain has the data of an earlier release, in which a queue has forgotten the timer of its second delay.
+func TestTimerWithoutOwnerIsSetAgain(t *testing.T) {
+	hashAfter := func(restart bool) uint64 {
+		dir := t.TempDir()
+		d := newDriver(t, dir)
+		defer d.close()
+		d.apply(createQueue("q"), createQueue("other"), delayedSend("q", 1, 1), delayedSend("q", 99, 10), delayedSend("other", 1_000, 10))
+		s := d.fsm.state
+		s.addDue(store.Due{At: s.now + 10_000, Kind: store.DueDelayed, Owner: s.queues["q"].rec.Id})
+		d.now += 1_000
+		if d.apply(tick()); restart {
+			d.close()
+			d.open(dir)
+		}
+		d.now += 9_000
+		d.apply(receive("other", 1_000))
+		return d.fsm.state.hash
+	}
+	if running, restarted := hashAfter(false), hashAfter(true); running != restarted {
+		t.Errorf("the hash is %x, but %x after a restart", running, restarted)
+	}
+}

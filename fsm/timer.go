@@ -92,7 +92,18 @@ func (s *state) timerField(d store.Due) (field *int64) {
 // messages stays when the first message leaves, because this is cheaper than a new timer for each message.
 func (s *state) schedule(q *queue, kind store.DueKind, at int64) {
 	if due := q.due(kind); *due == 0 || at < *due {
+		if kind == store.DueDelayed {
+			s.dropForgotten(store.Due{At: at, Kind: kind, Owner: q.rec.Id})
+		}
 		s.setTimer(due, kind, q.rec.Id, at)
+	}
+}
+
+// dropForgotten removes a timer that a queue of an earlier release has forgotten, before the queue sets it again. The window would
+// otherwise have it twice, but only until a restart.
+func (s *state) dropForgotten(d store.Due) {
+	if _, ok := s.batch.Get(d.Key()); ok {
+		s.removeDue(d)
 	}
 }
 
