@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -38,6 +39,7 @@ func (l Lease) IsHalfOver() bool { return l.Age() > l.Length/2 }
 type leaseKey struct{}
 
 // WithLease makes Receive store the lease of its messages, for a caller that may have to wait before it passes them on.
+// It stores none if they must be passed on at any age.
 func WithLease(ctx context.Context, into *Lease) context.Context {
 	return context.WithValue(ctx, leaseKey{}, into)
 }
@@ -48,8 +50,8 @@ type lateness struct {
 	extra   time.Duration // its delay in whole seconds, if the receive before it was late, too
 }
 
-// receive returns only messages that have at least half of their lease left. It returns others to the queue, and receives again.
-// Receives with deletes must not wait.
+// receive returns only messages that have at least half of their lease left, and lastAttempts. It returns others to the queue, and
+// receives again. Receives with deletes must not wait.
 func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	return n.receiveAfter(ctx, c, wait, n.late.Load())
 }
@@ -62,13 +64,21 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	if err != nil || lease.Length == 0 {
 		return result, err
 	}
-	delay := lease.Age()
+	delay, received := lease.Age(), result.GetReceive()
+	last := n.lastAttempts(c.GetReceiveMessage(), received)
 	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
 		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {
 			n.late.Store(nil)
 		}
-		if into, ok := ctx.Value(leaseKey{}).(*Lease); ok {
+		if into, ok := ctx.Value(leaseKey{}).(*Lease); ok && len(last) == 0 {
 			*into = lease
+		}
+		return result, nil
+	}
+	if len(last) > 0 {
+		others := slices.DeleteFunc(slices.Clone(received.Deliveries), func(d *fsmpb.Delivery) bool { return slices.Contains(last, d) })
+		if received.Deliveries = last; len(others) > 0 {
+			n.returnMessages(&fsmpb.ReceiveResult{Queue: received.Queue, Repeatable: received.Repeatable, Deliveries: others})
 		}
 		return result, nil
 	}
@@ -80,11 +90,11 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	n.failures.Log(n.log.Warn, "messages return to their queue, because half of their lease was over when they reached this node",
 		"request_id", requestID(ctx), "queue", c.GetReceiveMessage().GetQueue(), "seconds", delay.Seconds())
 	select {
-	case <-n.returnMessages(result.GetReceive()):
+	case <-n.returnMessages(received):
 	case <-ctx.Done():
 	}
 	again, err := n.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), next)
-	if deleted := result.GetReceive().GetDeleteErrors(); len(deleted) > 0 {
+	if deleted := received.DeleteErrors; len(deleted) > 0 {
 		if err != nil {
 			again = nil
 		}
@@ -94,6 +104,21 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 		err = orUnknown(e, true) // the return may have failed, too
 	}
 	return again, err
+}
+
+// lastAttempts returns the messages that die when their lease expires. Their consumer gets them however late they are, because no other
+// one will. A pushed job does not die before its worker has confirmed it.
+func (n *Node) lastAttempts(c *fsmpb.ReceiveMessage, received *fsmpb.ReceiveResult) (last []*fsmpb.Delivery) {
+	if c.Pushed {
+		return nil
+	}
+	limit := n.FSM().MaxAttempts(c.Queue)
+	for _, d := range received.Deliveries {
+		if limit > 0 && d.Count >= limit {
+			last = append(last, d)
+		}
+	}
+	return last
 }
 
 // lengthen adds the delay of a slow cluster to a lease that would otherwise never arrive in time.

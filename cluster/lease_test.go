@@ -12,14 +12,18 @@ import (
 
 // pollWithLease starts a long poll through node i, and returns the function that waits for its messages.
 func (c *virtualCluster) pollWithLease(i int, queue string) func() ([]*fsmpb.Delivery, Lease) {
+	return c.receiveWithLease(i, receiveCommand(queue, 1))
+}
+
+func (c *virtualCluster) receiveWithLease(i int, receive *fsmpb.Command) func() ([]*fsmpb.Delivery, Lease) {
 	var lease Lease
 	done := make(chan *fsmpb.Result, 1)
 	go func() {
 		ctx, cancel := context.WithTimeout(WithLease(c.t.Context(), &lease), 24*time.Second)
 		defer cancel()
-		result, err := c.nodes[i].Receive(ctx, receiveCommand(queue, 1), 20*time.Second)
+		result, err := c.nodes[i].Receive(ctx, receive, 20*time.Second)
 		if err != nil {
-			c.t.Errorf("%s: %v", queue, err)
+			c.t.Errorf("%v: %v", receive, err)
 		}
 		done <- result
 	}()
@@ -123,6 +127,28 @@ func TestLeaseFromAnOlderLeader(t *testing.T) {
 			lease := c.nodes[0].leaseOf(&fsmpb.ReceiveMessage{VisibilityTimeoutS: new(uint32(30))}, resp, now.Add(-test.asked), now)
 			if lease.Age().Round(time.Second) != test.want {
 				c.t.Errorf("%+v: the age is %s", test, lease.Age())
+			}
+		}
+	})
+}
+
+// TestLateMessageDoesNotDieUnseen stalls the only attempt of a message until its lease has expired.
+func TestLateMessageDoesNotDieUnseen(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
+		for queue, delivery := range map[string]uint32{"polled": 1, "pushed": 2} {
+			leader, create, receive := c.leader(), createQueueCommand(queue), receiveCommand(queue, 1)
+			via, settings := (leader+1)%3, create.GetCreateQueue().Settings
+			settings.VisibilityTimeoutS, settings.MaxAttempts, receive.GetReceiveMessage().Pushed = 2, 1, queue == "pushed"
+			c.propose(leader, create)
+			await := c.receiveWithLease(via, receive)
+			time.Sleep(3 * time.Second)
+			c.network.hold(address(leader), address(via), true)
+			c.send(leader, queue, "job")
+			time.Sleep(2500 * time.Millisecond)
+			c.network.hold(address(leader), address(via), false)
+			if got, lease := await(); len(got) != 1 || got[0].Delivery != delivery || lease.IsHalfOver() {
+				c.t.Errorf("%s: got %v with the lease %v, want delivery %d", queue, got, lease, delivery)
 			}
 		}
 	})

@@ -320,6 +320,9 @@ func (f *FSM) WaitTime(queue string) time.Duration {
 	return time.Duration(f.published(queue).wait.Load()) * time.Second
 }
 
+// MaxAttempts returns max_attempts of a queue. 0 means no limit.
+func (f *FSM) MaxAttempts(queue string) uint32 { return f.published(queue).attempts.Load() }
+
 // VisibilityTimeout returns the length of the leases of a receive without its own timeout.
 func (f *FSM) VisibilityTimeout(queue string) time.Duration {
 	return time.Duration(f.published(queue).lease.Load()) * time.Second

@@ -35,17 +35,19 @@ type queue struct {
 
 // published is what any goroutine may read of a queue.
 type published struct {
-	ready  atomic.Int64                  // ready messages that can be delivered after the last batch
-	wait   atomic.Uint32                 // wait_time in seconds
-	lease  atomic.Uint32                 // visibility_timeout in seconds
-	direct atomic.Bool                   // see DeliversAtOnce
-	oldest atomic.Pointer[oldestMessage] // found by a view; nil: unknown
+	ready    atomic.Int64                  // ready messages that can be delivered after the last batch
+	wait     atomic.Uint32                 // wait_time in seconds
+	lease    atomic.Uint32                 // visibility_timeout in seconds
+	attempts atomic.Uint32                 // max_attempts
+	direct   atomic.Bool                   // see DeliversAtOnce
+	oldest   atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 }
 
 func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
 	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
 	q.published.lease.Store(q.rec.Settings.GetVisibilityTimeoutS())
+	q.published.attempts.Store(q.rec.Settings.GetMaxAttempts())
 	q.published.wait.Store(q.rec.Settings.GetWaitTimeS())
 }
 
