@@ -34,6 +34,9 @@ func TestSystemRollingUpgrade(t *testing.T) {
 				if commit == release.Level1 {
 					o.Streams, o.Subscribers = false, 0
 				}
+				if commit == release.Level2 {
+					o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
+				}
 				// raft-wal serves compacted entries until their whole segment is deleted.
 				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
 				u.run(u.sendSnapshot)
