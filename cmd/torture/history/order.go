@@ -127,7 +127,7 @@ func (c *check) checkOvertaking(receives []*Receive, ready []readiness, position
 		}
 		m := longest.before(limit)
 		switch {
-		case m == nil || !m.until.After(r.End) || len(r.Deliveries) == 0 && c.mayBeEmpty(r) || c.mayBeHeld(r):
+		case m == nil || !m.until.After(r.End) || len(r.Deliveries) == 0 && c.mayBeEmpty(r) || c.mayBeHeld(m.send, r):
 		case len(r.Deliveries) == 0:
 			c.violation(Empty, c.messages[m.id], "was ready, but a receive %s returned no message", r.Span)
 		default:

@@ -10,10 +10,11 @@ import (
 
 func (r *Receive) isSlow() bool { return r.Lease > 0 && r.End.Sub(r.Start) > minDuration(r.Lease/2) }
 
-// mayBeHeld reports whether another receive may have held messages during r without delivering them. r can be the part of a group.
-func (c *check) mayBeHeld(r *Receive) bool {
+// mayBeHeld reports whether another receive may have held a message during r without delivering it. The time for which a long poll
+// has waited before the send does not count. r can be the part of a group.
+func (c *check) mayBeHeld(s *Send, r *Receive) bool {
 	return slices.ContainsFunc(c.slow[r.Queue], func(o *Receive) bool {
-		return o.Span != r.Span && o.Start.Before(r.End) && o.End.After(r.Start)
+		return o.Span != r.Span && o.Start.Before(r.End) && o.End.After(r.Start) && o.End.Sub(s.Start) > minDuration(o.Lease/2)
 	})
 }
 

@@ -24,6 +24,10 @@ func TestSlowReceives(t *testing.T) {
 		s.delete(b, 7, 8, OK)
 		s.delete(s.counted("a", "1", 1, 10, 11), 11, 12, OK)
 	}
+	justSent := func(s *story) {
+		overtaken(s)
+		s.h.sends["a"].Span = s.span(4.8, 4.9)
+	}
 	gap := func(s *story) {
 		s.send("a", "1", OK)
 		s.delete(s.counted("a", "1", 2, 5, 6), 6, 7, OK)
@@ -32,6 +36,7 @@ func TestSlowReceives(t *testing.T) {
 		{"a slow receive does not explain its own order", overtaken, Order},
 		{"overtaken during a slow receive", with(overtaken, 5, 6), ""},
 		{"overtaken during a fast receive", with(overtaken, 5, 5.5), Order},
+		{"overtaken at the end of a long poll", with(justSent, 1, 5.1), Order},
 		{"overtaken after a slow receive", with(overtaken, 1, 4), Order},
 		{"overtaken before a slow receive", with(overtaken, 8, 10), Order},
 		{"a gap after a receive as long as its lease", with(gap, 1, 3), ""},
