@@ -2615,7 +2615,7 @@ components:
         visibility_timeout: {type: integer, description: Seconds that a consumer has to delete a received message.}
         max_attempts: {type: integer, description: A message is dead if it fails after this many attempts. 0 means no limit.}
         retry_delay: {type: integer, description: Seconds between the first failed attempt and the next one.}
-        max_retry_delay: {type: integer, description: The longest delay between two attempts in seconds.}
+        max_retry_delay: {type: integer, description: The seconds at which the retry delay stops doubling. Jitter adds up to 25 %.}
         dead_letter_queue: {type: string, description: 'The queue to which messages move when they die, or an empty string.'}
         delay: {type: integer, description: Seconds until a new message without its own delay is ready.}
         retention: {type: integer, description: Seconds after which messages are deleted. 0 means never.}

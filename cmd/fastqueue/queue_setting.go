@@ -22,7 +22,7 @@ var settingUsages = map[string]string{
 	"visibility_timeout":    "how long consumers lease a message, at most MAX; DEFAULT in a new queue",
 	"max_attempts":          "attempts after which a failing message is dead, at most MAX; 0 means no limit, as in a new queue",
 	"retry_delay":           "time before the second attempt, at most MAX; it doubles with each attempt; DEFAULT in a new queue",
-	"max_retry_delay":       "longest time between two attempts, at most MAX; DEFAULT in a new queue, or the retry delay if that is longer",
+	"max_retry_delay":       "longest retry delay before jitter adds up to a quarter, at most MAX; DEFAULT in a new queue, or the retry delay if that is longer",
 	"delay":                 "time until messages are ready that were sent without a delay, at most MAX; 0 in a new queue",
 	"retention":             "delete messages this long after they were sent, 1m to MAX; 0 means never, as in a new queue",
 	"wait_time":             "how long a receive without a wait time waits for a message, at most MAX; 0 in a new queue",
