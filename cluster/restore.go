@@ -62,7 +62,7 @@ func CheckBackup(open OpenBackup, log hclog.Logger) (r Restored, err error) {
 		return r, err
 	}
 	r.verify(f)
-	f.Found(&fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: r.Backup.Level}, Keys: &fsmpb.Keys{}, Member: &fsmpb.Member{Id: "check"}})
+	f.Found(&fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: r.Backup.Level}, Keys: &fsmpb.Keys{}, Member: &fsmpb.Member{Id: "check"}}, time.Now())
 	if err := f.Close(); err != nil {
 		return r, err
 	}
@@ -209,7 +209,7 @@ func (o RestoreOptions) found(f *fsm.FSM, m *storepb.Manifest, fatal func(error)
 	if o.ResetTime {
 		resetTime(f, time.Now())
 	}
-	f.Found(first)
+	f.Found(first, time.Now())
 	if err := replica.CreateLog(filepath.Join(o.DataDir, logDir), o.LogStore, f.Position().Term, fatal); err != nil {
 		return err
 	}

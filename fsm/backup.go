@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -12,9 +13,21 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store/storepb"
 )
 
-// skippedNumbers is how many message numbers a restored cluster leaves out. They may belong to
-// messages that were sent after the backup, and workers may remember them as done.
-const skippedNumbers = 1 << 32
+// afterRestore returns where a counter of IDs continues in a restored cluster. Clients remember the IDs that the old cluster has
+// issued after the backup, and those of other restores. All of them are below the time in microseconds, because clusters issue
+// less than a million a second. That time is below 2^53 until the year 2255, so it is exact in JSON and far below firstMigrated.
+func afterRestore(next uint64, now time.Time) uint64 {
+	const leastSkip, spread = 1 << 32, 1 << 40
+	micros := uint64(max(now.UnixMicro(), 0))
+	byClock := micros
+	if next >= afterMigrated {
+		byClock += afterMigrated
+	}
+	if byClock > next && micros > spread {
+		return byClock
+	}
+	return next + leastSkip + micros%spread // this clock is wrong, or that of an earlier restore was
+}
 
 // Backup returns a backup with all applied entries. version and nowMS only describe it.
 func (f *FSM) Backup(version string, nowMS int64) (store.Backup, error) {
@@ -37,7 +50,7 @@ func Unpack(backup io.Reader, dir string) (*storepb.Manifest, error) {
 
 // Found makes the state of a backup that of a new cluster with one member. Its Raft log begins after
 // this state. Nothing else may use the state machine at the same time.
-func (f *FSM) Found(c *fsmpb.InitCluster) {
+func (f *FSM) Found(c *fsmpb.InitCluster, now time.Time) {
 	s := f.state
 	s.batch = f.store.NewBatch()
 	for _, c := range s.scopes {
@@ -49,7 +62,7 @@ func (f *FSM) Found(c *fsmpb.InitCluster) {
 		u.Logins = nil
 		s.saveUser(u)
 	}
-	s.nextNumber += skippedNumbers
+	s.nextID, s.nextNumber = afterRestore(s.nextID, now), afterRestore(s.nextNumber, now)
 	s.initCluster(c)
 	s.flush()
 	p := f.store.Position()

@@ -8,6 +8,34 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
+var restoreTime = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func TestRestoresSkipTheIDsOfOtherClusters(t *testing.T) {
+	const perSecond = 500_000
+	for name, test := range map[string]struct {
+		next, limit uint64
+		now         time.Time
+	}{
+		"first restore":     {7, 1 << 53, restoreTime},
+		"just restored":     {afterRestore(7, restoreTime.Add(-time.Second)), 1 << 53, restoreTime},
+		"migrated":          {afterMigrated + 7, afterMigrated + 1<<53, restoreTime},
+		"clock was ahead":   {afterRestore(7, restoreTime.AddDate(10, 0, 0)), 1 << 53, restoreTime},
+		"clock was not set": {7, 1 << 53, time.UnixMilli(1)},
+	} {
+		first, second := afterRestore(test.next, test.now), afterRestore(test.next, test.now.Add(time.Second))
+		if first < test.next+perSecond || second < first+perSecond {
+			t.Errorf("%s: two restores at %d continue with %d and %d", name, test.next, first, second)
+		}
+		last := first
+		for day := range 1000 {
+			last = afterRestore(last, test.now.AddDate(0, 0, day))
+		}
+		if last <= first || last >= test.limit {
+			t.Errorf("%s: 1000 restores in a row lead from %d to %d", name, first, last)
+		}
+	}
+}
+
 // restored backs up the state of d and makes it the state of another cluster.
 func (d *driver) restored() *driver {
 	d.tb.Helper()
@@ -29,7 +57,7 @@ func (d *driver) restored() *driver {
 	checkState(d.tb, r.fsm)
 	r.fsm.Found(&fsmpb.InitCluster{
 		Cluster: &fsmpb.Cluster{Id: "new", Level: MaxLevel}, Keys: &fsmpb.Keys{ReceiptKey: []byte("new")}, Member: &fsmpb.Member{Id: "m"},
-	})
+	}, restoreTime)
 	r.close()
 	r.open(dir)
 	r.index = r.fsm.Applied()
@@ -84,7 +112,7 @@ func TestRestoredStates(t *testing.T) {
 
 	r.now += time.Minute.Milliseconds() // the leases have expired
 	got := r.apply(send("jobs", 1), receive("jobs", 10))[1].GetReceive().GetDeliveries()
-	if len(got) != 6 || got[4].Number != 5 || got[5].Number != 6+skippedNumbers {
+	if len(got) != 6 || got[4].Number != 5 || got[5].Number != uint64(restoreTime.UnixMicro()) {
 		t.Errorf("received %v", got)
 	}
 }
