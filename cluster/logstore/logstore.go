@@ -211,11 +211,21 @@ func (l dirLock) Close() error {
 // Lock locks the directory for this process and does not wait. Close the result to unlock it.
 // Without it, the wal backend would wait forever for another process.
 func Lock(dir string) (io.Closer, error) {
-	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	return lockDir(dir, os.O_RDWR|os.O_CREATE, syscall.LOCK_EX)
+}
+
+// LockForReading is like Lock, but needs no right to write and admits other readers. It fails with
+// os.ErrNotExist if the directory has no LockFile.
+func LockForReading(dir string) (io.Closer, error) {
+	return lockDir(dir, os.O_RDONLY, syscall.LOCK_SH)
+}
+
+func lockDir(dir string, openFlags, how int) (io.Closer, error) {
+	f, err := os.OpenFile(filepath.Join(dir, LockFile), openFlags, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock log directory: %w", err)
 	}
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err = syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		err = usageError{fmt.Errorf("another process uses the log directory %s: stop it first, or choose another directory", dir)}
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -23,7 +22,7 @@ type Replay struct {
 	Replayed
 
 	before uint64    // the first entry to drop; 0: none
-	lock   io.Closer // keeps the node from starting; nil on a read-only disk
+	lock   io.Closer // keeps the node from starting; nil for a copy without the lock file
 }
 
 // Replayed says which entries a replay has used.
@@ -31,6 +30,8 @@ type Replayed struct {
 	First   uint64     // the first entry that the stored state did not have
 	Last    store.Mark // the last entry that the state has now
 	Dropped uint64     // number of entries after Last
+
+	ShortEnd logstore.ShortEnd
 }
 
 // CutError means that a replay cannot end before an entry.
@@ -52,8 +53,8 @@ func (e *CutError) Error() string {
 // OpenReplay applies the log of a stopped node to a copy of its state in work. It changes nothing in
 // logDir and stateDir. Unless before is 0, it drops that entry and all later ones.
 func OpenReplay(logDir, stateDir, logStore, work string, before uint64, log hclog.Logger, fatal func(error)) (*Replay, error) {
-	lock, err := logstore.Lock(logDir)
-	if err != nil && !errors.Is(err, syscall.EROFS) {
+	lock, err := logstore.LockForReading(logDir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
 	r := &Replay{before: before, lock: lock}
@@ -70,6 +71,10 @@ func (r *Replay) open(logDir, stateDir, logStore, work string, log hclog.Logger,
 	}
 	if err := store.Borrow(stateDir, stateCopy); err != nil {
 		return fmt.Errorf("copy the state: %w", err)
+	}
+	var err error
+	if r.ShortEnd, err = logstore.FindShortEnd(logCopy); err != nil {
+		return fmt.Errorf("read the end of the log: %w", err)
 	}
 	logs, err := logstore.Open(logCopy, logstore.Kind(logStore), logstore.Options{Logger: log, Fatal: fatal})
 	if err != nil {

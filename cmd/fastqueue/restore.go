@@ -109,7 +109,7 @@ func (r *restore) run(c *cobra.Command, source string, out *output) error {
 	content := r.contentOf(found)
 	err = out.print(c.OutOrStdout(), content, func(w *tabwriter.Writer) {
 		content.print(w)
-		if r.check && len(found.Problems) == 0 && found.Rehearsal.Crash == nil {
+		if r.check && len(content.Problems) == 0 && found.Rehearsal.Crash == nil {
 			fmt.Fprintln(w, "problems\tnone")
 		}
 		if !r.check && found.Rehearsal.Crash == nil {

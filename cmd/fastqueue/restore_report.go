@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
@@ -39,6 +40,9 @@ func (r *restore) contentOf(f cluster.Restored) restoredContent {
 	}
 	if r.stopped != nil {
 		content.Term, content.Entry, content.Dropped = r.stopped.Last.Term, r.stopped.Last.Index, r.stopped.Dropped
+		if end := r.stopped.ShortEnd; end.CutOff {
+			content.Problems = append([]string{end.Text}, content.Problems...)
+		}
 	}
 	return content
 }
@@ -94,17 +98,26 @@ func (r *restore) verdict(stderr io.Writer, f cluster.Restored) error {
 	if err := f.Rehearsal.Unfinished; err != nil {
 		fmt.Fprintf(stderr, "warning: the test of the new cluster's timers is incomplete: %v\n", err)
 	}
+	var problems []string
+	if s := r.stopped; s != nil && s.ShortEnd.CutOff {
+		problems = append(problems, "the log is cut off, so confirmed writes can be missing. Copy the directory again, or prefer another node")
+	} else if s != nil && s.ShortEnd.Text != "" {
+		fmt.Fprintf(stderr, "warning: %s. A crash can cause this without harm. If the directory is a copy, compare it with the original, "+
+			"because confirmed writes can be missing\n", s.ShortEnd.Text)
+	}
 	if f.Rehearsal.Crash != nil {
 		printStack(stderr, f.Rehearsal.Crash)
 		return r.crashError(f.Rehearsal)
 	}
-	const problems = "the records contradict each other, so a cluster with this data can give wrong results or stop. " +
-		"Report this as a bug, and prefer a backup or a node without problems"
-	if len(f.Problems) > 0 && r.check {
-		return errors.New(problems + ". You can still restore this one")
-	}
 	if len(f.Problems) > 0 {
-		fmt.Fprintln(stderr, "warning:", problems)
+		problems = append(problems, "the records contradict each other, so a cluster with this data can give wrong results or stop. "+
+			"Report this as a bug, and prefer a backup or a node without problems")
+	}
+	if len(problems) > 0 && r.check {
+		return errors.New(strings.Join(problems, ". Also, ") + ". You can still restore this one")
+	}
+	for _, problem := range problems {
+		fmt.Fprintln(stderr, "warning:", problem)
 	}
 	return nil
 }
