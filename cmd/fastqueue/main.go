@@ -34,7 +34,7 @@ func run(ctx context.Context, args []string) error {
 	root.SetOut(protected(os.Stdout))
 	root.SetErr(protected(os.Stderr))
 	cmd, err := root.ExecuteContextC(ctx)
-	return withOrigins(cmd, withRightHint(cmd, withUpgradeHint(cmd, withAddressHint(ctx, err))))
+	return withOrigins(cmd, withRightHint(cmd, withUpgradeHint(cmd, withAddressHint(ctx, withOutcomeHint(err)))))
 }
 
 // newRootCommand returns the program with all its commands.
