@@ -117,7 +117,10 @@ func (r *restore) run(c *cobra.Command, source string, out *output) error {
 				"Keep the nodes of the old cluster off.\n", r.dataDir, r.nodeName)
 		}
 	})
-	return errors.Join(err, r.verdict(c.ErrOrStderr(), found))
+	if err := errors.Join(err, r.verdict(c.ErrOrStderr(), found)); err != nil || r.beforeEntry == 0 {
+		return err
+	}
+	return r.checkCut(c.ErrOrStderr())
 }
 
 // complete finds out what the source is, and sets the defaults.

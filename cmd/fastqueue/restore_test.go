@@ -97,9 +97,14 @@ func TestRestoreBeforeAnEntry(t *testing.T) {
 		restoreSays(t, exitUsage, "belongs to the source", old, "--data-dir", old+"/.", "--before-entry=5")
 		restoreSays(t, exitUsage, "belongs to the source", old, "--data-dir", old+"/state/new", "--before-entry=5")
 		restoreSays(t, 0, `"dropped_entries": 3`, old, "--check", "--before-entry=4", "--output=json")
+		restoreSays(t, exitPartly, "The first entry that fails is 5", old, "--data-dir", t.TempDir(), "--before-entry=4")
 		restoreSays(t, 0, "entry 4 dropped entries 2 (5 to 6)", old, "--data-dir", target, "--before-entry=5")
 		restoreSays(t, 0, "2 ready, 0 leased, 1 delayed", target, "--check") // the rehearsal has not ended the delay
 	}
+}
+
+func TestRestoreBeforeAHarmlessLastEntry(t *testing.T) {
+	restoreSays(t, 0, "No entry of this log fails", stoppedNodeDir(t, logstore.Bolt), "--check", "--before-entry=4")
 }
 
 func TestRestoreFindsATimerThatWouldStopTheCluster(t *testing.T) {
