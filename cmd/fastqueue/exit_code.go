@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"syscall"
 
@@ -141,4 +142,13 @@ func requestErrorCode(e *client.Error) int {
 		return exitUnavailable
 	}
 	return exitFailed
+}
+
+// withOutcomeHint says that a failed request may have taken effect. The text of a node only describes the last attempt.
+// A command that has partly succeeded gives its own advice.
+func withOutcomeHint(err error) error {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Outcome == client.Unknown && exitCode(err) == exitUnknown {
+		return fmt.Errorf("%w. The request may have taken effect, so check that before you repeat it", err)
+	}
+	return err
 }
