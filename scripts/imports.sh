@@ -9,13 +9,12 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
     BEGIN {
       # top-level folder -> the folders whose packages it may import
       allowed["fsm"] = "fsm"
-      allowed["input"] = "input"
       allowed["auth"] = "auth fsm"
       allowed["internal"] = "internal"
       allowed["client"] = "client internal"
       allowed["cluster"] = "cluster fsm"
-      allowed["httpd"] = "httpd auth cluster fsm input internal"
-      allowed["cmd"] = "cmd httpd auth cluster fsm client input"
+      allowed["httpd"] = "httpd auth cluster fsm internal"
+      allowed["cmd"] = "cmd httpd auth cluster fsm client internal"
       allowed["scripts"] = "scripts cluster fsm"
       allowed["systemtest"] = "systemtest cmd client"
 

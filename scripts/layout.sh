@@ -27,7 +27,7 @@ for package in fsm httpd client cmd/fastqueue; do
   done
 done
 
-for package in cmd/fastqueue httpd httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store input; do
+for package in cmd/fastqueue httpd httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store internal/input; do
   for file in $(source_files "$package"); do
     lines=$(wc -l <"$file")
     ((lines >= 40 && lines <= 400)) || violation "$file: $lines lines, and files have 40 to 400"

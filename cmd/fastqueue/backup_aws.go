@@ -13,7 +13,7 @@ import (
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // noRegion is the placeholder if no AWS region is configured. The SDK needs a region to assume a role.

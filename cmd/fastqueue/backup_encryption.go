@@ -9,7 +9,7 @@ import (
 	"filippo.io/age"
 	"github.com/spf13/pflag"
 
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // recipientFlag has the same name for nodes and for "fastqueue backup", so that one setting encrypts all backups.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // settingUsages are the help texts of the flags for fsm.QueueSettings. The setting paused has commands instead of a flag.

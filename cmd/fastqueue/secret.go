@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // secretOf reads a secret from a file with one line.

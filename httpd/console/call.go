@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 type object = map[string]any

@@ -16,7 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // setting is a row of the settings page.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // maxFollowed is the number of sent messages that the send page follows.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/fastqueue/fastqueue/input"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // A file names the variable or the file with a secret, in the fields NAME_env and NAME_file. Errors avoid their values, which
