@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the license texts of Go and of all modules that are linked into fastqueue. It fails if a license is unknown or not allowed.
+# Prints the license texts of Go and of all modules that are linked into a release. It fails if a license is unknown or not allowed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,7 +24,7 @@ show() { printf '==== %s ====\n\n%s\n\n' "$1" "$(<"$2")"; }
 directories() {
   local os module root dir
   for os in linux darwin; do
-    CGO_ENABLED=0 GOOS=$os go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}|{{.Dir}}|{{$.Dir}}{{end}}{{end}}' ./cmd/fastqueue
+    CGO_ENABLED=0 GOOS=$os go list -tags nomsgpack -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}|{{.Dir}}|{{$.Dir}}{{end}}{{end}}' ./cmd/fastqueue
   done | sort --unique | while IFS='|' read -r module root dir; do
     for (( ; ${#dir} >= ${#root}; )); do
       echo "$module|$dir"

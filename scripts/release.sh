@@ -2,19 +2,28 @@
 # Builds the files of a release, which docs/install.md lists. It needs Go, Python, Node.js, helm and buildah. The same source and the
 # same versions of these programs always give the same binaries, archives, packages and libraries.
 #
-#   scripts/release.sh v1.2.3 dist                # all platforms
-#   scripts/release.sh v1.2.3 dist linux/amd64    # only this one
+#   scripts/release.sh dist                # all platforms
+#   scripts/release.sh dist linux/amd64    # only this one
+#   scripts/release.sh v1.2.3 dist         # fails unless this tag is the version of the source
 #
 # IMAGE_REPOSITORY, such as registry.example.com/fastqueue, is where the chart looks for the image.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-if (($# < 2)) || [[ ! $1 =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
-  echo "usage: scripts/release.sh VERSION DIRECTORY [PLATFORM...], with a version such as v1.2.3" >&2
+version=v$(scripts/version.sh)
+if [[ ${1:-} =~ ^v?[0-9]+\.[0-9]+ ]]; then
+  if [[ $1 != "$version" ]]; then
+    echo "the tag is $1, but the source is $version: use that tag, or change the version (CONTRIBUTING.md)" >&2
+    exit 2
+  fi
+  shift
+fi
+if (($# < 1)) || [[ $1 == -* ]]; then
+  echo "usage: scripts/release.sh [TAG] DIRECTORY [PLATFORM...]" >&2
   exit 2
 fi
-version=$1 out=$2
-platforms=("${@:3}")
+out=$1
+platforms=("${@:2}")
 ((${#platforms[@]} > 0)) || platforms=({linux,darwin}/{amd64,arm64})
 for platform in "${platforms[@]}"; do
   [[ $platform =~ ^(linux|darwin)/(amd64|arm64)$ ]] || { echo "$platform is not linux/amd64, linux/arm64, darwin/amd64 or darwin/arm64" >&2; exit 2; }
@@ -24,6 +33,8 @@ programs=(go python3 npm helm)
 for program in "${programs[@]}"; do
   command -v "$program" >/dev/null || { echo "install $program first" >&2; exit 1; }
 done
+# The libraries and the chart have copies of the version.
+report=$(go test ./internal/version) || { echo "$report" >&2; exit 1; }
 
 umask 022
 mkdir -p "$out"
@@ -46,7 +57,7 @@ build_chart() {
   grep --quiet --fixed-strings --line-regexp "  repository: $repository" "$work/chart/values.yaml" ||
     { echo "cannot set image.repository of the chart to $repository" >&2; return 1; }
   find "$work/chart" -exec touch --date="@$SOURCE_DATE_EPOCH" {} +
-  helm package "$work/chart" --version "${version#v}" --app-version "$version" --destination "$work" >/dev/null
+  helm package "$work/chart" --destination "$work" >/dev/null
   mv "$work/fastqueue-${version#v}.tgz" "$out/fastqueue-chart-${version#v}.tgz"
 }
 
@@ -62,12 +73,12 @@ build_archive() {
 
 build_chart
 scripts/licenses.sh >"$out/LICENSES.txt"
-scripts/release_libraries.sh "$version" "$out"
+scripts/release_libraries.sh "$out"
 for platform in "${platforms[@]}"; do
   os=${platform%/*} arch=${platform#*/}
-  # The settings of this machine must not change the result.
+  # The settings of this machine must not change the result. nomsgpack leaves out a codec of gin that no route uses.
   env GOFLAGS= GOEXPERIMENT= GOAMD64=v1 GOARM64=v8.0 CGO_ENABLED=0 GOOS="$os" GOARCH="$arch" \
-    go build -trimpath -buildvcs=false -ldflags="-s -X main.release=$version" -o "$out/fastqueue-$version-$os-$arch" ./cmd/fastqueue
+    go build -trimpath -buildvcs=false -tags nomsgpack -ldflags=-s -o "$out/fastqueue-$version-$os-$arch" ./cmd/fastqueue
   build_archive "fastqueue-$version-$os-$arch"
   if [[ $os == linux ]]; then
     scripts/release_packages.sh "$version" "$out" "$arch"

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
 	"github.com/fastqueue/fastqueue/systemtest/release"
@@ -277,4 +278,19 @@ func TestSystemKubernetesTemplates(t *testing.T) {
 	has("Job-update", "$.spec.template.metadata.labels.team", "jobs")
 	has("Job-apply", "$.spec.template.spec.containers[0].env[0].valueFrom.secretKeyRef.name", "own")
 	has("ConfigMap-config", "$.data.'config.yaml'", "a_later_section:\n- name: passed\nqueues:\n- max_length: 10000000\n  name: emails")
+}
+
+func TestSystemKubernetesImageTag(t *testing.T) {
+	for values, want := range map[string]string{
+		"image.repository=registry:5000/fastqueue":     "registry:5000/fastqueue:v" + client.Version,
+		"image.repository=registry:5000/fastqueue:old": "registry:5000/fastqueue:old",
+		"image.repository=fastqueue@sha256:ab":         "fastqueue@sha256:ab",
+		"image.tag=latest":                             "fastqueue:latest",
+	} {
+		stdout, stderr, _ := runProgram(t, "helm", []string{"KUBECONFIG=" + filepath.Join(t.TempDir(), "none")}, "",
+			"template", "shop", chart, "--set=existingSecret=own,tls.existingSecret=own-tls", "--set", values)
+		if !strings.Contains(stdout, `image: "`+want+`"`) {
+			t.Errorf("with %s, the chart does not use the image %s\n%s", values, want, stderr)
+		}
+	}
 }

@@ -10,11 +10,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 const (
-	releaseBinary = "fastqueue-v1.2.3-linux-" + runtime.GOARCH
+	releaseTag    = "v" + client.Version
+	laterTag      = "v99.0.0-rc.1"
+	releaseBinary = "fastqueue-" + releaseTag + "-linux-" + runtime.GOARCH
 	waitForNode   = "curl --fail --silent --retry 60 --retry-delay 1 --retry-all-errors http://127.0.0.1:9080/readyz >/dev/null\n"
 	// Prints the addresses that accept connections, in the kernel's hexadecimal form.
 	listeners = `awk '$4 == "0A" {print $2}' /proc/net/tcp* | sort | xargs`
@@ -38,7 +41,8 @@ func TestSystemRelease(t *testing.T) {
 		t.Fatal("this test needs root, because it starts containers")
 	}
 	dist, repository := t.TempDir(), inDirectory(t, "..")
-	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh v1.2.3 %q linux/%s", dist, runtime.GOARCH))
+	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
+		releaseTag, dist, runtime.GOARCH))
 	files := inDirectory(t, dist)
 	if checked, all := strings.Count(files.run(installGuide(t, "Install")), ": OK"), strings.Fields(files.run("ls")); checked != 9 || len(all) != 10 {
 		t.Errorf("%d files have a checksum, want 9 of the 10 in %q", checked, all)
@@ -47,8 +51,8 @@ func TestSystemRelease(t *testing.T) {
 		t.Error("the binary contains the path of the repository, so another machine cannot reproduce it")
 	}
 	// The packages of a later version have the same program.
-	files.run("cp " + releaseBinary + " fastqueue-v1.2.4-rc.1-linux-" + runtime.GOARCH)
-	repository.run(fmt.Sprintf("scripts/release_packages.sh v1.2.4-rc.1 %q %s", dist, runtime.GOARCH))
+	files.run("cp " + releaseBinary + " fastqueue-" + laterTag + "-linux-" + runtime.GOARCH)
+	repository.run(fmt.Sprintf("scripts/release_packages.sh %s %q %s", laterTag, dist, runtime.GOARCH))
 
 	t.Run("deb", func(t *testing.T) {
 		checkPackage(t, bootMachine(t, dist), installGuide(t, "Debian and Ubuntu"), "dpkg --remove fastqueue", "dpkg --purge fastqueue")
@@ -69,8 +73,8 @@ func TestSystemRelease(t *testing.T) {
 	})
 	t.Run("archive", func(t *testing.T) {
 		m := bootMachine(t, dist)
-		if out := m.run(installGuide(t, "Archive")); !strings.HasPrefix(out, "fastqueue v1.2.3 ") {
-			t.Errorf("the program of v1.2.3 prints %s", out)
+		if out := m.run(installGuide(t, "Archive")); !strings.HasPrefix(out, "fastqueue "+releaseTag+" go") {
+			t.Errorf("the program of %s prints %s", releaseTag, out)
 		}
 		m.run("systemd-analyze verify " + releaseBinary + "/deploy/fastqueue.service")
 	})
@@ -78,8 +82,8 @@ func TestSystemRelease(t *testing.T) {
 	t.Run("chart", func(t *testing.T) {
 		s := inDirectory(t, dist)
 		for commands, image := range map[string]string{
-			installGuide(t, "Helm chart"):                       "registry.example.com/fastqueue:v1.2.3",
-			"helm template fastqueue fastqueue-chart-1.2.3.tgz": "example.com/team/fastqueue:v1.2.3",
+			installGuide(t, "Helm chart"):                                        "registry.example.com/fastqueue:" + releaseTag,
+			"helm template fastqueue fastqueue-chart-" + client.Version + ".tgz": "example.com/team/fastqueue:" + releaseTag,
 		} {
 			if !strings.Contains(s.run(commands), image) {
 				t.Errorf("%s does not use the image %s", commands, image)
@@ -91,8 +95,9 @@ func TestSystemRelease(t *testing.T) {
 		s.run("python3 -m venv venv && echo {} >package.json")
 		s.before = "PATH=$PWD/venv/bin:$PATH"
 		s.run(installGuide(t, "Libraries"))
-		s.prints(`python -c 'import fastqueue, importlib.metadata as m; print(m.version("fastqueue"))'`, "1.2.3")
-		s.prints(`node --input-type=module -e 'import "fastqueue"' && npm ls --parseable --long | grep --only-matching 'fastqueue@.*'`, "fastqueue@1.2.3")
+		inPython := strings.NewReplacer("-alpha.", "a", "-beta.", "b", "-rc.", "rc").Replace(client.Version)
+		s.prints(`python -c 'import fastqueue, importlib.metadata as m; print(m.version("fastqueue"))'`, inPython)
+		s.prints(`node --input-type=module -e 'import "fastqueue"' && npm ls --parseable --long | grep --only-matching 'fastqueue@.*'`, "fastqueue@"+client.Version)
 	})
 }
 
@@ -117,7 +122,7 @@ func checkPackage(t *testing.T, m terminal, install, remove, purge string) {
 		http://127.0.0.1:9080/v1/auth/register`, "403")
 
 	m.run("fastqueue send jobs kept && echo FASTQUEUE_LOG_FORMAT=json >>/etc/fastqueue/fastqueue.env")
-	m.run(strings.ReplaceAll(install, "v1.2.3", "v1.2.4-rc.1"))
+	m.run(strings.ReplaceAll(install, releaseTag, laterTag))
 	m.prints("cat /etc/fastqueue/fastqueue.env", "FASTQUEUE_LOG_FORMAT=json")
 	m.prints(state, "ActiveState=active", "UnitFileState=enabled", "MainPID="+pid, "NeedDaemonReload=no")
 	m.run("systemctl restart fastqueue\n" + waitForNode)
@@ -155,7 +160,7 @@ func checkReleaseImage(t *testing.T, dist string) {
 		grep --max-count=1 BEGIN "$(buildah mount fastqueue)/etc/ssl/certs/ca-certificates.crt"`,
 		"hello", "user 65532:65532", "-----BEGIN CERTIFICATE-----")
 
-	inDirectory(t, "..").run(fmt.Sprintf("scripts/release_push.sh %q oci:%q/pushed:v1.2.3", dist, work))
+	inDirectory(t, "..").run(fmt.Sprintf("scripts/release_push.sh %q oci:%q/pushed:%s", dist, work, releaseTag))
 	inDirectory(t, work).prints(`grep --no-filename --only-matching '"platform":{"architecture":"[a-z0-9]*"' pushed/blobs/sha256/*`,
 		`"platform":{"architecture":"`+runtime.GOARCH+`"`)
 }

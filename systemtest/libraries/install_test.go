@@ -8,15 +8,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-// The version is a prerelease, which Python and npm write in different ways.
-const (
-	version     = "v1.2.3-rc.1"
-	wheelName   = "fastqueue-1.2.3rc1-py3-none-any.whl"
-	tarballName = "fastqueue-1.2.3-rc.1.tgz"
+var (
+	pythonVersion = strings.NewReplacer("-alpha.", "a", "-beta.", "b", "-rc.", "rc").Replace(client.Version)
+	wheelName     = "fastqueue-" + pythonVersion + "-py3-none-any.whl"
+	tarballName   = "fastqueue-" + client.Version + ".tgz"
 )
 
 // python is the interpreter in a project.
@@ -47,7 +47,7 @@ func program(t *testing.T) string {
 func released(t *testing.T, name string) string {
 	return filepath.Join(once(t, "release", func(dir string) {
 		before := run(t, repository, "git", "diff")
-		run(t, repository, "scripts/release_libraries.sh", version, dir)
+		run(t, repository, "scripts/release_libraries.sh", dir)
 		if run(t, repository, "git", "diff") != before {
 			t.Error("the release has changed the checkout")
 		}
@@ -100,13 +100,16 @@ func application(t *testing.T) string {
 
 func TestSystemPackagesHaveVersionAndLicense(t *testing.T) {
 	license := strings.TrimSpace(fixture.RepositoryFile(t, "LICENSE"))
+	const versions = "import fastqueue, importlib.metadata as m; print(m.version('fastqueue'), fastqueue.__version__)"
 	for _, c := range []struct {
 		dir, want string
 		line      []string
 	}{
-		{wheelProject(t), "1.2.3rc1", []string{python, "-c", "from importlib.metadata import version; print(version('fastqueue'))"}},
+		{wheelProject(t), pythonVersion + " " + pythonVersion, []string{python, "-c", versions}},
+		{gitProject(t), pythonVersion + " " + pythonVersion, []string{python, "-c", versions}},
 		{wheelProject(t), license, []string{"sh", "-c", "find venv -path '*/fastqueue-*.dist-info/*' -name LICENSE -exec cat {} +"}},
-		{tarballProject(t), "1.2.3-rc.1", []string{"node", "--print", "require('fastqueue/package.json').version"}},
+		{tarballProject(t), client.Version, []string{"node", "--print", "require('fastqueue/package.json').version"}},
+		{tarballProject(t), client.Version, []string{"node", "--print", "require('fastqueue').VERSION"}},
 		{tarballProject(t), license, []string{"cat", "node_modules/fastqueue/LICENSE"}},
 	} {
 		if got := run(t, c.dir, c.line...); got != c.want {

@@ -2,7 +2,8 @@ apiVersion: v2
 name: fastqueue
 description: A replicated job queue
 type: application
-# A release sets the version, and appVersion, which is the default tag of the image.
-version: 0.0.0
+# scripts/version.sh writes both versions. appVersion is the default tag of the image.
+version: 0.4.0
+appVersion: v0.4.0
 kubeVersion: ">=1.28.0-0"
 keywords: [queue, jobs, sqs]

@@ -21,5 +21,6 @@ export type { Message, SendOptions } from "./message.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { QueueDetails, QueueSettings } from "./queue-settings.js";
 export type { ClientOptions, Logger } from "./settings.js";
+export { VERSION } from "./version.js";
 export type { WaitOptions } from "./wait.js";
 export type { WorkOptions } from "./work.js";

@@ -14,7 +14,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "fastqueue.image" -}}
-{{ list .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | compact | join ":" | quote }}
+{{- /* A repository that ends with a tag or a digest gets no default tag. */ -}}
+{{- $default := ternary "" .Chart.AppVersion (regexMatch ":[^/]*$" .Values.image.repository) -}}
+{{ list .Values.image.repository (.Values.image.tag | default $default) | compact | join ":" | quote }}
 {{- end }}
 
 {{- define "fastqueue.secret" -}}

@@ -26,6 +26,7 @@ from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings
 from ._settings import ClientOptions
 from ._status import JobStatus, SetCounts, SetStatus
+from ._version import __version__
 from ._worker import Worker, WorkOptions
 
 __all__ = [
@@ -61,4 +62,5 @@ __all__ = [
     "WaitTimeoutError",
     "WorkOptions",
     "Worker",
+    "__version__",
 ]
