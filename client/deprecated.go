@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// This file keeps programs working that were written for release 5412592. Its deprecated fields are at the
+// This file keeps programs working that were written for release 0.1. Its deprecated fields are at the
 // end of Config, WorkerOptions, User, Cluster and Member.
 
 // Role is a summary of the rights of a user.
@@ -41,7 +41,7 @@ func (c *Client) SetRole(ctx context.Context, username string, role Role) error 
 	if !ok {
 		return fmt.Errorf("role %q: use %s or %s", role, RoleAdmin, RoleUser)
 	}
-	// Nodes of release 2e21edc know no roles, so the requests use only rights.
+	// Nodes of release 0.2 know no roles, so the requests use only rights.
 	for u, err := range c.users(ctx) {
 		if err != nil || u.Username == username && roleOf(u.Can) == role {
 			return err

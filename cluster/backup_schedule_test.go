@@ -147,7 +147,7 @@ func TestClustersLeaveEachOthersBackupsAlone(t *testing.T) {
 	}
 }
 
-// Backups of 2e21edc have no cluster in their names. One from a clock that was ahead must not displace current ones.
+// Backups of 0.2 have no cluster in their names. One from a clock that was ahead must not displace current ones.
 func TestRetentionOfBackupsWithoutAClusterInTheirNames(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

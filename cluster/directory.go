@@ -88,7 +88,7 @@ func readDirectory(dir string) (d directory, ok bool, err error) {
 func checkFormat(dir string, content []byte) error {
 	var d struct {
 		Format                 int
-		Incarnation, Migration any // only in the files of 5412592 and of MigrationMarker
+		Incarnation, Migration any // only in the files of 0.1 and of MigrationMarker
 	}
 	switch err := json.Unmarshal(content, &d); {
 	case err != nil: // damaged

@@ -79,7 +79,7 @@ func TestRejectedDirectoryStaysUntouched(t *testing.T) {
 		change func(dir string) error
 		want   string
 	}{
-		"5412592": {
+		"0.1": {
 			withNodeFile(`{"format":1,"id":"n0-0123456789","name":"n0","incarnation":"0123456789","cluster_id":"ab","log_store":"bolt"}`),
 			"scripts/migrate/run.sh DIR",
 		},

@@ -15,7 +15,7 @@ const MigrationMarker = `{"migration": "unfinished"}` + "\n"
 
 // Errors of CheckDirectory, which wraps them.
 var (
-	ErrNeedsMigration      = errors.New("has the data of FastQueue commit 5412592, which needs a migration")
+	ErrNeedsMigration      = errors.New("has the data of FastQueue 0.1, which needs a migration")
 	ErrUnfinishedMigration = errors.New("has an unfinished migration")
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// In release 5412592, each API key belongs to a user. Such keys still work: those of a migrated data directory, and those that
+// In release 0.1, each API key belongs to a user. Such keys still work: those of a migrated data directory, and those that
 // users who are no admins create. An owned key has no rights of its own. It can do what its owner can do now, except what only
 // admins can. It is deleted with its owner, so a new user with the same name has no keys.
 

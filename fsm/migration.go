@@ -9,7 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// Commit 5412592 numbered the messages of each queue, and its IDs and receipts contain the queue and this sequence. A migrated
+// Version 0.1 numbered the messages of each queue, and its IDs and receipts contain the queue and this sequence. A migrated
 // message keeps both in its number. Later messages have higher numbers, so the order stays. No other cluster reaches such numbers.
 const (
 	firstMigrated  = 1 << 60
@@ -19,7 +19,7 @@ const (
 	maxMigratedSeq = 1<<sequenceBits - 1
 )
 
-// MigratedNumber returns the number of a message of commit 5412592.
+// MigratedNumber returns the number of a message of version 0.1.
 func MigratedNumber(queue, sequence uint64) uint64 {
 	return firstMigrated | queue<<sequenceBits | sequence
 }
@@ -32,7 +32,7 @@ func partsOfID(number uint64) (queue, sequence uint64) {
 	return number >> sequenceBits & maxMigratedID, number & maxMigratedSeq
 }
 
-// numberOf returns the number of the message of a receipt, which can be one of commit 5412592.
+// numberOf returns the number of the message of a receipt, which can be one of version 0.1.
 func (s *state) numberOf(r *fsmpb.Receipt) uint64 {
 	if s.nextNumber >= afterMigrated && r.Number <= maxMigratedSeq {
 		return MigratedNumber(r.Queue, r.Number)
@@ -43,7 +43,7 @@ func (s *state) numberOf(r *fsmpb.Receipt) uint64 {
 // migrationBatchBytes is about the size at which a migration commits its batch.
 const migrationBatchBytes = 1 << 20
 
-// Migration fills an empty state with the data of commit 5412592 (see scripts/migrate). Begin comes first, and a queue before its
+// Migration fills an empty state with the data of version 0.1 (see scripts/migrate). Begin comes first, and a queue before its
 // messages.
 type Migration struct {
 	f     *FSM
@@ -118,7 +118,7 @@ func (m *Migration) AddQueue(q *fsmpb.Queue, end uint64) error {
 	return nil
 }
 
-// MigratedMessage is a message of commit 5412592.
+// MigratedMessage is a message of version 0.1.
 type MigratedMessage struct {
 	Queue, Sequence        uint64
 	Content                []byte

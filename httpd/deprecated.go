@@ -12,7 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// This file keeps programs working that were written for release 5412592. openapi.yaml marks these parts as deprecated.
+// This file keeps programs working that were written for release 0.1. openapi.yaml marks these parts as deprecated.
 
 // The roles of a user. Admins have the right admin.
 const (

@@ -252,6 +252,6 @@ func TestRequestHashIsStable(t *testing.T) {
 	}
 	hash = requestHash("SendMessage", nil, []*fsmpb.NewMessage{{Content: []byte("x"), Group: "g", Key: "k", Priority: -3}})
 	if got := hex.EncodeToString(hash); got != "f42e7d73d1730a298e52ffdee183d5fd54897a1a88ea5cf8f4d8adeb0a5a4c6a" {
-		t.Errorf("the hash with all fields of release 2e21edc is now %s", got)
+		t.Errorf("the hash with all fields of release 0.2 is now %s", got)
 	}
 }

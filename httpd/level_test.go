@@ -36,7 +36,7 @@ func newLevel1API(t *testing.T) *api {
 	return a
 }
 
-// Nodes of 2e21edc ignore these fields, also if their values are invalid.
+// Nodes of 0.2 ignore these fields, also if their values are invalid.
 func TestNewFieldsAreIgnoredDuringAnUpgrade(t *testing.T) {
 	a := newLevel1API(t)
 	a.undocumented = true // some values are invalid
@@ -89,7 +89,7 @@ func TestNewFieldsAreIgnoredDuringAnUpgrade(t *testing.T) {
 	a.expectReplay(a.keyed("q", keyed, "k"), a.keyed("q", keyed, "k"))
 }
 
-// Nodes of 2e21edc reject these requests, too.
+// Nodes of 0.2 reject these requests, too.
 func TestNewRequestsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	a := newLevel1API(t)
 	id, h := a.startJob("q", "")

@@ -14,7 +14,7 @@ func folded(name string) string {
 }
 
 // isSpellingOf reports whether the decoder takes a name for a field. Fields that are newer than
-// 2e21edc have the tag case:strict, because programs may have sent similar names without an effect.
+// 0.2 have the tag case:strict, because programs may have sent similar names without an effect.
 func isSpellingOf(name string, f reflect.StructField) bool {
 	field := jsonName(f)
 	return field != "" && (name == field || !strings.Contains(f.Tag.Get("json"), "case:strict") && folded(name) == folded(field))

@@ -95,7 +95,7 @@ step_gofmt() { # gofmt exits with 0 even if it lists files
   fi
 }
 
-# Checks the scripts that are newer than release 2e21edc.
+# Checks the scripts that are newer than release 0.2.
 step_shellcheck() {
   need shellcheck
   local scripts

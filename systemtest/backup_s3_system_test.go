@@ -102,7 +102,7 @@ func (c *testCluster) stopNodes() {
 	}
 }
 
-// TestSystemBackupsInS3 lets four clusters share a prefix: one of 2e21edc, one that encrypts, an empty one and a restored one. The
+// TestSystemBackupsInS3 lets four clusters share a prefix: one of 0.2, one that encrypts, an empty one and a restored one. The
 // shortest schedule is a minute, so the test takes several.
 func TestSystemBackupsInS3(t *testing.T) {
 	const location, messages = "s3://backups/of/fastqueue", 130 // more than the 16 MiB of one part of an upload

@@ -13,7 +13,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 )
 
-// TestScriptsOfTheFirstRelease runs the commands of release 5412592 that others have replaced.
+// TestScriptsOfTheFirstRelease runs the commands of release 0.1 that others have replaced.
 func TestScriptsOfTheFirstRelease(t *testing.T) {
 	c := startCluster(t, 1)
 	admin := newShell(t, c.nodes[0])

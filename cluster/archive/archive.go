@@ -42,7 +42,7 @@ const (
 
 const timeLayout = "2006-01-02T15-04-05Z"
 
-// backupName matches TIME-CLUSTER.fqb, TIME-CLUSTER.fqb.age, and TIME.fqb as 2e21edc writes it.
+// backupName matches TIME-CLUSTER.fqb, TIME-CLUSTER.fqb.age, and TIME.fqb as 0.2 writes it.
 var backupName = regexp.MustCompile(`^([0-9T-]+Z)(?:-([0-9A-Za-z]+)\.fqb(\.age)?|\.fqb)$`)
 
 // NewBackup describes a backup of size bytes that is not stored yet.

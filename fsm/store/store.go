@@ -150,7 +150,7 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.lock.Close())
 }
 
-// UseBlocks lets the store write blocks, which 2e21edc cannot read. It holds until the next Restore. Call it after the Commit that allows it.
+// UseBlocks lets the store write blocks, which 0.2 cannot read. It holds until the next Restore. Call it after the Commit that allows it.
 func (s *Store) UseBlocks() { s.current().buffer.least.Store(int32(s.o.Sizes.MinPacked)) }
 
 // Position returns the position of the last Commit or Restore.

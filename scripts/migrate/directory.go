@@ -17,13 +17,13 @@ import (
 const (
 	nodeFile = "node.json"
 	workDir  = "unfinished-migration" // has "copy" for the exporter, "new" and "old"
-	oldDir   = "old-5412592"
+	oldDir   = "old-5412592"          // as in 0.3, so that its unfinished migrations can continue
 )
 
 // directory is a data directory. The migration works inside it, because it can be a mount point, and because a node that found
 // it missing would start an empty cluster. Its node.json always exists, and says what to do after a kill:
 //
-//	that of 5412592   the old data is untouched, and the migration begins again
+//	that of 0.1       the old data is untouched, and the migration begins again
 //	the marker        no version starts. The new files are complete, and finish continues to move them
 //	today's           only the work directory can be left
 type directory struct {
@@ -68,7 +68,7 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// oldNode is the node.json of 5412592.
+// oldNode is the node.json of 0.1.
 type oldNode struct {
 	ID        string `json:"id"`
 	Name      string `json:"name"`

@@ -1,7 +1,7 @@
 //go:build ignore
 
 // Export applies the log of a stopped node to its state, and writes the records to standard output. run.sh builds it with the
-// packages of commit 5412592, because only they can apply its entries. It changes DIR, so it needs a copy.
+// packages of version 0.1, because only they can apply its entries. It changes DIR, so it needs a copy.
 //
 //	export DIR LOG_STORE
 package main

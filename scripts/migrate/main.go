@@ -1,4 +1,4 @@
-// Migrate converts a data directory of commit 5412592 to that of a new cluster with one node. run.sh builds and runs it, and
+// Migrate converts a data directory of version 0.1 to that of a new cluster with one node. run.sh builds and runs it, and
 // docs/upgrading.md describes the steps.
 //
 // The exporter (export.go) reads the old data with the old code. This program checks that no other node has newer data
@@ -18,7 +18,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-const usage = `Migrate the data directory of a stopped node of commit 5412592. See docs/upgrading.md.
+const usage = `Migrate the data directory of a stopped node of version 0.1. See docs/upgrading.md.
 
   scripts/migrate/run.sh DATA_DIR               migrate a single node
   scripts/migrate/run.sh --position DATA_DIR    print where the log of a node ends

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Migrates a data directory of commit 5412592. It builds two programs into scripts/migrate/bin, and passes its arguments to
+# Migrates a data directory of version 0.1. It builds two programs into scripts/migrate/bin, and passes its arguments to
 # one of them. See docs/upgrading.md, or run it with --help.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,7 +13,7 @@ for tool in git go tar; do
   command -v "$tool" >/dev/null || fail "$tool is not in \$PATH: install it, or build on another machine (docs/upgrading.md)"
 done
 commit=$(git -C "$here" rev-parse --quiet --verify '5412592^{commit}') ||
-  fail "this copy of FastQueue lacks commit 5412592, whose code reads the old data: use a Git clone, and run \"git fetch --unshallow\" in a shallow one"
+  fail "this copy of FastQueue lacks the commit of version 0.1, whose code reads the old data: use a Git clone, and run \"git fetch --unshallow\" in a shallow one"
 
 # The path of the old source never changes, so Go compiles it only once. The tests use the same copy.
 release=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/releases/$commit

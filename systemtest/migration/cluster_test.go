@@ -52,7 +52,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// cluster begins with nodes of 5412592, which generate their own secrets.
+// cluster begins with nodes of 0.1, which generate their own secrets.
 type cluster struct {
 	*nodes.Cluster
 	t               *testing.T

@@ -115,7 +115,7 @@ var (
 	largeBody  = strings.Repeat("large ", 100_000) // a few of them fill a batch of the migration
 )
 
-// fill uses every feature of 5412592 that stores something.
+// fill uses every feature of 0.1 that stores something.
 func fill(c *cluster, n *nodes.Node) *data {
 	d, nobody := &data{adminPassword: c.password}, caller{t: c.t, node: n}
 	nobody.do(200, "POST /v1/auth/register", object{"username": "ada", "password": adaPassword})

@@ -20,9 +20,9 @@ import (
 
 // The released commits.
 const (
-	Schema2 = "5412592" // its data directories need scripts/migrate
-	Level1  = "2e21edc" // state schema 4, cluster level 1
-	Level2  = "151b220" // cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
+	Schema2 = "5412592" // version 0.1: its data directories need scripts/migrate
+	Level1  = "2e21edc" // version 0.2: state schema 4, cluster level 1
+	Level2  = "151b220" // version 0.3: cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
 
 	// Latest can run in one cluster with the working tree.
 	Latest = Level2

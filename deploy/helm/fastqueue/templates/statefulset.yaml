@@ -17,7 +17,7 @@ spec:
   selector:
     matchLabels: {{ $selector }}
 ---
-{{- /* serviceName, podManagementPolicy, selector and volumeClaimTemplates are immutable, so they stay as in 2e21edc. */}}
+{{- /* serviceName, podManagementPolicy, selector and volumeClaimTemplates are immutable, so they stay as in 0.2. */}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
