@@ -14,24 +14,28 @@ type Message struct {
 	Attributes map[string]Attribute // at most 10
 
 	// Delay is the time until the message is ready, in whole seconds up to ten years. 0 means the
-	// delay of the queue, and a negative one means no delay.
+	// delay of the queue, and a negative one means no delay. It must be shorter than the Retention
+	// of the queue, and FIFO queues reject it.
 	Delay time.Duration
 	// ReadyAt is the time at which the message is ready, instead of Delay. A time in the past means at once.
-	// Schedules and nodes that are too old for it reject the message.
+	// Schedules, sets, FIFO queues and nodes that are too old for it reject the message.
 	ReadyAt time.Time
-	// Priority is -9 to 9. Messages with a higher one are delivered first.
+	// Priority is -9 to 9. Messages with a higher one are delivered first, and the others wait as
+	// long as there are any. FIFO queues take only 0.
 	Priority int
 	// Group names the customer, order or import that the message belongs to. Groups share the
-	// workers fairly. In a FIFO queue, each group is delivered in order. Up to 128 bytes of printable
-	// UTF-8.
+	// workers fairly. A FIFO queue needs a group, and delivers each one in order. Up to 128 bytes of
+	// printable UTF-8.
 	Group string
 	// Key names a job within its queue. While the key is taken, another message with it is not
-	// stored (see Sent.Duplicate). Up to 128 bytes of printable UTF-8.
+	// stored (see Sent.Duplicate). By default, it is taken for 5 minutes after the send, whether or not
+	// the job has ended (QueueSettings.DeduplicationWindow). Up to 128 bytes of printable UTF-8.
 	Key string
 	// Keep is how long the job stays with its result after its end, in whole seconds up to 30 days. Wait
 	// needs it. 0 means KeepFinished of the queue, and a negative one that the job is not kept.
 	Keep time.Duration
-	// Set names the set that counts the job. Schedules and sets reject a message that has one.
+	// Set names the set that counts the job. It must exist, and after its seal only follow-up jobs of
+	// its members can join. Schedules and sets reject a message that has one.
 	Set string
 }
 
@@ -72,8 +76,8 @@ const MaxFollowUps = 10
 
 // FollowUp is a message that is sent when another one is deleted.
 type FollowUp struct {
-	Queue   string
-	Message Message
+	Queue   string  // gets the message. If it is full or missing, the delete fails
+	Message Message // joins a set only if it names it
 }
 
 // Delete deletes a received message. It fails with status 404 if the message was deleted before, or

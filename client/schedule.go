@@ -13,11 +13,17 @@ import (
 
 // ScheduleSettings say when a schedule sends its message, and where.
 type ScheduleSettings struct {
-	Cron     string  `json:"cron"`               // minute, hour, day, month and day of the week, such as "15 2 * * *"
-	TimeZone string  `json:"time_zone,omitzero"` // such as "Europe/Berlin"; empty: UTC
-	Queue    string  `json:"queue"`
-	Message  Message `json:"message"` // with a Key, it is not sent while the key is taken
-	Paused   bool    `json:"paused"`
+	// Cron has the minute, hour, day, month and day of the week, such as "15 2 * * *", or a name such as "@daily".
+	Cron string `json:"cron"`
+	// TimeZone is a name such as "Europe/Berlin". Empty means UTC, and not the zone of this machine.
+	TimeZone string `json:"time_zone,omitzero"`
+	// Queue gets the message, and must exist. If it is full at a planned time, Schedule.Error reports it.
+	Queue string `json:"queue"`
+	// Message has up to 16 KiB, and neither ReadyAt nor Set. With a Key, it is not sent while the key is taken.
+	// That keeps runs from overlapping if the DeduplicationWindow of the queue is -1.
+	Message Message `json:"message"`
+	// Paused stops the schedule. It never sends messages for the times that it misses in this way.
+	Paused bool `json:"paused"`
 }
 
 // Schedule sends a message at planned times. After an outage, it sends one for all missed times.
@@ -34,13 +40,13 @@ type Schedule struct {
 	DuplicateOf string `json:"duplicate_of,omitempty"`
 }
 
-// ScheduleUpdate changes the fields of a schedule that are not nil.
+// ScheduleUpdate changes the fields of a schedule that are not nil. ScheduleSettings explains them.
 type ScheduleUpdate struct {
-	Cron     *string  `json:"cron,omitzero"`
-	TimeZone *string  `json:"time_zone,omitzero"`
-	Queue    *string  `json:"queue,omitzero"`
-	Message  *Message `json:"message,omitzero"` // the whole message
-	Paused   *bool    `json:"paused,omitzero"`
+	Cron     *string  `json:"cron,omitzero"`      // the planned times, such as "15 2 * * *"
+	TimeZone *string  `json:"time_zone,omitzero"` // of Cron, such as "Europe/Berlin" or "UTC"
+	Queue    *string  `json:"queue,omitzero"`     // gets the message, and must exist
+	Message  *Message `json:"message,omitzero"`   // replaces the whole message, with all its options
+	Paused   *bool    `json:"paused,omitzero"`    // false resumes it, without messages for the missed times
 }
 
 // CreateSchedule creates a schedule. It fails with CodeScheduleExists if the name is taken.
