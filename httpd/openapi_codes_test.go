@@ -12,9 +12,9 @@ import (
 )
 
 // TestEveryCodeIsDocumented compares the error codes and their statuses with openapi.yaml and
-// docs/api.md.
+// docs/errors.md.
 func TestEveryCodeIsDocumented(t *testing.T) {
-	text := readDocs(t)
+	text := readDocs(t, "errors.md")
 	documented := statusesOfCodes(t)
 	statuses := map[string]int{}
 	for code, x := range explanations {
@@ -24,7 +24,7 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		status := statuses[code]
 		row := "| " + strconv.Itoa(status) + " | `" + code + "` | "
 		if !strings.Contains(text, row) {
-			t.Errorf("docs/api.md has no row %q", row)
+			t.Errorf("docs/errors.md has no row %q", row)
 		}
 		elsewhere := code == codeNotFound || code == codeMethodNotAllowed // of no operation
 		if !elsewhere && documented[code] != status {
@@ -42,7 +42,7 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		}
 		status, err := strconv.Atoi(strings.TrimPrefix(cells[0], "| "))
 		if code := strings.Trim(cells[1], "`"); err == nil && statuses[code] != status {
-			t.Errorf("docs/api.md: %s has status %d", line, statuses[code])
+			t.Errorf("docs/errors.md: %s has status %d", line, statuses[code])
 		}
 	}
 }
@@ -74,9 +74,9 @@ func statusesOfCodes(t *testing.T) map[string]int {
 	return statuses
 }
 
-func readDocs(t *testing.T) string {
+func readDocs(t *testing.T, page string) string {
 	t.Helper()
-	text, err := os.ReadFile("../docs/api.md")
+	text, err := os.ReadFile("../docs/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}

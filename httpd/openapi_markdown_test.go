@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/getkin/kin-openapi/openapi3"
 )
 
 // markdownBlock is a code block of docs/api.md.
@@ -38,11 +40,13 @@ func curlRequest(command string) (x exchange, ok bool) {
 }
 
 // TestExamplesOfTheMarkdown compares the curl commands of docs/api.md and the responses below them
-// with openapi.yaml. Every operation and action must have an example.
+// with openapi.yaml. Every operation and action must have an example. It can leave out its response if an earlier
+// example has shown one of the same schema.
 func TestExamplesOfTheMarkdown(t *testing.T) {
 	c := documentOf(t)
 	shown := map[string]bool{}
-	blocks := blocksOf(readDocs(t))
+	responses := map[*openapi3.Schema][]byte{}
+	blocks := blocksOf(readDocs(t, "api.md"))
 	for i, b := range blocks {
 		x, ok := curlRequest(b.text)
 		if b.language != "sh" || !ok {
@@ -67,13 +71,22 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 		for contentType := range r.Content {
 			x.header.Set("Content-Type", contentType)
 		}
+		var schema *openapi3.Schema
+		if media := r.Content["application/json"]; media != nil {
+			schema = media.Schema.Value
+		}
 		if next := i + 1; len(r.Content) > 0 && next < len(blocks) && blocks[next].language == "json" {
 			x.response = []byte(blocks[next].text)
+			if in.Action == "" { // all actions share one schema
+				responses[schema] = x.response
+			}
 			if strings.Contains(blocks[next].text, "TaskId") {
 				x.status = http.StatusAccepted
 			}
-		} else if len(r.Content) > 0 && r.Content["application/json"] != nil {
-			x.response = []byte("{}") // which only a document without fields lets pass
+		} else if schema != nil {
+			if x.response = responses[schema]; x.response == nil {
+				x.response = []byte("{}") // which only a document without fields lets pass
+			}
 		}
 		if err := c.check(x); err != nil {
 			t.Errorf("%v in\n%s", err, b.text)
@@ -94,8 +107,9 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 }
 
 // TestMarkdownNamesEverything checks that docs/api.md contains every path, parameter and field that is not deprecated.
+// The fields of an error are in docs/errors.md.
 func TestMarkdownNamesEverything(t *testing.T) {
-	c, text := documentOf(t), readDocs(t)
+	c, text := documentOf(t), readDocs(t, "api.md")
 	for path, item := range c.doc.Paths.Map() {
 		for method, op := range item.Operations() {
 			if path != patternOf(messagePath) && !strings.Contains(text, "`"+method+" "+path+"`") {
@@ -109,6 +123,10 @@ func TestMarkdownNamesEverything(t *testing.T) {
 		}
 	}
 	for name, s := range c.doc.Components.Schemas {
+		text := text
+		if name == "Error" {
+			text = readDocs(t, "errors.md")
+		}
 		for field, p := range s.Value.Properties {
 			if !p.Value.Deprecated && !strings.Contains(text, `"`+field+`"`) && !strings.Contains(text, "`"+field+"`") {
 				t.Errorf("docs/api.md does not have the field %s of %s", field, name)
@@ -119,7 +137,7 @@ func TestMarkdownNamesEverything(t *testing.T) {
 
 // TestAnchorsOfTheMarkdown checks the links of docs/api.md to its own headings.
 func TestAnchorsOfTheMarkdown(t *testing.T) {
-	text := readDocs(t)
+	text := readDocs(t, "api.md")
 	headings := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(text, -1) {
 		headings[strings.ToLower(strings.ReplaceAll(m[1], " ", "-"))] = true

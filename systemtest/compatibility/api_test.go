@@ -5,6 +5,8 @@ package compatibility
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -60,7 +62,11 @@ func describeAPI(t *testing.T, program, source string) *api {
 		}
 	}
 	codes := facts{}
-	for _, row := range errorRow.FindAllStringSubmatch(readFile(t, source, "docs/api.md"), -1) {
+	page := "docs/errors.md"
+	if _, err := os.Stat(filepath.Join(source, page)); err != nil {
+		page = "docs/api.md" // up to 0.3
+	}
+	for _, row := range errorRow.FindAllStringSubmatch(readFile(t, source, page), -1) {
 		codes.add("error code %s has status %s", row[2], row[1])
 	}
 	for code := range codes.requireSome(t, 30) {
