@@ -26,7 +26,7 @@ type AuditRecord struct {
 type AuditFilter struct {
 	After string // only records after the one with this ID
 	By    string // name of a user or API key
-	Queue string
+	Queue string // only records about this queue
 }
 
 // Audit returns the audit trail from oldest to newest (admins only). It ends after an error.

@@ -20,7 +20,8 @@ const connectionsPerNode = 256
 
 // Config has the addresses of the nodes and the credentials.
 type Config struct {
-	// URLs are the addresses of one or more nodes, such as "http://127.0.0.1:9080".
+	// URLs are the addresses of one or more nodes, such as "http://127.0.0.1:9080". There is no
+	// default, and the client does not read FASTQUEUE_URL or FASTQUEUE_API_KEY.
 	URLs []string
 	// Ordered makes the client begin with the first URL. By default it begins with a random one,
 	// which spreads clients over the nodes.
@@ -42,12 +43,12 @@ type Config struct {
 	// Tokens stores the tokens of a login, so that other clients can use it. nil means in memory.
 	// The client needs no Username and Password until the refresh token in the store expires.
 	Tokens TokenStore
-	// Timeout limits one attempt at one node. 0 means DefaultTimeout. The context of a call limits
-	// all its attempts.
+	// Timeout limits one attempt at one node. 0 means DefaultTimeout (10 s). The context of a call
+	// limits all its attempts.
 	Timeout time.Duration
 	// RetryTimeout limits the time for retries. The client retries a request at all nodes if it had
 	// no effect or a second effect would do no harm. A timeout of a few seconds hides elections. 0
-	// means one attempt at each node.
+	// means one attempt at each node, so calls can fail during an election.
 	RetryTimeout time.Duration
 	// OnIgnoredFields is called if a node ignored unknown fields, usually because it is older than
 	// the client. Several goroutines may call it at the same time.

@@ -17,9 +17,9 @@ type Issuer struct {
 
 // IssuerSettings say which tokens a cluster accepts, and what they allow.
 type IssuerSettings struct {
-	URL        string       `json:"url"`      // the claim iss
-	Audience   string       `json:"audience"` // must be in the claim aud; for the console also the OAuth client ID
-	Rules      []IssuerRule `json:"rules"`
+	URL        string       `json:"url"`                  // the claim iss
+	Audience   string       `json:"audience"`             // must be in the claim aud; for the console also the OAuth client ID
+	Rules      []IssuerRule `json:"rules"`                // a token gets the rights of the rules that its claims match
 	NameClaim  string       `json:"name_claim,omitempty"` // names the caller; empty: sub
 	Kubernetes bool         `json:"kubernetes,omitzero"`  // each node gets the keys from its own API server
 	CA         string       `json:"ca,omitempty"`         // certificate authorities of URL, in PEM format; empty: those of the nodes' system

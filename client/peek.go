@@ -15,15 +15,15 @@ const anyState State = "any"
 // Filter has the conditions that a message must meet. Zero values are no conditions. Finished jobs match only a
 // filter with their State.
 type Filter struct {
-	State       State                `json:"State,omitzero"`
-	Group       string               `json:"MessageGroupId,omitzero"`
-	Worker      string               `json:"Worker,omitzero"`      // worker that received the message last
-	Error       string               `json:"Error,omitzero"`       // beginning of the newest error
-	Attributes  map[string]Attribute `json:"Attributes,omitempty"` // the message can have others, too
-	Text        string               `json:"Text,omitzero"`        // part of the body
-	MinAttempts int                  `json:"MinAttempts,omitzero"`
-	SentBefore  time.Time            `json:"SentBefore,omitzero"`
-	Set         string               `json:"Set,omitzero"`
+	State       State                `json:"State,omitzero"`          // empty: all states of messages that are not finished
+	Group       string               `json:"MessageGroupId,omitzero"` // as in Message.Group
+	Worker      string               `json:"Worker,omitzero"`         // worker that received the message last
+	Error       string               `json:"Error,omitzero"`          // beginning of the newest error
+	Attributes  map[string]Attribute `json:"Attributes,omitempty"`    // the message can have others, too
+	Text        string               `json:"Text,omitzero"`           // part of the body
+	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts
+	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
+	Set         string               `json:"Set,omitzero"`            // name of the set that counts the job
 }
 
 // Peeked is a message that was read without receiving it.

@@ -80,54 +80,93 @@ type QueueFilter struct {
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and
 // negative numbers mean 0.
 type QueueSettings struct {
-	MaxLength           int64             `json:"max_length,omitzero"`            // messages, 1 to 100,000,000; default 10,000
-	VisibilityTimeout   int64             `json:"visibility_timeout,omitzero"`    // seconds, at most 43,200; default 30
-	MaxAttempts         int64             `json:"max_attempts,omitzero"`          // a message is dead if it fails after this many, at most 1,000; default: no limit
-	RetryDelay          int64             `json:"retry_delay,omitzero"`           // seconds after the first attempt, at most 86,400; it doubles with each attempt; default 1
-	MaxRetryDelay       int64             `json:"max_retry_delay,omitzero"`       // seconds, at most 86,400; default 300, or RetryDelay if that is longer
-	DeadLetterQueue     string            `json:"dead_letter_queue,omitzero"`     // messages that die move there; default: they stay
-	Delay               int64             `json:"delay,omitzero"`                 // seconds until messages without a Delay are ready, at most 900
-	Retention           int64             `json:"retention,omitzero"`             // messages are deleted this many seconds after they were sent, 60 to 315,360,000; default: never
-	WaitTime            int64             `json:"wait_time,omitzero"`             // seconds that receives without a wait time wait for messages, at most 20
-	MaxMessageBytes     int64             `json:"max_message_bytes,omitzero"`     // 1,024 to 1,048,576; default 1,048,576
-	Paused              bool              `json:"paused,omitzero"`                // consumers receive no messages
-	MaxLeased           int64             `json:"max_leased,omitzero"`            // messages that are leased at the same time, 1 to 1,000,000
-	MaxLeasedPerGroup   int64             `json:"max_leased_per_group,omitzero"`  // the same for each group; default: no limit
-	MaxPerSecond        int64             `json:"max_per_second,omitzero"`        // deliveries, at most 1,000,000; default: no limit
-	FIFO                bool              `json:"fifo,omitzero"`                  // each group is delivered in order, one message after the other
-	DeduplicationWindow int64             `json:"deduplication_window,omitzero"`  // seconds for which a Key is taken, at most 604,800; -1: while its message exists; default 300
-	DeduplicateContent  bool              `json:"deduplicate_content,omitzero"`   // the body is the Key of messages without one; only with FIFO
-	DeduplicatePerGroup bool              `json:"deduplicate_per_group,omitzero"` // each group has its own keys; only with FIFO
-	KeepFinished        int64             `json:"keep_finished,omitzero"`         // seconds for which finished jobs stay with their results, at most 2,592,000; default 0
-	MaxFinished         int64             `json:"max_finished,omitzero"`          // above this many, the oldest finished jobs go; default 1,000,000
-	Tags                map[string]string `json:"tags,omitempty"`                 // at most 50
-	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"`       // have an effect only for SQS clients
+	// MaxLength is the number of messages that the queue holds, up to 100,000,000. Delayed and dead ones count, too, and a
+	// send to a full queue fails with CodeQueueFull. Default: 10,000.
+	MaxLength int64 `json:"max_length,omitzero"`
+	// VisibilityTimeout is the seconds for which Receive leases a message, up to 43,200. Work ignores it, and uses
+	// WorkerOptions.VisibilityTimeout. Default: 30.
+	VisibilityTimeout int64 `json:"visibility_timeout,omitzero"`
+	// MaxAttempts is the number of failed attempts after which a message is dead, up to 1,000. An expired lease is a
+	// failed attempt, too. Default: no limit, so a message is retried forever.
+	MaxAttempts int64 `json:"max_attempts,omitzero"`
+	// RetryDelay is the seconds between the first failed attempt and the next one, up to 86,400. It doubles with each
+	// attempt, and -1 means no delay. Default: 1.
+	RetryDelay int64 `json:"retry_delay,omitzero"`
+	// MaxRetryDelay is the seconds at which the retry delay stops doubling, up to 86,400. Jitter adds up to 25 %. Default:
+	// 300, or RetryDelay if that is longer.
+	MaxRetryDelay int64 `json:"max_retry_delay,omitzero"`
+	// DeadLetterQueue gets the messages that die. They are ready there, so its workers run them. If it is full or missing,
+	// they stay dead in their own queue. Default: none.
+	DeadLetterQueue string `json:"dead_letter_queue,omitzero"`
+	// Delay is the seconds until a message without its own Delay is ready, up to 900. It must be shorter than Retention.
+	// Default: 0.
+	Delay int64 `json:"delay,omitzero"`
+	// Retention is the seconds after their send at which messages expire, even if they are delayed or leased. Dead ones
+	// stay. It is 60 to 315,360,000. Default: messages never expire.
+	Retention int64 `json:"retention,omitzero"`
+	// WaitTime is the seconds for which a Receive without its own Wait waits for a message, up to 20. Work ignores it.
+	// Default: 0.
+	WaitTime int64 `json:"wait_time,omitzero"`
+	// MaxMessageBytes limits the size of a body with its attributes, from 1,024. Default: 1,048,576, which is also the
+	// maximum.
+	MaxMessageBytes int64 `json:"max_message_bytes,omitzero"`
+	// Paused stops the deliveries. Producers can still send, and messages still expire. Default: false.
+	Paused bool `json:"paused,omitzero"`
+	// MaxLeased is the number of messages that all consumers together can hold at a time. Default: 1,000,000, which is
+	// also the maximum.
+	MaxLeased int64 `json:"max_leased,omitzero"`
+	// MaxLeasedPerGroup is like MaxLeased, for each group. It does not limit messages without a Group. Default: no limit.
+	MaxLeasedPerGroup int64 `json:"max_leased_per_group,omitzero"`
+	// MaxPerSecond is the rate limit: the messages that all consumers together get in one second, up to 1,000,000. They
+	// can all come at once. Default: no limit.
+	MaxPerSecond int64 `json:"max_per_second,omitzero"`
+	// FIFO delivers the messages of each group one after the other, and a failing one holds up its group until it is dead.
+	// Each message needs a Group, and cannot have a Priority, Delay or ReadyAt. This setting can never change. Default:
+	// false.
+	FIFO bool `json:"fifo,omitzero"`
+	// DeduplicationWindow is the seconds after a send for which its Key is taken, whether or not the job has ended, up to
+	// 604,800. With -1, the key is taken until the job has ended. Default: 300.
+	DeduplicationWindow int64 `json:"deduplication_window,omitzero"`
+	// DeduplicateContent makes a hash of the body the Key of messages without one. It needs FIFO. Default: false.
+	DeduplicateContent bool `json:"deduplicate_content,omitzero"`
+	// DeduplicatePerGroup gives each group its own keys, so ByKey also needs Ref.InGroup. It needs FIFO. Default: false.
+	DeduplicatePerGroup bool `json:"deduplicate_per_group,omitzero"`
+	// KeepFinished is the seconds for which a job without its own Keep stays with its result after its end, up to
+	// 2,592,000. Default: 0, so Wait does not work for such jobs.
+	KeepFinished int64 `json:"keep_finished,omitzero"`
+	// MaxFinished is the number of finished jobs that stay, up to 100,000,000. Above it, the oldest ones are deleted
+	// early. Default: 1,000,000.
+	MaxFinished int64 `json:"max_finished,omitzero"`
+	// Tags are up to 50 names and values by which QueueFilter finds the queue. Default: none.
+	Tags map[string]string `json:"tags,omitempty"`
+	// SQSAttributes have an effect only for clients of Amazon SQS. Default: none.
+	SQSAttributes map[string]string `json:"sqs_attributes,omitempty"`
 }
 
 // QueueUpdate changes the settings of a queue, which QueueSettings explains. nil means no change.
 type QueueUpdate struct {
-	MaxLength           *int64            `json:"max_length,omitzero"`
-	VisibilityTimeout   *int64            `json:"visibility_timeout,omitzero"`
-	MaxAttempts         *int64            `json:"max_attempts,omitzero"` // 0: no limit
-	RetryDelay          *int64            `json:"retry_delay,omitzero"`
-	MaxRetryDelay       *int64            `json:"max_retry_delay,omitzero"`
-	DeadLetterQueue     *string           `json:"dead_letter_queue,omitzero"` // empty: dead messages stay in their queue
-	Delay               *int64            `json:"delay,omitzero"`
-	Retention           *int64            `json:"retention,omitzero"` // 0: messages do not expire
-	WaitTime            *int64            `json:"wait_time,omitzero"`
-	MaxMessageBytes     *int64            `json:"max_message_bytes,omitzero"`
-	Paused              *bool             `json:"paused,omitzero"`
-	MaxLeased           *int64            `json:"max_leased,omitzero"`
-	MaxLeasedPerGroup   *int64            `json:"max_leased_per_group,omitzero"` // 0: no limit
-	MaxPerSecond        *int64            `json:"max_per_second,omitzero"`       // 0: no limit
-	DeduplicationWindow *int64            `json:"deduplication_window,omitzero"` // 0: a key is taken while its message exists
-	DeduplicateContent  *bool             `json:"deduplicate_content,omitzero"`
-	DeduplicatePerGroup *bool             `json:"deduplicate_per_group,omitzero"`
-	KeepFinished        *int64            `json:"keep_finished,omitzero"`
-	MaxFinished         *int64            `json:"max_finished,omitzero"`
-	Tags                map[string]string `json:"tags,omitempty"`           // added to the others, or replaced
-	RemoveTags          []string          `json:"remove_tags,omitempty"`    // names
-	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"` // like Tags. An empty value removes the attribute
+	MaxLength           *int64            `json:"max_length,omitzero"`            // messages that the queue holds, including dead ones
+	VisibilityTimeout   *int64            `json:"visibility_timeout,omitzero"`    // seconds of a lease of Receive; Work ignores it
+	MaxAttempts         *int64            `json:"max_attempts,omitzero"`          // failed attempts until a message is dead; 0: no limit
+	RetryDelay          *int64            `json:"retry_delay,omitzero"`           // seconds after the first failed attempt; then it doubles
+	MaxRetryDelay       *int64            `json:"max_retry_delay,omitzero"`       // seconds at which the retry delay stops doubling
+	DeadLetterQueue     *string           `json:"dead_letter_queue,omitzero"`     // gets the messages that die; empty: they stay
+	Delay               *int64            `json:"delay,omitzero"`                 // seconds until a new message is ready
+	Retention           *int64            `json:"retention,omitzero"`             // seconds from send to expiry, also of old messages; 0: never
+	WaitTime            *int64            `json:"wait_time,omitzero"`             // seconds for which Receive waits
+	MaxMessageBytes     *int64            `json:"max_message_bytes,omitzero"`     // size of a new message
+	Paused              *bool             `json:"paused,omitzero"`                // stops deliveries, but not sends or running jobs
+	MaxLeased           *int64            `json:"max_leased,omitzero"`            // leased messages; a lower limit ends no lease
+	MaxLeasedPerGroup   *int64            `json:"max_leased_per_group,omitzero"`  // the same for each group; 0: no limit
+	MaxPerSecond        *int64            `json:"max_per_second,omitzero"`        // deliveries to all consumers together; 0: no limit
+	DeduplicationWindow *int64            `json:"deduplication_window,omitzero"`  // seconds for which a Key is taken; 0: until its job has ended
+	DeduplicateContent  *bool             `json:"deduplicate_content,omitzero"`   // the body is the default Key; only with FIFO
+	DeduplicatePerGroup *bool             `json:"deduplicate_per_group,omitzero"` // each group has its own keys; only with FIFO
+	KeepFinished        *int64            `json:"keep_finished,omitzero"`         // seconds for which finished jobs stay; 0: they do not
+	MaxFinished         *int64            `json:"max_finished,omitzero"`          // finished jobs that stay
+	Tags                map[string]string `json:"tags,omitempty"`                 // added to the others, or replaced
+	RemoveTags          []string          `json:"remove_tags,omitempty"`          // names of the tags to remove
+	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"`       // like Tags. An empty value removes the attribute
 }
 
 // withZeros writes negative numbers as 0, because a field with 0 is left out.

@@ -76,7 +76,7 @@ func (c *Client) named(ctx context.Context, m Ref, o operation, e entry) EntryRe
 type ReturnOptions struct {
 	Error string         // why the attempt failed, at most MaxErrorBytes. Empty: it did not fail
 	Delay *time.Duration // time until the message is ready, in whole seconds; nil: 0, or the retry delay of the queue after an Error
-	Dead  bool           // no more attempts
+	Dead  bool           // the message is dead at once, even if it has attempts left
 	Queue string         // move the message to this queue; empty: it stays, or leaves its dead-letter queue (see Return)
 }
 

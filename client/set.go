@@ -13,8 +13,11 @@ import (
 
 // SetSettings say what a set sends when it is sealed and all its members have ended.
 type SetSettings struct {
-	Queue   string   `json:"queue"`            // gets the message. The right send on it allows using the set
-	Message *Message `json:"message,omitzero"` // without a Key, and at most 16 KiB; nil: the set only counts
+	// Queue gets the message. Even a set without one needs a queue, because the right send on it allows using the set.
+	Queue string `json:"queue"`
+	// Message is sent even if members have failed, so check Delivery.SetCounts. It has up to 16 KiB, and no Key,
+	// ReadyAt or Set. nil means that the set only counts.
+	Message *Message `json:"message,omitzero"`
 }
 
 // SetCounts are the members of a set.
@@ -43,7 +46,8 @@ type Set struct {
 	Tasks      []string   `json:"tasks,omitempty"` // only from CancelSet
 }
 
-// CreateSet creates a set. It fails with CodeSetExists if the name is taken.
+// CreateSet creates a set. Seal it after its last member, or it expires after a day. It fails with CodeSetExists if
+// the name is taken, which it is for 7 days after the end of a set.
 func (c *Client) CreateSet(ctx context.Context, name string, s SetSettings) (Set, error) {
 	in := struct {
 		Name string `json:"name"`

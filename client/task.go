@@ -13,9 +13,9 @@ type TaskOptions struct {
 	PerSecond int // messages in each second; 0: no limit
 	Max       int // number of messages, beginning with the oldest ones; 0: all
 
-	Delay time.Duration // time until the messages are ready
-	Dead  bool          // no further attempts
-	Queue string        // move the messages to this queue
+	Delay time.Duration // time until the messages are ready, in whole seconds; 0: at once
+	Dead  bool          // the messages become dead instead of ready
+	Queue string        // move the messages to this queue; empty: as in Return
 }
 
 // Task returns or deletes all messages of a queue that match a filter.
@@ -48,8 +48,8 @@ const (
 
 // TaskUpdate changes the fields of a task that are not nil.
 type TaskUpdate struct {
-	Paused    *bool `json:"paused,omitempty"`
-	PerSecond *int  `json:"per_second,omitempty"`
+	Paused    *bool `json:"paused,omitempty"`     // false resumes the task; nil: no change
+	PerSecond *int  `json:"per_second,omitempty"` // messages in each second; 0: no limit; nil: no change
 }
 
 // taskRequest is the JSON of ReturnMessage and DeleteMessage with a filter.

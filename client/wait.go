@@ -12,7 +12,8 @@ const waitOutage = time.Minute
 
 // WaitOptions are the options of Wait.
 type WaitOptions struct {
-	// OnProgress is called about once a second while the job has not ended.
+	// OnProgress is called about once a second while the job has not ended. It runs in the goroutine of Wait, and
+	// misses progress that is replaced in between. nil means no calls.
 	OnProgress func(Peeked)
 }
 

@@ -31,17 +31,18 @@ var (
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
 type WorkerOptions struct {
-	Concurrency int // jobs at a time; 0 means 1
+	// Concurrency is how many jobs run at a time, each in a goroutine. 0 means 1.
+	Concurrency int
 	// Wait is how long a receive over HTTP waits for messages, in whole seconds up to 20. 0 means
-	// DefaultWait, or no wait with a Limit.
+	// DefaultWait (20 s), or no wait with a Limit.
 	Wait time.Duration
 	// VisibilityTimeout is how long a message stays leased if the worker fails, in whole seconds
-	// from 2. 0 means DefaultVisibility. Work extends the lease while the job runs, so a job can
+	// from 2. 0 means DefaultVisibility (30 s). Work extends the lease while the job runs, so a job can
 	// take longer. It replaces the visibility timeout of the queue, also if it is 0.
 	VisibilityTimeout time.Duration
 	// DrainTime is how long jobs can continue after the context of Work has ended. Then their own
 	// contexts end, and their messages are ready again at once, without a failed attempt. 0 means
-	// DefaultDrainTime.
+	// DefaultDrainTime (30 s). Keep it below the time after which your platform kills the process.
 	DrainTime time.Duration
 	// TimeLimit is how long a job can run. Then its context ends with ErrTimeLimit. If the job has not
 	// returned two seconds later, its attempt fails anyway, and another job gets its place. 0 means no limit.
@@ -53,7 +54,7 @@ type WorkerOptions struct {
 	// jobs continue, and the other messages stay in the queue. Work calls it often and holds a lock, so it must not block. nil means Concurrency.
 	Throttle func() int
 	// OnError is called for failed jobs and requests, and for jobs that wait to run alone. Work continues. Several
-	// goroutines may call it at the same time.
+	// goroutines may call it at the same time. nil means that nothing reports them, because Work does not log.
 	OnError func(error)
 
 	// Batch is the largest number of messages in one receive. 0 means MaxBatch.

@@ -22,7 +22,7 @@ const timeout = time.Minute
 
 // Node is a cluster of one node that listens on 127.0.0.1.
 type Node struct {
-	URL    string
+	URL    string         // for Config.URLs, or FASTQUEUE_URL of another process
 	APIKey string         // has the right "manage *"
 	Client *client.Client // uses APIKey. Replace it to give Work and Wait other settings
 }
