@@ -2,55 +2,56 @@ package client_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 )
 
-// A worker with four jobs at a time. It stops when ctx ends, and lets its jobs finish.
-func ExampleClient_Work() {
-	url, apiKey, stopNode := startNode() // a program gives the URLs of all its nodes
-	defer stopNode()
-	c, err := client.New(client.Config{URLs: []string{url}, APIKey: apiKey})
+// A producer and a worker. The other examples get such a client from connect, which also creates their queue.
+// Their helpers check and checked end the program after an error.
+func Example() {
+	url, apiKey := exampleNode() // a program gives the URLs of all its nodes
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+
+	c, err := client.New(client.Config{URLs: []string{url}, APIKey: apiKey, RetryTimeout: 10 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
-	defer stop()
-	if _, err := c.Send(ctx, "orders", client.Message{Body: "order 4711"}); err != nil {
+	if _, err := c.CreateQueue(ctx, "greetings", client.QueueSettings{MaxAttempts: 3}); err != nil {
+		log.Print(err) // it may exist already
+	}
+	if _, err := c.Send(ctx, "greetings", client.Message{Body: "Ada"}); err != nil {
 		log.Fatal(err)
 	}
-
-	o := client.WorkerOptions{Concurrency: 4, OnError: func(err error) { log.Print(err) }}
-	err = c.Work(ctx, "orders", o, func(ctx context.Context, d client.Delivery) error {
-		fmt.Println("working on", d.Body)
-		stop()     // this example has only one job
-		return nil // deletes the message; after an error it is received again
+	// Without a Limit, Work runs until ctx ends.
+	err = c.Work(ctx, "greetings", client.WorkerOptions{Limit: 1}, func(ctx context.Context, d client.Delivery) error {
+		fmt.Println("Hello,", d.Body)
+		return nil // deletes the message; after an error, the job runs again
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Output: working on order 4711
+	// Output: Hello, Ada
 }
 
 // With an idempotency key of its own, a program can safely repeat the send, even after a crash.
 func ExampleClient_Send() {
-	url, apiKey, stopNode := startNode() // a program gives the URLs of all its nodes
-	defer stopNode()
-	c, err := client.New(client.Config{URLs: []string{url}, APIKey: apiKey})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	m := client.Message{Body: "hello", Delay: time.Minute}
+	ctx, c, done := connect("payments", client.QueueSettings{})
+	defer done()
+
 	for _, key := range []string{"order-4711", "order-4711", "order-4712"} {
-		sent, err := c.Send(context.Background(), "orders", m, client.IdempotencyKey(key))
+		_, err := c.Send(ctx, "payments", client.Message{Body: "pay"}, client.IdempotencyKey(key))
 		switch {
 		case err == nil:
-			fmt.Println(key, "is message", sent.MessageID)
+			fmt.Println(key, "is sent; messages:", checked(c.Queue(ctx, "payments")).MessageCount)
 		case client.OutcomeOf(err) == client.NotApplied:
 			fmt.Println("not sent:", err)
 		default:
@@ -58,73 +59,61 @@ func ExampleClient_Send() {
 		}
 	}
 	// Output:
-	// order-4711 is message 00000000-0000-0000-0000-000000000001
-	// order-4711 is message 00000000-0000-0000-0000-000000000001
-	// order-4712 is message 00000000-0000-0000-0000-000000000002
+	// order-4711 is sent; messages: 1
+	// order-4711 is sent; messages: 1
+	// order-4712 is sent; messages: 2
 }
 
-// A job with typed input and output. The producer keeps the job, and waits for its result.
-func ExampleJSONResult() {
-	url, apiKey, stopNode := startNode() // a program gives the URLs of all its nodes
-	defer stopNode()
-	c, err := client.New(client.Config{URLs: []string{url}, APIKey: apiKey})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
-	defer stop()
+// A batch can succeed in part, so check the result of each message.
+func ExampleClient_SendBatch() {
+	ctx, c, done := connect("labels", client.QueueSettings{MaxLength: 2})
+	defer done()
 
-	type order struct{ Items, Price int }
-	total := client.JSONJob(func(ctx context.Context, d client.Delivery, o order) (int, error) { return o.Items * o.Price, nil })
-	go c.Work(ctx, "orders", client.WorkerOptions{}, total) // usually in another program
-
-	m, err := client.JSONMessage(order{Items: 3, Price: 14})
-	if err != nil {
-		log.Fatal(err)
+	labels := []client.Message{{Body: "parcel 1"}, {Body: "parcel 2"}, {Body: "parcel 3"}}
+	for i, result := range checked(c.SendBatch(ctx, "labels", labels)) {
+		if e, failed := errors.AsType[*client.Error](result.Err); failed {
+			fmt.Println(labels[i].Body, "has failed:", e.Code)
+		} else {
+			fmt.Println(labels[i].Body, "is stored")
+		}
 	}
-	m.Keep = time.Hour
-	sent, err := c.Send(ctx, "orders", m)
-	if err != nil {
-		log.Fatal(err)
-	}
-	fmt.Println(client.JSONResult[int](ctx, c, "orders", client.ByID(sent.MessageID)))
-	// Output: 42 <nil>
+	// Output:
+	// parcel 1 is stored
+	// parcel 2 is stored
+	// parcel 3 has failed: queue_full
 }
 
-// A set sends its message after its last member.
-func ExampleClient_CreateSet() {
-	url, apiKey, stopNode := startNode() // a program gives the URLs of all its nodes
-	defer stopNode()
-	c, err := client.New(client.Config{URLs: []string{url}, APIKey: apiKey})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+// A worker with four jobs at a time. It stops when ctx ends, and lets its jobs finish.
+func ExampleClient_Work() {
+	ctx, c, done := connect("shipments", client.QueueSettings{})
+	defer done()
+	checked(c.Send(ctx, "shipments", client.Message{Body: "order 4711"}))
+
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-
-	if _, err := c.CreateSet(ctx, "import-17", client.SetSettings{Queue: "orders", Message: &client.Message{Body: "report"}}); err != nil {
-		log.Fatal(err)
-	}
-	for _, order := range []string{"4711", "4712", "4713"} {
-		if _, err := c.Send(ctx, "orders", client.Message{Body: order, Set: "import-17"}); err != nil {
-			log.Fatal(err)
-		}
-	}
-	if _, err := c.SealSet(ctx, "import-17"); err != nil {
-		log.Fatal(err)
-	}
-
-	err = c.Work(ctx, "orders", client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
-		if counts, ok := d.SetCounts(); ok {
-			fmt.Printf("%s: %d of %d jobs are done\n", d.Body, counts.Done, counts.Total)
-			stop()
-		}
+	o := client.WorkerOptions{Concurrency: 4, TimeLimit: time.Minute, OnError: func(err error) { log.Print(err) }}
+	check(c.Work(ctx, "shipments", o, func(ctx context.Context, d client.Delivery) error {
+		fmt.Println("working on", d.Body)
+		stop() // this example has only one job
 		return nil
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
-	// Output: report: 3 of 3 jobs are done
+	}))
+	// Output: working on order 4711
+}
+
+// While the key of a job is taken, another send with it stores nothing. The key also names the job.
+func ExampleMessage_uniqueJobs() {
+	// With -1, a key is taken until its job has ended. By default, it is taken for 5 minutes.
+	ctx, c, done := connect("summaries", client.QueueSettings{DeduplicationWindow: -1})
+	defer done()
+
+	m := client.Message{Body: "all shops", Key: "daily-report"}
+	first := checked(c.Send(ctx, "summaries", m))
+	second := checked(c.Send(ctx, "summaries", m))
+	fmt.Println("duplicate:", second.Duplicate, "same job:", second.MessageID == first.MessageID)
+
+	check(c.Cancel(ctx, "summaries", client.ByKey("daily-report")))
+	fmt.Println("duplicate after its end:", checked(c.Send(ctx, "summaries", m)).Duplicate)
+	// Output:
+	// duplicate: true same job: true
+	// duplicate after its end: false
 }

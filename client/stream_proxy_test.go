@@ -96,7 +96,7 @@ type proxied struct {
 }
 
 func newProxied(t *testing.T) *proxied {
-	url, _, stop := startNode()
+	url, stop := startNode()
 	t.Cleanup(stop)
 	c := &proxied{proxy: newProxy(t, url), t: t}
 	c.admin = checked(client.New(client.Config{URLs: []string{url}, Username: exampleAdmin, Password: examplePassword, Protocol: client.OnlyHTTP}))
