@@ -106,14 +106,14 @@ step_shellcheck() {
 # The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
 step_vet() {
   go vet -tags system ./...
-  go vet -tags faultclock ./cmd/fastqueue
+  go vet -tags faultclock ./cmd/fastqueue/node
   go vet scripts/screenshots.go
   for module in "${other_modules[@]}"; do go -C "$module" vet ./...; done
 }
 
 step_staticcheck() {
   go run "$staticcheck" -tags system ./...
-  go run "$staticcheck" -tags faultclock ./cmd/fastqueue
+  go run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
   for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
 }
 

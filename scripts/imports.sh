@@ -18,6 +18,13 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       allowed["scripts"] = "scripts cluster fsm"
       allowed["systemtest"] = "systemtest cmd client"
 
+      # package below cmd/fastqueue -> the others there that it may import, besides cli
+      commands["cli"] = commands["admin"] = commands["node"] = commands["queue"] = ""
+      commands["bench"] = commands["manifest"] = commands["relay"] = ""
+      commands["job"] = "queue"
+      commands["worker"] = "job queue"
+      commands["dev"] = "node"
+
       # package -> other imports that it must not have
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
@@ -35,6 +42,14 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
         to = substr($2, length(module) + 2)
         sub("/.*", "", to)
         if (index(" " allowed[folder] " ", " " to " ") == 0) reject($1 " must not import " $2)
+      }
+      if (from ~ "^cmd/fastqueue/") {
+        command = substr(from, length("cmd/fastqueue/") + 1)
+        if (!(command in commands)) reject(from " has no rule in scripts/imports.sh")
+        else if (index($2, module "/cmd/fastqueue/") == 1) {
+          to = substr($2, length(module "/cmd/fastqueue/") + 1)
+          if (index(" cli " commands[command] " ", " " to " ") == 0) reject($1 " must not import " $2)
+        }
       }
       if (from in forbidden && $2 ~ forbidden[from]) reject($1 " must not import " $2)
     }

@@ -12,7 +12,7 @@ violation() {
 # The files of a package without tests, generated code, package comments and files for one operating system or build tag.
 source_files() {
   local file
-  for file in "$1"/*.go; do
+  for file in $1/*.go; do # $1 can be a pattern
     case $file in
       *_test.go | *.pb.go | */doc.go | *_linux.go) ;;
       *) grep --quiet '^//go:build' "$file" || echo "$file" ;;
@@ -21,13 +21,21 @@ source_files() {
 }
 
 # A resource has the same name in every layer. Add new resources here.
-for package in fsm httpd client cmd/fastqueue; do
+for package in fsm httpd client "cmd/fastqueue/*"; do
   for noun in user api_key queue message cluster; do
     [[ $(source_files "$package") == */$noun[_.]* ]] || violation "$package: no file name begins with $noun"
   done
 done
 
-for package in cmd/fastqueue httpd httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store internal/input; do
+# A package of commands that outgrows its limit gets a neighbour.
+for package in cmd/fastqueue cmd/fastqueue/*/; do
+  limit=3000
+  [[ $package != cmd/fastqueue ]] || limit=800
+  lines=$(find "$package" -maxdepth 1 -name '*.go' ! -name '*_test.go' -exec cat {} + | wc -l)
+  ((lines < limit)) || violation "$package: $lines source lines, and it must have fewer than $limit"
+done
+
+for package in cmd/fastqueue cmd/fastqueue/{cli,node,job,queue,worker,admin,dev} httpd httpd/port httpd/console auth cluster cluster/replica cluster/transport cluster/logstore fsm fsm/store internal/input; do
   for file in $(source_files "$package"); do
     lines=$(wc -l <"$file")
     ((lines >= 40 && lines <= 400)) || violation "$file: $lines lines, and files have 40 to 400"

@@ -6,6 +6,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // runKeyCommand returns the standard output and the standard error of an api-key command.
@@ -28,8 +31,8 @@ func TestKeysHaveSQSOnlyIfAsked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv(apiKeyVariable, "")
-	t.Setenv(variableName("token"), token)
+	t.Setenv(cli.APIKeyVariable, "")
+	t.Setenv(cli.VariableName("token"), token)
 	runKeyCommand(t, "create", "plain", "--can", "look *")
 	if out, _ := runKeyCommand(t, "create", "aws", "--can", "look *", "--sqs"); !strings.Contains(out, "AWS_ACCESS_KEY_ID=FQ") {
 		t.Errorf("with --sqs: %s", out)
@@ -65,9 +68,9 @@ func TestKeysAreCreatedDuringAnUpgrade(t *testing.T) {
 			_, _ = io.WriteString(w, response) // the command then fails
 		}))
 		defer node.Close()
-		withoutCredentials(t)
-		t.Setenv(variableName("url"), node.URL)
-		t.Setenv(variableName("token"), "admin")
+		fixture.WithoutCredentials(t)
+		t.Setenv(cli.VariableName("url"), node.URL)
+		t.Setenv(cli.VariableName("token"), "admin")
 		if out, warning := runKeyCommand(t, "create", "k", "--can", "look *"); out != "fqk_new\n" || !strings.Contains(warning, "update 7 --sqs=false") {
 			t.Errorf("after %d: %q and %q", status, out, warning)
 		}

@@ -14,8 +14,8 @@ import (
 func TestReferenceSchema(t *testing.T) {
 	helps := map[string]string{"paused": "true pauses the queue. Only an operator resumes it."}
 	for _, s := range fsm.QueueSettings {
-		if usage := (&settingFlag{QueueSetting: s}).usage(); usage != "" {
-			helps[s.Name] = strings.ToUpper(usage[:1]) + strings.ReplaceAll(usage[1:], "--", "") + "."
+		if f := command(t, "queue create").Flag(strings.ReplaceAll(s.Name, "_", "-")); f != nil {
+			helps[s.Name] = strings.ToUpper(f.Usage[:1]) + strings.ReplaceAll(f.Usage[1:], "--", "") + "."
 		}
 	}
 	want := manifest.Schema(helps)

@@ -1,6 +1,11 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
 
 func TestBenchRejectsWrongFlags(t *testing.T) {
 	t.Setenv("FASTQUEUE_ADMIN_PASSWORD", "password")
@@ -13,7 +18,7 @@ func TestBenchRejectsWrongFlags(t *testing.T) {
 		}
 	}
 	t.Setenv("FASTQUEUE_ADMIN_PASSWORD", "")
-	if err := run(t.Context(), []string{"bench", "--url", freeAddress(t)}); exitCode(err) != exitUnavailable {
+	if err := run(t.Context(), []string{"bench", "--url", fixture.FreeAddress(t)}); cli.ExitCode(err) != cli.ExitUnavailable {
 		t.Errorf("without a password: %v", err)
 	}
 }

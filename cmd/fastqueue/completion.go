@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 const (
@@ -41,8 +43,8 @@ func addCompletions(c *cobra.Command) {
 // valuesOf returns the completion of a flag, or nil if there is none.
 func valuesOf(f *pflag.Flag) cobra.CompletionFunc {
 	var values []cobra.Completion
-	if list, ok := f.Value.(*choice); ok {
-		values = list.values
+	if list, ok := f.Value.(*cli.Choice); ok {
+		values = list.Values
 	}
 	switch f.Name {
 	case "mode":
@@ -79,7 +81,7 @@ func namesFor(c *cobra.Command) (lists []lister) {
 	}
 	known := map[string]lister{"QUEUE": queueNames, "NODE": nodeNames, "USER": userNames, "KEY-ID": apiKeyIDs, "SCHEDULE": scheduleNames, "SET": setNames,
 		"RIGHT":  func(context.Context, *client.Client) []string { return commonRights },
-		"ACTION": func(context.Context, *client.Client) []string { return actions }}
+		"ACTION": func(context.Context, *client.Client) []string { return admin.Actions }}
 	for _, word := range strings.Fields(c.Use)[1:] {
 		list := known[strings.Trim(word, "[].")]
 		if list == nil {
@@ -177,16 +179,16 @@ func complete(c *cobra.Command, list lister) ([]cobra.Completion, cobra.ShellCom
 // nil if there is none. It does not use a user name and password without cached tokens, because
 // each completion would be another login.
 func completionClient(c *cobra.Command) *client.Client {
-	settings, err := loadConfiguration(c)
-	if err != nil || settings.resolve(c) != nil {
+	settings, err := cli.LoadConfiguration(c)
+	if err != nil || settings.Resolve(c) != nil {
 		return nil
 	}
-	to := connectionOf(c.Flags())
-	config, _, err := to.credentials()
-	if err != nil || config.Username != "" && config.Tokens == nil || !hasCredential(&config) {
+	to := cli.ConnectionOf(c.Flags())
+	config, _, err := to.Credentials()
+	if err != nil || config.Username != "" && config.Tokens == nil || !cli.HasCredential(&config) {
 		return nil
 	}
-	api, err := to.connect(config)
+	api, err := to.Connect(config)
 	if err != nil {
 		return nil
 	}

@@ -2,14 +2,17 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"text/tabwriter"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 )
 
 func newConfigCommand() *cobra.Command {
@@ -23,7 +26,7 @@ func newConfigCommand() *cobra.Command {
 }
 
 func newConfigShowCommand() *cobra.Command {
-	var o output
+	var o cli.Output
 	c := &cobra.Command{
 		Use:   "show [COMMAND...]",
 		Short: "Show all settings, their origin and the credentials",
@@ -51,10 +54,10 @@ default. The command shows which secrets are set, but not their values.`,
 			if err != nil {
 				return err
 			}
-			return o.print(c.OutOrStdout(), settings, settings.table)
+			return o.Print(c.OutOrStdout(), settings, settings.table)
 		},
 	}
-	o.addFlags(c.Flags())
+	o.AddFlags(c.Flags())
 	return c
 }
 
@@ -79,87 +82,61 @@ type shownSetting struct {
 // configured returns the settings of one command, or of all. It uses a new command tree, because
 // the flags of c are already set.
 func configured(c *cobra.Command, names []string) (*shownSettings, error) {
-	config, err := loadConfiguration(c)
+	config, err := cli.LoadConfiguration(c)
 	if err != nil {
-		return nil, usage(err)
+		return nil, cli.Usage(err)
 	}
-	defer config.printWarnings(c)
+	defer config.PrintWarnings(c)
 	root := newRootCommand()
 	from, rest, err := root.Find(names)
 	if err != nil || len(rest) > 0 {
-		return nil, usage(fmt.Errorf("%q is not a command of fastqueue; \"fastqueue --help\" lists the commands", strings.Join(names, " ")))
+		return nil, cli.Usage(fmt.Errorf("%q is not a command of fastqueue; \"fastqueue --help\" lists the commands", strings.Join(names, " ")))
 	}
-	shown := &shownSettings{File: config.path}
-	to, _, err := config.configuredConnection()
+	shown := &shownSettings{File: config.Path}
+	to, _, err := config.ConfiguredConnection()
 	if err != nil {
-		return nil, usage(err)
+		return nil, cli.Usage(err)
 	}
-	if _, shown.Credentials, err = to.credentials(); err != nil {
+	if _, shown.Credentials, err = to.Credentials(); err != nil {
 		shown.Credentials = "none: " + err.Error()
 	}
-	for _, cmd := range allCommands(from) {
-		if !cmd.Runnable() || !hasSettings(cmd) || cmd.Hidden && cmd != from {
+	for _, cmd := range cli.AllCommands(from) {
+		if !cmd.Runnable() || !cli.HasSettings(cmd) || cmd.Hidden && cmd != from {
 			continue
 		}
-		if err := config.resolve(cmd); err != nil {
-			return nil, usage(err)
+		if err := config.Resolve(cmd); err != nil {
+			return nil, cli.Usage(err)
 		}
 		if cmd.Name() == "serve" || cmd.Name() == "join" {
-			if err := config.checkNode(); err != nil {
-				return nil, usage(err)
+			if err := node.CheckSettings(config); err != nil {
+				return nil, cli.Usage(err)
 			}
 		}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if isSetting(f) && !isChange(cmd, f) || isDeprecatedSetting(f.Name) && f.Changed {
+			if cli.IsSetting(f) && !cli.IsChange(cmd, f) || cli.IsDeprecatedSetting(f.Name) && f.Changed {
 				shown.add(cmd, f)
 			}
 		})
 	}
 	slices.SortStableFunc(shown.Settings, func(a, b shownSetting) int { return strings.Compare(a.Name, b.Name) })
-	for _, variable := range secretVariables() {
-		if secretOfVariable(variable) != "" {
+	for _, variable := range cli.SecretVariables() {
+		if cli.SecretOfVariable(variable) != "" {
 			shown.Settings = append(shown.Settings, shownSetting{Name: variable, Value: "(not shown)", Origin: "environment", Commands: []string{}})
 		}
 	}
 	return shown, nil
 }
 
-// checkNode returns the error with which a node would reject a value. If the values only do not fit
-// together or to this machine, it warns, because the node may get more flags or run elsewhere.
-func (c *configuration) checkNode() error {
-	var o nodeOptions
-	node := &cobra.Command{}
-	o.addFlags(node.Flags())
-	useParsers(node)
-	if err := c.resolve(node); err != nil {
-		return err
-	}
-	if err := o.checkValues(); err != nil {
-		return withOrigins(node, err)
-	}
-	if doubt := doubtOfReserve(o.diskReserve); doubt != "" {
-		c.warn("%s", doubt)
-	}
-	err := o.completeTogether()
-	if err == nil {
-		_, err = o.openCertificate(hclog.NewNullLogger())
-	}
-	if err != nil {
-		c.warn("a node would not start here with only these settings: %v", withOrigins(node, err))
-	}
-	return nil
-}
-
 // add adds a setting of one command.
 func (s *shownSettings) add(cmd *cobra.Command, f *pflag.Flag) {
 	name := strings.TrimPrefix(cmd.CommandPath(), "fastqueue ")
 	for i, known := range s.Settings {
-		if known.Name == f.Name && known.Value == f.Value.String() && known.Origin == origin(f) {
+		if known.Name == f.Name && known.Value == f.Value.String() && known.Origin == cli.Origin(f) {
 			s.Settings[i].Commands = append(known.Commands, name)
 			return
 		}
 	}
-	s.Settings = append(s.Settings, shownSetting{Name: f.Name, Value: f.Value.String(), Origin: origin(f), Commands: []string{name}})
+	s.Settings = append(s.Settings, shownSetting{Name: f.Name, Value: f.Value.String(), Origin: cli.Origin(f), Commands: []string{name}})
 }
 
 // table prints one line for each setting. It adds the commands if they have different values.
@@ -186,4 +163,13 @@ func (s *shownSettings) differs(name string) bool {
 		}
 	}
 	return n > 1
+}
+
+// MarshalJSON also writes the commands of a setting under their old name.
+func (s shownSetting) MarshalJSON() ([]byte, error) {
+	type fields shownSetting // without this method
+	return json.Marshal(struct {
+		fields
+		Verbs []string `json:"verbs"`
+	}{fields(s), s.Commands})
 }

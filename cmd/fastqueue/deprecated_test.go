@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -10,15 +9,16 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestDeprecatedNamesAreHidden(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	const complete = cobra.ShellCompNoDescRequestCmd + " "
 	for line, name := range map[string]string{
 		"auth --help": "set-role", complete + "auth s": "set-role", complete + "config show auth s": "set-role",
@@ -40,15 +40,15 @@ func TestSettingsOfTheFirstRelease(t *testing.T) {
 		{"auth api-key list", "of", "ada"}, {"auth api-key delete", "of", "ada"}, {"bench", "connections", "7"},
 		{"receive", "follow", "true"}, {"send", "idempotency-key", "k1"},
 	} {
-		for variable, value := range map[string]string{variableName(c.name): c.value, configVariable: writeConfig(t, c.name+": "+c.value+"\n")} {
+		for variable, value := range map[string]string{cli.VariableName(c.name): c.value, cli.ConfigVariable: fixture.WriteConfig(t, c.name+": "+c.value+"\n")} {
 			t.Run(c.command+" "+variable, func(t *testing.T) {
-				withoutCredentials(t)
+				fixture.WithoutCredentials(t)
 				t.Setenv(variable, value)
 				shown := strings.Join(strings.Fields(printed(t, strings.Fields("config show "+c.command)...)), " ")
 				if !strings.Contains(shown, " "+c.name+" "+c.value+" ") {
 					t.Errorf("%s is not %s: %s", c.name, c.value, shown)
 				}
-				if warnings := unknownVariables([]string{variable + "=" + value}, settingNames(newRootCommand())); len(warnings) > 0 {
+				if warnings := cli.UnknownVariables([]string{variable + "=" + value}, cli.SettingNames(newRootCommand())); len(warnings) > 0 {
 					t.Errorf("warnings %q", warnings)
 				}
 			})
@@ -57,9 +57,9 @@ func TestSettingsOfTheFirstRelease(t *testing.T) {
 }
 
 func TestAuditIgnoresTheSettingFollow(t *testing.T) {
-	audit := newAuditCommand()
-	c := configuration{lookup: func(name string) (string, bool) { return "true", name == "FASTQUEUE_FOLLOW" }}
-	if err := c.resolve(audit); err != nil || audit.Flag("follow").Changed {
+	audit := admin.NewAuditCommand()
+	c := cli.Configuration{Lookup: func(name string) (string, bool) { return "true", name == "FASTQUEUE_FOLLOW" }}
+	if err := c.Resolve(audit); err != nil || audit.Flag("follow").Changed {
 		t.Errorf("audit would never end; error %v", err)
 	}
 }
@@ -75,7 +75,7 @@ func TestConnectionsAreCallersWithHTTP(t *testing.T) {
 		{"FASTQUEUE_CALLERS", "--connections 7", "7 true"},
 	} {
 		t.Run(c.variable+c.flags, func(t *testing.T) {
-			withoutCredentials(t)
+			fixture.WithoutCredentials(t)
 			if c.variable != "" {
 				t.Setenv(c.variable, "5")
 			}
@@ -83,7 +83,7 @@ func TestConnectionsAreCallersWithHTTP(t *testing.T) {
 			root.SetArgs(strings.Fields("bench --size 1 " + c.flags)) // this size ends the command before it connects
 			cmd, err := root.ExecuteContextC(t.Context())
 			got := cmd.Flag("callers").Value.String() + " " + cmd.Flag("http").Value.String()
-			if exitCode(err) != exitUsage || got != c.want && !strings.Contains(err.Error(), c.want) {
+			if cli.ExitCode(err) != cli.ExitUsage || got != c.want && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("callers and http are %s, and the error is %v; want %s", got, err, c.want)
 			}
 		})
@@ -115,7 +115,7 @@ func authNode(t *testing.T) (requests func() []string) {
 		_, _ = io.WriteString(w, `{"api_keys":[{"id":"17"}]}`)
 	}))
 	t.Cleanup(node.Close)
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_URL", node.URL)
 	return func() []string {
 		mu.Lock()
@@ -140,77 +140,41 @@ func TestRequestsOfDeprecatedCommands(t *testing.T) {
 		{"TOKEN=ada PASSWORD=secret", "delete ada", 0, []string{remove, own}},
 		{"TOKEN=admin PASSWORD=secret", "delete ada", 0, []string{remove, list}},
 		{"", "delete ada --username admin --password-file FILE", 0, []string{remove, list}},
-		{"TOKEN=bob", "delete ada", exitDenied, []string{remove}},
-		{"", "delete ada", exitDenied, nil},
-		{"TOKEN=admin", "delete", exitUsage, nil},
+		{"TOKEN=bob", "delete ada", cli.ExitDenied, []string{remove}},
+		{"", "delete ada", cli.ExitDenied, nil},
+		{"TOKEN=admin", "delete", cli.ExitUsage, nil},
 		{"TOKEN=admin", "set-role ada admin", 0, []string{"GET users", `PATCH users/ada {"can":["admin"]}`}},
-		{"TOKEN=admin", "set-role ada boss", exitUsage, nil},
+		{"TOKEN=admin", "set-role ada boss", cli.ExitUsage, nil},
 		{"TOKEN=admin", "api-key create ci", 0, []string{`POST api-keys {"name":"ci","sqs":false}`}},
 		{"TOKEN=admin", "api-key list --of ada", 0, []string{list}},
 		{"TOKEN=admin OF=bob", "api-key list --created-by ada", 0, []string{list}},
 		{"TOKEN=admin", "api-key delete 17 --of ada", 0, []string{list, "DELETE api-keys/17"}},
-		{"TOKEN=admin", "api-key delete 17 18 --of ada", exitNotFound, []string{list}},
+		{"TOKEN=admin", "api-key delete 17 18 --of ada", cli.ExitNotFound, []string{list}},
 	} {
 		t.Run(c.variables+" "+c.line, func(t *testing.T) {
 			requests := authNode(t)
 			for entry := range strings.FieldsSeq(c.variables) {
 				name, value, _ := strings.Cut(entry, "=")
-				t.Setenv(variablePrefix+name, value)
+				t.Setenv(cli.VariablePrefix+name, value)
 			}
 			args := strings.Fields("auth " + c.line)
 			if i := slices.Index(args, "FILE"); i >= 0 {
-				args[i] = secretFile(t, "password", "secret")
+				args[i] = fixture.SecretFile(t, "password", "secret")
 			}
 			root := newRootCommand()
 			root.SetArgs(args)
 			root.SetIn(strings.NewReader(""))
 			root.SetOut(io.Discard)
 			root.SetErr(io.Discard)
-			if err := root.ExecuteContext(t.Context()); exitCode(err) != c.code || !slices.Equal(requests(), c.want) {
-				t.Errorf("error %v with code %d after %q; want code %d after %q", err, exitCode(err), requests(), c.code, c.want)
+			if err := root.ExecuteContext(t.Context()); cli.ExitCode(err) != c.code || !slices.Equal(requests(), c.want) {
+				t.Errorf("error %v with code %d after %q; want code %d after %q", err, cli.ExitCode(err), requests(), c.code, c.want)
 			}
 		})
 	}
 }
 
-func TestListOfAPIKeysShowsOwnersIfThereAreAny(t *testing.T) {
-	lastColumn := func(keys ...client.APIKey) (cells []string) {
-		var b bytes.Buffer
-		if err := new(output).print(&b, nil, func(w *tabwriter.Writer) { apiKeyTable(w, keys) }); err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(b.String()) {
-			cells = append(cells, strings.TrimSpace(line[strings.LastIndex(line, " "):]))
-		}
-		return cells
-	}
-	if got := lastColumn(client.APIKey{ID: "1"}, client.APIKey{ID: "2", Owner: "ada"}); !slices.Equal(got, []string{"OWNER", "-", "ada"}) {
-		t.Errorf("with an owner: %q", got)
-	}
-	if got := lastColumn(client.APIKey{ID: "1"}); got[0] != "USED" {
-		t.Errorf("without an owner: %q", got)
-	}
-}
-
-func TestJobsDoNotInheritTheAttributesOfAnotherMessage(t *testing.T) {
-	long := client.Delivery{Attributes: map[string]client.Attribute{"a": client.StringAttribute(strings.Repeat("x", maxAttributesText))}}
-	env := jobEnvironment([]string{attributesVariable + "={}", "FASTQUEUE_CA_FILE=ca.pem"}, "jobs", &long)
-	if slices.Contains(env, attributesVariable+"={}") || !slices.Contains(env, "FASTQUEUE_CA_FILE=ca.pem") {
-		t.Errorf("the job gets %q", env)
-	}
-}
-
-// The worker's API key file or user name would override the credentials that a job sets for itself.
-func TestJobsDoNotInheritTheCredentialsOfTheWorker(t *testing.T) {
-	credentials := []string{"FASTQUEUE_API_KEY=a", "FASTQUEUE_API_KEY_FILE=b", "FASTQUEUE_USERNAME=c", "FASTQUEUE_PASSWORD_FILE=d"}
-	env := jobEnvironment(append([]string{"FASTQUEUE_URL=n1"}, credentials...), "jobs", &client.Delivery{})
-	if slices.ContainsFunc(env, func(entry string) bool { return slices.Contains(credentials, entry) }) || !slices.Contains(env, "FASTQUEUE_URL=n1") {
-		t.Errorf("the job gets %q", env)
-	}
-}
-
 func TestConfigShowHasVerbs(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	var shown struct {
 		Settings []struct{ Commands, Verbs []string }
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -107,7 +108,7 @@ type peekedMessage struct {
 // wantQueued checks the only message of the queue, and deletes it.
 func (f fieldTest) wantQueued(want client.Message) {
 	f.Helper()
-	all, err := collect(f.api.Peek(f.Context(), f.name, client.Filter{}))
+	all, err := cli.Collect(f.api.Peek(f.Context(), f.name, client.Filter{}))
 	if err != nil || len(all) != 1 {
 		f.Fatalf("the queue has %+v, %v; want one message", all, err)
 	}
@@ -191,7 +192,7 @@ func (f fieldTest) idempotency() {
 	f.done(f.api.Send(f.Context(), f.name, f.message(1), key))
 	f.done(f.api.Send(f.Context(), f.name, f.message(1), key))
 	for _, field := range fieldsOfMessage {
-		if _, err := f.api.Send(f.Context(), f.name, changed(f.message(1), field, f.message(2)), key); !hasCode(err, client.CodeKeyReused) {
+		if _, err := f.api.Send(f.Context(), f.name, changed(f.message(1), field, f.message(2)), key); !cli.HasCode(err, client.CodeKeyReused) {
 			f.Errorf("the same idempotency key with another %s: error %v, want %s", field.Name, err, client.CodeKeyReused)
 		}
 	}

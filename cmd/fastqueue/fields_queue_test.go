@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -127,7 +128,7 @@ func (f fieldTest) queueShow() {
 		f.fill(&q, values)
 		var text strings.Builder
 		table := tabwriter.NewWriter(&text, 0, 0, 1, ' ', 0)
-		detailTable(&q)(table)
+		queue.DetailTable(&q)(table)
 		f.check(table.Flush())
 		return text.String()
 	}

@@ -11,8 +11,11 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // TestEveryFieldArrives fills each field of a message and of a queue by reflection, sends them to a real node in every way
@@ -40,7 +43,7 @@ func TestEveryFieldArrives(t *testing.T) {
 
 // fieldNode is a node in the process of the test.
 type fieldNode struct {
-	daemon *daemon
+	daemon *node.Daemon
 	api    *client.Client
 }
 
@@ -54,31 +57,31 @@ type fieldTest struct {
 func startFieldNode(t *testing.T) fieldNode {
 	const password = "the password of this test"
 	f := fieldTest{T: t}
-	withoutCredentials(t)
-	t.Setenv(adminVariable, password)
+	fixture.WithoutCredentials(t)
+	t.Setenv(cli.AdminVariable, password)
 	httpAddr, err := nodes.FreeAddress()
 	f.check(err)
 	clusterAddr, err := nodes.FreeAddress()
 	f.check(err)
-	var o nodeOptions
+	var o node.Options
 	var flags pflag.FlagSet
-	o.addFlags(&flags)
+	o.AddFlags(&flags)
 	f.check(flags.Parse([]string{"--data-dir", t.TempDir(), "--http-addr", httpAddr, "--cluster-addr", clusterAddr,
 		"--node-name", "n1", "--log-level", "error", "--disk-reserve", "1MiB"}))
-	f.check(o.complete())
-	d, err := openDaemon(t.Context(), o)
+	f.check(o.Complete())
+	d, err := node.Open(t.Context(), o)
 	f.check(err)
-	t.Cleanup(func() { f.check(d.close(context.Background())) })
-	f.check(d.start(t.Context()))
-	f.check(d.node.WaitVoter(t.Context()))
+	t.Cleanup(func() { f.check(d.Close(context.Background())) })
+	f.check(d.Start(t.Context()))
+	f.check(d.Node.WaitVoter(t.Context()))
 
-	api, err := client.New(client.Config{URLs: []string{o.apiURL()}, Username: adminName, Password: password})
+	api, err := client.New(client.Config{URLs: []string{o.APIURL()}, Username: cli.AdminName, Password: password})
 	f.check(err)
 	t.Cleanup(func() { api.Close() })
 	key, err := api.CreateAPIKey(t.Context(), "commands", []string{"manage *"}, 0)
 	f.check(err)
-	t.Setenv(apiKeyVariable, key.Key)
-	t.Setenv(variableName("url"), o.apiURL())
+	t.Setenv(cli.APIKeyVariable, key.Key)
+	t.Setenv(cli.VariableName("url"), o.APIURL())
 	_, err = api.CreateQueue(t.Context(), "sets", client.QueueSettings{})
 	f.check(err)
 	for _, name := range []string{"Set-1", "Set-2"} { // see fieldTest.message
@@ -117,8 +120,8 @@ func (f fieldTest) command(stdin string, args ...string) {
 // stored reads the state of the node, without the API.
 func (f fieldTest) stored(q *fsmpb.Query) *fsmpb.QueryResult {
 	f.Helper()
-	q.Principal = &fsmpb.Principal{User: 1, Version: 1, Name: adminName}
-	result, err := f.daemon.node.Read(f.Context(), q)
+	q.Principal = &fsmpb.Principal{User: 1, Version: 1, Name: cli.AdminName}
+	result, err := f.daemon.Node.Read(f.Context(), q)
 	f.check(err)
 	return result
 }

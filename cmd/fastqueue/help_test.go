@@ -13,12 +13,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestEveryCommandHasAValidExample(t *testing.T) {
 	seen := map[string]bool{}
-	for _, c := range allCommands(newRootCommand()) {
+	for _, c := range cli.AllCommands(newRootCommand()) {
 		if seen[c.CommandPath()] {
 			t.Errorf("%s is there twice", c.CommandPath())
 		}
@@ -98,7 +100,7 @@ func TestUnknownOutputFailsBeforeARequest(t *testing.T) {
 	t.Setenv("FASTQUEUE_API_KEY", "fqk_"+strings.Repeat("A", 43))
 	t.Setenv("FASTQUEUE_URL", node.URL)
 	verbs := 0
-	for _, c := range allCommands(newRootCommand()) {
+	for _, c := range cli.AllCommands(newRootCommand()) {
 		if c.Flags().Lookup("output") == nil || c.Flags().Lookup("url") == nil {
 			continue
 		}
@@ -107,7 +109,7 @@ func TestUnknownOutputFailsBeforeARequest(t *testing.T) {
 			args = append(args, "x")
 		}
 		verbs++
-		if err := run(t.Context(), append(args, "--output", "yaml")); exitCode(err) != exitUsage {
+		if err := run(t.Context(), append(args, "--output", "yaml")); cli.ExitCode(err) != cli.ExitUsage {
 			t.Errorf("%v --output yaml: %v", args, err)
 		}
 	}
@@ -167,8 +169,8 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 	for _, tc := range tests {
 		t.Run(tc.line, func(t *testing.T) {
 			err := run(t.Context(), strings.Fields(tc.line))
-			if exitCode(err) != exitUsage {
-				t.Fatalf("error %v with exit code %d, want %d", err, exitCode(err), exitUsage)
+			if cli.ExitCode(err) != cli.ExitUsage {
+				t.Fatalf("error %v with exit code %d, want %d", err, cli.ExitCode(err), cli.ExitUsage)
 			}
 			for _, word := range tc.says {
 				if !strings.Contains(err.Error(), word) {
@@ -182,20 +184,20 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 func TestResetPasswordNeedsOneNode(t *testing.T) {
 	t.Setenv("FASTQUEUE_URL", "http://a:1,http://b:1")
 	err := run(t.Context(), strings.Fields("auth reset-password ada"))
-	if exitCode(err) != exitUsage || !strings.Contains(err.Error(), "2 addresses") || !strings.Contains(err.Error(), "--url comes from FASTQUEUE_URL") {
-		t.Errorf("error %v with code %d; want %d, and where the addresses come from", err, exitCode(err), exitUsage)
+	if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), "2 addresses") || !strings.Contains(err.Error(), "--url comes from FASTQUEUE_URL") {
+		t.Errorf("error %v with code %d; want %d, and where the addresses come from", err, cli.ExitCode(err), cli.ExitUsage)
 	}
 }
 
 func TestInvalidSecretsAreUsageErrors(t *testing.T) {
 	tests := []struct{ line, variable, value string }{
-		{"serve", adminVariable, "short"},
-		{"serve", joinTokenVariable, "short"},
-		{"serve --peers 127.0.0.1:1", joinTokenVariable, "short"},
-		{"serve --peers 127.0.0.1:1", joinTokenVariable, ""},
-		{"dev", adminVariable, "short"},
-		{"join 127.0.0.1:1", joinTokenVariable, "short"},
-		{"join 127.0.0.1:1", joinTokenVariable, ""},
+		{"serve", cli.AdminVariable, "short"},
+		{"serve", cli.JoinTokenVariable, "short"},
+		{"serve --peers 127.0.0.1:1", cli.JoinTokenVariable, "short"},
+		{"serve --peers 127.0.0.1:1", cli.JoinTokenVariable, ""},
+		{"dev", cli.AdminVariable, "short"},
+		{"join 127.0.0.1:1", cli.JoinTokenVariable, "short"},
+		{"join 127.0.0.1:1", cli.JoinTokenVariable, ""},
 	}
 	for _, tc := range tests {
 		t.Run(tc.line+" "+tc.variable+"="+tc.value, func(t *testing.T) {
@@ -205,10 +207,10 @@ func TestInvalidSecretsAreUsageErrors(t *testing.T) {
 			if line[0] == "dev" {
 				line = append(line, "--port", strconv.Itoa(fixture.FreeDevPort(t)))
 			} else {
-				line = append(line, "--data-dir", t.TempDir(), "--http-addr", freeAddress(t), "--cluster-addr", freeAddress(t))
+				line = append(line, "--data-dir", t.TempDir(), "--http-addr", fixture.FreeAddress(t), "--cluster-addr", fixture.FreeAddress(t))
 			}
-			if err := run(t.Context(), line); exitCode(err) != exitUsage {
-				t.Errorf("error %v with code %d, want %d", err, exitCode(err), exitUsage)
+			if err := run(t.Context(), line); cli.ExitCode(err) != cli.ExitUsage {
+				t.Errorf("error %v with code %d, want %d", err, cli.ExitCode(err), cli.ExitUsage)
 			}
 		})
 	}
@@ -248,7 +250,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestCompletionOfQueuesAndNodes(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer of-login" {
 			t.Errorf("%s %s without the login", r.Method, r.URL)
@@ -274,7 +276,7 @@ func TestCompletionOfQueuesAndNodes(t *testing.T) {
 	t.Setenv("FASTQUEUE_PASSWORD", "not used for a completion")
 	complete("send", "")
 	t.Setenv("FASTQUEUE_USERNAME", "")
-	keepLogin(t, "ada", "of-login", node.URL)
+	storeLogin(t, "ada", "of-login", node.URL)
 	complete("send", "jobs mail")
 	complete("queue show", "jobs mail")
 	complete("queue create", "")
@@ -292,10 +294,20 @@ func TestCompletionOfQueuesAndNodes(t *testing.T) {
 }
 
 func TestHelpWorksWithABrokenConfiguration(t *testing.T) {
-	t.Setenv("FASTQUEUE_CONFIG", writeConfig(t, "nonsense: 1\n"))
+	t.Setenv("FASTQUEUE_CONFIG", fixture.WriteConfig(t, "nonsense: 1\n"))
 	for _, args := range [][]string{{"help", "serve"}, {"serve", "--help"}, {"version"}, {"help", "exit-codes"}, {"help", "configuration"}, {}} {
 		if printed(t, args...) == "" {
 			t.Errorf("%q prints nothing", args)
 		}
 	}
+}
+
+func storeLogin(t *testing.T, username, access, url string) {
+	t.Helper()
+	store, err := cli.OpenLoginStore([]string{url})
+	must(t, err)
+	store.Username = username
+	must(t, store.Update(t.Context(), func(client.Tokens) (client.Tokens, error) {
+		return client.Tokens{Access: access, Refresh: "refresh"}, nil
+	}))
 }

@@ -1,22 +1,23 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/spf13/cobra"
 )
+
+// command returns a command of a new tree.
+func command(t *testing.T, path string) *cobra.Command {
+	t.Helper()
+	c, _, err := newRootCommand().Find(strings.Fields(path))
+	must(t, err)
+	return c
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// freeAddress returns a loopback address with a free port.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	address, err := nodes.FreeAddress()
-	must(t, err)
-	return address
 }

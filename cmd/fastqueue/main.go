@@ -9,32 +9,40 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/admin"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/bench"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/dev"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/manifest"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/worker"
 )
 
 func main() {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	err := run(untilStopped(signals, exit), os.Args[1:])
+	err := run(cli.UntilStopped(signals, cli.Exit), os.Args[1:])
 	if err == nil {
 		return
 	}
-	if !isQuiet(err) {
-		fmt.Fprintln(protected(os.Stderr), "fastqueue:", err)
+	if !cli.IsQuiet(err) {
+		fmt.Fprintln(cli.Protected(os.Stderr), "fastqueue:", err)
 	}
-	exit(exitCode(err))
+	cli.Exit(cli.ExitCode(err))
 }
-
-// exit ends the process at once.
-func exit(code int) { os.Exit(code) }
 
 // run runs one command line. It returns when the command is done or ctx ends.
 func run(ctx context.Context, args []string) error {
 	root := newRootCommand()
 	root.SetArgs(args)
-	root.SetOut(protected(os.Stdout))
-	root.SetErr(protected(os.Stderr))
+	root.SetOut(cli.Protected(os.Stdout))
+	root.SetErr(cli.Protected(os.Stderr))
 	cmd, err := root.ExecuteContextC(ctx)
-	return withOrigins(cmd, withRightHint(cmd, withUpgradeHint(cmd, withAddressHint(ctx, withOutcomeHint(err)))))
+	return cli.WithOrigins(cmd, admin.WithRightHint(cmd, cli.WithUpgradeHint(cmd, cli.WithAddressHint(ctx, cli.WithOutcomeHint(err)))))
 }
 
 // newRootCommand returns the program with all its commands.
@@ -45,19 +53,21 @@ func newRootCommand() *cobra.Command {
 		Example: `  fastqueue serve
   fastqueue send jobs hello --create
   fastqueue receive jobs --delete`,
-		Version:           version(),
+		Version:           cli.Version(),
 		SilenceUsage:      true,
 		SilenceErrors:     true,
-		PersistentPreRunE: configure,
+		PersistentPreRunE: cli.Configure,
 	}
-	root.PersistentFlags().String(configFlag, "", "configuration file (default: $"+configVariable+", or fastqueue/config.yaml in your configuration directory)")
-	addGroup(root, "Commands for nodes:", newServeCommand(), newJoinCommand(), newDevCommand(), newClusterCommand(), newBackupCommand(), newRestoreCommand())
-	addGroup(root, "Commands for messages:", newSendCommand(), newWaitCommand(), newReceiveCommand(), newPeekCommand(), newReturnCommand(), newDeleteCommand(), newTaskCommand(),
-		newQueueCommand(), newScheduleCommand(), newSetCommand(), newApplyCommand(), newExportCommand(), newRelayCommand())
-	root.AddCommand(newAuthCommand(), newAuditCommand(), newBenchCommand(), newConfigCommand(), newVersionCommand())
-	root.AddCommand(newHelpTopics()...)
-	addDeprecated(root)
-	completeTree(root)
+	root.PersistentFlags().String(cli.ConfigFlag, "", "configuration file (default: $"+cli.ConfigVariable+", or fastqueue/config.yaml in your configuration directory)")
+	addGroup(root, "Commands for nodes:", node.NewServeCommand(), node.NewJoinCommand(), dev.NewCommand(), admin.NewClusterCommand(), node.NewBackupCommand(), node.NewRestoreCommand())
+	addGroup(root, "Commands for messages:", job.NewSendCommand(), job.NewWaitCommand(), worker.NewReceiveCommand(), job.NewPeekCommand(), job.NewReturnCommand(), job.NewDeleteCommand(), job.NewTaskCommand(),
+		queue.NewCommand(), job.NewScheduleCommand(), job.NewSetCommand(), manifest.NewApplyCommand(), manifest.NewExportCommand(), relay.NewCommand())
+	root.AddCommand(admin.NewAuthCommand(), admin.NewAuditCommand(), bench.NewCommand(), newConfigCommand(), cli.NewVersionCommand())
+	root.AddCommand(cli.NewHelpTopics()...)
+	cli.CompleteTree(root)
+	for _, c := range cli.AllCommands(root) {
+		addCompletions(c)
+	}
 	return root
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,18 +13,20 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // The environment may have settings for other commands, so they are no errors for receive.
 func TestSharedSettingsOfReceive(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_CONCURRENCY", "4")
 	t.Setenv("FASTQUEUE_OUTPUT", "json")
 	t.Setenv("FASTQUEUE_URL", "http://10.0.0.1:9080")
 	for _, line := range []string{"receive jobs", "receive jobs --exec true"} {
-		if err := run(t.Context(), strings.Fields(line)); exitCode(err) != exitDenied { // it fails only because there is no login
-			t.Errorf("%s: error %v with code %d, want %d", line, err, exitCode(err), exitDenied)
+		if err := run(t.Context(), strings.Fields(line)); cli.ExitCode(err) != cli.ExitDenied { // it fails only because there is no login
+			t.Errorf("%s: error %v with code %d, want %d", line, err, cli.ExitCode(err), cli.ExitDenied)
 		}
 	}
 }
@@ -35,11 +36,11 @@ func TestErrorNamesTheLineThatIsNotText(t *testing.T) {
 		_, _ = io.WriteString(w, `{"Successful":[{"Id":"0","MessageId":"m1"}]}`)
 	}))
 	defer node.Close()
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_TOKEN", "t")
-	err := run(t.Context(), []string{"send", "jobs", "--url", node.URL, "--lines", "--body-file", secretFile(t, "lines", "good\nbad \xff\nnever")})
-	if exitCode(err) != exitPartly || !strings.Contains(err.Error(), "line 2") || !strings.Contains(err.Error(), "save it as UTF-8") {
-		t.Errorf("error %v with code %d; want %d and the line", err, exitCode(err), exitPartly)
+	err := run(t.Context(), []string{"send", "jobs", "--url", node.URL, "--lines", "--body-file", fixture.SecretFile(t, "lines", "good\nbad \xff\nnever")})
+	if cli.ExitCode(err) != cli.ExitPartly || !strings.Contains(err.Error(), "line 2") || !strings.Contains(err.Error(), "save it as UTF-8") {
+		t.Errorf("error %v with code %d; want %d and the line", err, cli.ExitCode(err), cli.ExitPartly)
 	}
 }
 
@@ -49,9 +50,9 @@ func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
 		_, _ = io.WriteString(w, `{"Messages":[{"MessageId":"m1","Body":"b","Attributes":{}}],"Successful":[{"Id":"0"}]}`)
 	}))
 	defer node.Close()
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	for _, name := range []string{"TOKEN", "API_KEY", "PASSWORD", "NEW_PASSWORD", "ADMIN_PASSWORD", "JOIN_TOKEN"} {
-		t.Setenv(variablePrefix+name, "fqk_secret")
+		t.Setenv(cli.VariablePrefix+name, "fqk_secret")
 	}
 	t.Setenv("FASTQUEUE_URL", node.URL)
 	t.Setenv("FASTQUEUE_QUEUE", "of the worker")
@@ -66,7 +67,7 @@ func TestJobsDoNotGetTheWorkersCredentials(t *testing.T) {
 	}
 	var got []string
 	for line := range strings.Lines(string(b)) {
-		if strings.HasPrefix(line, variablePrefix) || strings.HasPrefix(line, "COLOUR=") {
+		if strings.HasPrefix(line, cli.VariablePrefix) || strings.HasPrefix(line, "COLOUR=") {
 			got = append(got, strings.TrimSpace(line))
 		}
 	}
@@ -90,9 +91,9 @@ func TestIdempotencyKeysOfRepeatedSends(t *testing.T) {
 		_, _ = io.WriteString(w, answer+"]}")
 	}))
 	defer node.Close()
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_TOKEN", "t")
-	lines := secretFile(t, "lines", "\n"+strings.Repeat("x\n", client.MaxBatch+1))
+	lines := fixture.SecretFile(t, "lines", "\n"+strings.Repeat("x\n", client.MaxBatch+1))
 	for range 2 {
 		for _, line := range []string{"send jobs body --idempotency-key k", "send jobs --lines --idempotency-key k --body-file " + lines, "send jobs body"} {
 			if err := run(t.Context(), append(strings.Fields(line), "--url", node.URL)); err != nil {
@@ -123,7 +124,7 @@ func TestSlowLinesAreSentAtOnce(t *testing.T) {
 		_, _ = io.WriteString(w, `{"Successful":[{"Id":"0","MessageId":"m"}]}`)
 	}))
 	defer node.Close()
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_TOKEN", "t")
 	next <- "first line\n"
 	go func() {
@@ -148,7 +149,7 @@ func TestSlowLinesAreSentAtOnce(t *testing.T) {
 
 // TestWrongCommandLines needs no node, because the commands send no requests.
 func TestWrongCommandLines(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Setenv("FASTQUEUE_TOKEN", "t")
 	handle := strings.Repeat("h", fsm.ReceiptHandleBytes)
 	tests := []struct {
@@ -251,49 +252,8 @@ func TestWrongCommandLines(t *testing.T) {
 	}
 	for _, tc := range tests {
 		err := run(t.Context(), strings.Fields(tc.line))
-		if exitCode(err) != exitUsage || !strings.Contains(err.Error(), tc.says) {
-			t.Errorf("%s: error %v with code %d; want %d and %q", tc.line, err, exitCode(err), exitUsage, tc.says)
-		}
-	}
-}
-
-func TestLineBatch(t *testing.T) {
-	half := strings.Repeat("x", maxBodyBytes/2)
-	tests := []struct {
-		name   string
-		bodies []string
-		want   int // lines in the first request
-	}{
-		{"one too many", slices.Repeat([]string{"a"}, client.MaxBatch+1), client.MaxBatch},
-		{"two halves", []string{half, half, "x"}, 2},
-		{"one that fills it", []string{half + half, "x"}, 1},
-	}
-	for _, tc := range tests {
-		var b lineBatch
-		for i, body := range tc.bodies {
-			m := client.Message{Body: body}
-			if !b.fits(m) {
-				break
-			}
-			b.add(m, i+1)
-		}
-		if len(b.messages) != tc.want {
-			t.Errorf("%s: %d fit, want %d", tc.name, len(b.messages), tc.want)
-		}
-	}
-	var b lineBatch
-	heavy := client.Message{Body: "x", Attributes: map[string]client.Attribute{"k": client.StringAttribute(half)}}
-	b.add(heavy, 1)
-	if b.fits(heavy) {
-		t.Error("two messages whose attributes fill a request are put into one")
-	}
-}
-
-func TestReadBody(t *testing.T) {
-	for n, ok := range map[int]bool{0: false, 1: true, maxBodyBytes: true, maxBodyBytes + 1: false} {
-		got, err := readBody(bytes.NewReader(make([]byte, n))) // zeros are valid UTF-8
-		if (err == nil) != ok || ok && len(got) != n || !ok && exitCode(err) != exitUsage {
-			t.Errorf("%d bytes: read %d, %v", n, len(got), err)
+		if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), tc.says) {
+			t.Errorf("%s: error %v with code %d; want %d and %q", tc.line, err, cli.ExitCode(err), cli.ExitUsage, tc.says)
 		}
 	}
 }

@@ -1,19 +1,19 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestResultsAndSets(t *testing.T) {
@@ -61,7 +61,7 @@ func (f fieldTest) wantFailure(code int, says string, args ...string) (stdout st
 // sendKept returns the short ID of a new job.
 func (f fieldTest) sendKept(body string, flags ...string) string {
 	f.Helper()
-	return shortID(strings.TrimSpace(f.out(append([]string{"send", f.name, body, "--keep", "1h"}, flags...)...)))
+	return numberOf(strings.TrimSpace(f.out(append([]string{"send", f.name, body, "--keep", "1h"}, flags...)...)))
 }
 
 func (f fieldTest) worker(command string) []string {
@@ -83,9 +83,9 @@ func (f fieldTest) exactResult() {
 }
 
 func (f fieldTest) sendAndWait() {
-	f.Setenv(variableName("wait"), "1")
-	id := shortID(strings.TrimSpace(f.out("send", f.name, "FASTQUEUE_WAIT is for receive")))
-	f.wantFailure(exitUsage, "with --keep", "wait", f.name, id)
+	f.Setenv(cli.VariableName("wait"), "1")
+	id := numberOf(strings.TrimSpace(f.out("send", f.name, "FASTQUEUE_WAIT is for receive")))
+	f.wantFailure(cli.ExitUsage, "with --keep", "wait", f.name, id)
 	f.out("delete", f.name, id)
 
 	worked := make(chan error)
@@ -101,23 +101,23 @@ func (f fieldTest) sendAndWait() {
 	for keepFinished, want := range map[string]string{"0": "kept for 1h", "7d": "kept for 7d"} {
 		f.out("queue", "update", f.name, "--keep-finished", keepFinished)
 		var sent client.Sent
-		f.check(json.Unmarshal([]byte(f.wantFailure(exitTimeout, "fastqueue wait "+f.name, "send", f.name, "x", "--wait", "10ms", "-o", "json")), &sent))
+		f.check(json.Unmarshal([]byte(f.wantFailure(cli.ExitTimeout, "fastqueue wait "+f.name, "send", f.name, "x", "--wait", "10ms", "-o", "json")), &sent))
 		f.wantOutput(want, "peek", f.name, sent.MessageID)
 	}
 }
 
 func (f fieldTest) jobsWithoutResult() {
 	id := f.sendKept("x", "--key", "a b")
-	url := os.Getenv(variableName("url"))
-	f.wantFailure(exitTimeout, "fastqueue wait no-result --key 'a b' --url "+url, "wait", f.name, "--key", "a b", "--timeout", "10ms", "--url", url)
+	url := os.Getenv(cli.VariableName("url"))
+	f.wantFailure(cli.ExitTimeout, "fastqueue wait no-result --key 'a b' --url "+url, "wait", f.name, "--key", "a b", "--timeout", "10ms", "--url", url)
 	f.out("delete", f.name, id)
-	f.wantFailure(exitCancelled, "cancelled", "wait", f.name, id)
-	f.wantFailure(exitNotFound, "message_not_found", "wait", f.name, "ffffff")
+	f.wantFailure(cli.ExitCancelled, "cancelled", "wait", f.name, id)
+	f.wantFailure(cli.ExitNotFound, "message_not_found", "wait", f.name, "ffffff")
 
 	f.out("queue", "update", f.name, "--max-attempts", "1")
 	id = f.sendKept("x")
-	f.wantFailure(exitFailed, "1 of 1", f.worker("echo half; echo no_paper >&2; exit 3")...)
-	if stdout := f.wantFailure(exitDead, "no_paper", "wait", f.name, id); stdout != "" {
+	f.wantFailure(cli.ExitFailed, "1 of 1", f.worker("echo half; echo no_paper >&2; exit 3")...)
+	if stdout := f.wantFailure(cli.ExitDead, "no_paper", "wait", f.name, id); stdout != "" {
 		f.Errorf("a dead job has the result %q", stdout)
 	}
 }
@@ -126,8 +126,8 @@ func (f fieldTest) jobsWithoutResult() {
 func (f fieldTest) badResults() {
 	for command, says := range map[string]string{"head -c 5000000 /dev/zero": "result too large", `printf '\377'`: "result not valid"} {
 		id := f.sendKept("x")
-		f.wantFailure(exitFailed, "1 of 1", f.worker(command)...)
-		f.wantFailure(exitDead, says, "wait", f.name, id, "--timeout", "1m")
+		f.wantFailure(cli.ExitFailed, "1 of 1", f.worker(command)...)
+		f.wantFailure(cli.ExitDead, says, "wait", f.name, id, "--timeout", "1m")
 		f.wantOutput("attempts 1", "peek", f.name, id)
 	}
 }
@@ -139,10 +139,10 @@ func (f fieldTest) progress() {
 		_, _, err := typed(f.T, "", f.worker(`echo page 3 >&$FASTQUEUE_PROGRESS_FD; until [ -e '`+goOn+`' ]; do sleep 0.1; done; echo seen`)...)
 		worked <- err
 	}()
-	ctx, cancel := withLimit(f.Context(), 2*client.DefaultWait)
+	ctx, cancel := context.WithTimeout(f.Context(), 2*client.DefaultWait)
 	defer cancel()
 	_, err := f.api.Wait(ctx, f.name, client.ByID(id), client.WaitOptions{OnProgress: func(job client.Peeked) {
-		if job.Progress != "" && !fileExists(goOn) {
+		if job.Progress != "" && !cli.FileExists(goOn) {
 			f.wantOutput("progress page 3", "peek", f.name, id)
 			f.check(os.WriteFile(goOn, nil, 0o600))
 		}
@@ -154,17 +154,17 @@ func (f fieldTest) progress() {
 
 func (f fieldTest) setOfJobs() {
 	f.out("set", "create", "import", "--queue", "finish", "--create", "all done")
-	f.wantFailure(exitConflict, "set_exists", "set", "create", "import", "--queue", "finish")
-	f.wantFailure(exitNotFound, "fastqueue set create imprt", "send", f.name, "x", "--set", "imprt")
+	f.wantFailure(cli.ExitConflict, "set_exists", "set", "create", "import", "--queue", "finish")
+	f.wantFailure(cli.ExitNotFound, "fastqueue set create imprt", "send", f.name, "x", "--set", "imprt")
 	first, second := f.sendKept("x", "--set", "import"), f.sendKept("y", "--set", "import")
-	f.wantFailure(exitTimeout, "fastqueue set seal import", "set", "wait", "import", "--timeout", "10ms")
+	f.wantFailure(cli.ExitTimeout, "fastqueue set seal import", "set", "wait", "import", "--timeout", "10ms")
 	f.wantOutput("import sealed 2 2", "set", "seal", "import")
 	f.out(f.worker("echo $FASTQUEUE_MESSAGE_SET")...)
 	f.wantOutput("import", "wait", f.name, first)
-	f.wantFailure(exitTimeout, "1 of 2", "set", "wait", "import", "--timeout", "10ms")
+	f.wantFailure(cli.ExitTimeout, "1 of 2", "set", "wait", "import", "--timeout", "10ms")
 	f.wantOutput(second+" ready", "peek", f.name, "--set", "import")
 	f.out("return", f.name, second, "--dead")
-	f.wantFailure(exitDead, "1 dead", "set", "wait", "import")
+	f.wantFailure(cli.ExitDead, "1 dead", "set", "wait", "import")
 	f.wantOutput("done 1 dead 1", "set", "show", "import")
 	f.wantOutput("import ended 2 0 1 1 0 0 finish sent", "set", "list")
 	f.wantOutput("all done", "receive", "finish")
@@ -172,12 +172,12 @@ func (f fieldTest) setOfJobs() {
 	f.out("set", "create", "undone", "--queue", f.name)
 	member := f.sendKept("x", "--set", "undone")
 	f.out("set", "delete", "undone", "--cancel")
-	f.wantFailure(exitCancelled, "cancelled", "wait", f.name, member, "--timeout", "1m")
-	f.wantFailure(exitNotFound, "set_not_found", "set", "wait", "undone")
+	f.wantFailure(cli.ExitCancelled, "cancelled", "wait", f.name, member, "--timeout", "1m")
+	f.wantFailure(cli.ExitNotFound, "set_not_found", "set", "wait", "undone")
 }
 
 func TestWrongWaitsAndSets(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	for line, says := range map[string]string{
 		"wait jobs": "ID", "wait jobs nightly": "--key", "wait jobs 2f --key k": "--key", "wait jobs 2f --timeout=-1s": "--timeout",
 		"send jobs x --wait 0": "positive", "send jobs --lines --wait 1s": "set wait", "send jobs x --wait 1s --keep 0": "--keep 0",
@@ -185,83 +185,14 @@ func TestWrongWaitsAndSets(t *testing.T) {
 		"set create s": "--queue", "set create s --queue q --delay 1m": "no body", "set create s x --queue q --body-file f": "only one",
 	} {
 		_, _, err := typed(t, "", strings.Fields(line)...)
-		wantError(t, err, exitUsage, says)
-	}
-}
-
-func TestEndOfSet(t *testing.T) {
-	for _, test := range []struct {
-		sealed bool
-		counts client.SetCounts
-		code   int
-	}{
-		{true, client.SetCounts{}, 0}, {true, client.SetCounts{Total: 2, Done: 2}, 0}, {false, client.SetCounts{}, exitCancelled},
-		{true, client.SetCounts{Total: 1, Expired: 1}, exitCancelled}, {true, client.SetCounts{Total: 2, Dead: 1, Cancelled: 1}, exitDead},
-	} {
-		if err := endOfSet(&client.Set{Sealed: test.sealed, SetCounts: test.counts}); exitCode(err) != test.code {
-			t.Errorf("%+v: error %v with code %d", test, err, exitCode(err))
-		}
-	}
-}
-
-func TestTerminalEscapesResultsAndProgress(t *testing.T) {
-	t.Setenv("TERM", "xterm")
-	file, err := os.Create(filepath.Join(t.TempDir(), "terminal"))
-	must(t, err)
-	defer file.Close()
-	const text = "\x1b[2J\u009b\r\nx"
-	line := newProgressLine(terminal{file})
-	line.show(jobProgress(&client.Peeked{MessageID: "2f", State: client.Leased, Progress: text}))
-	line.show(setProgress(&client.Set{SetCounts: client.SetCounts{Total: 4, Dead: 1}, Open: 3}))
-	line.clear()
-	var c cobra.Command
-	c.SetOut(terminal{file})
-	must(t, new(jobWait).print(&c, &output{}, &client.Peeked{State: client.Done, Result: text}))
-	shown, err := os.ReadFile(file.Name())
-	must(t, err)
-	for _, want := range []string{
-		`job 2f is running: \u001b[2J\u009b\u000d x` + wrapOn, "[#####---------------] 1 of 4 ended, 1 dead, not sealed", eraseLine + `\u001b[2J\u009b\u000d` + "\nx\n",
-	} {
-		if !strings.Contains(string(shown), want) {
-			t.Errorf("the terminal got %q, want %q in it", shown, want)
-		}
-	}
-	if newProgressLine(file) != nil {
-		t.Error("a file gets a line of progress")
-	}
-}
-
-func TestLinesOfProgress(t *testing.T) {
-	var got []string
-	long := "x" + strings.Repeat("ä", 5000)
-	readProgress(strings.NewReader("a\r\n\n1%\r2%\n"+long+"\n\xff\nlast"), func(line string) error {
-		got = append(got, line)
-		return nil
-	})
-	if want := []string{"a", "1%", "2%", long[:client.MaxProgressBytes-1] + "?", "?", "last"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-// The file stays open, as it does if a command leaves a child in the background.
-func TestResultIsCompleteAndBounded(t *testing.T) {
-	for _, size := range []int{0, client.MaxResultBytes, 20 * client.MaxResultBytes} {
-		o, file, err := newResultOutput()
-		must(t, err)
-		_, err = file.Write(make([]byte, size))
-		must(t, err)
-		result, err := o.result()
-		if fits := size <= client.MaxResultBytes; fits != (err == nil) || fits && len(result) != size || o.text.Len() > client.MaxResultBytes+1 {
-			t.Errorf("%d bytes of output: result of %d bytes, %d in memory, error %v", size, len(result), o.text.Len(), err)
-		}
-		must(t, file.Close())
+		wantError(t, err, cli.ExitUsage, says)
 	}
 }
 
 // The responses are those of release 2e21edc.
 func TestOlderNodesNeedAnUpgrade(t *testing.T) {
-	withoutCredentials(t)
-	t.Setenv(apiKeyVariable, "fqk_"+strings.Repeat("A", 43))
+	fixture.WithoutCredentials(t)
+	t.Setenv(cli.APIKeyVariable, "fqk_"+strings.Repeat("A", 43))
 	for line, detail := range map[string]string{
 		"set list":               "",
 		"wait jobs 2f":           "WaitTimeSeconds is not a field of this request.",
@@ -277,7 +208,10 @@ func TestOlderNodesNeedAnUpgrade(t *testing.T) {
 			w.WriteHeader(status)
 			_, _ = io.WriteString(w, body)
 		}))
-		wantError(t, run(t.Context(), append(strings.Fields(line), "--url", node.URL)), exitConflict, "needs an upgrade")
+		wantError(t, run(t.Context(), append(strings.Fields(line), "--url", node.URL)), cli.ExitConflict, "needs an upgrade")
 		node.Close()
 	}
 }
+
+// numberOf returns the short form of an ID, which commands print and accept.
+func numberOf(id string) string { return strings.TrimLeft(id, "0-") }

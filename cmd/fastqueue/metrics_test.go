@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/relay"
 	"github.com/fastqueue/fastqueue/httpd"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
@@ -25,7 +27,7 @@ type family struct{ help, labels string }
 // process left out.
 func families(t *testing.T) map[string]family {
 	t.Helper()
-	registry := newRegistry()
+	registry := node.NewRegistry()
 	cluster.New(cluster.Config{Metrics: cluster.NewMetrics(registry)})
 	httpd.NewMetrics(registry)
 	descs := make(chan *prometheus.Desc)
@@ -56,7 +58,7 @@ func families(t *testing.T) map[string]family {
 
 // TestMetricsOfMemoryAndGoroutines: a node that leaks shows it in these before it fails.
 func TestMetricsOfMemoryAndGoroutines(t *testing.T) {
-	found, err := newRegistry().Gather()
+	found, err := node.NewRegistry().Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +131,7 @@ func TestDashboardShowsEveryMetric(t *testing.T) {
 
 // TestBuildInfo names the toolchain and the version that "fastqueue version" prints.
 func TestBuildInfo(t *testing.T) {
-	gathered, err := newRegistry().Gather()
+	gathered, err := node.NewRegistry().Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,8 +143,8 @@ func TestBuildInfo(t *testing.T) {
 		for _, l := range f.Metric[0].Label {
 			labels[l.GetName()] = l.GetValue()
 		}
-		if got := strings.TrimSpace(fmt.Sprint(labels["version"], " ", labels["commit"])); got != version() || !strings.HasPrefix(labels["go"], "go1.") {
-			t.Errorf("build info %v, version %q", labels, version())
+		if got := strings.TrimSpace(fmt.Sprint(labels["version"], " ", labels["commit"])); got != cli.Version() || !strings.HasPrefix(labels["go"], "go1.") {
+			t.Errorf("build info %v, version %q", labels, cli.Version())
 		}
 		return
 	}

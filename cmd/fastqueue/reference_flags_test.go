@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 // flagRow is what the reference says of a flag. Commands with the same text share a row.
@@ -22,7 +24,7 @@ func rowOfFlag(f *pflag.Flag) flagRow {
 func commandsByFlag(c *cobra.Command) map[flagRow][]string {
 	all := map[flagRow][]string{}
 	name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ")
-	if hasSettings(c) {
+	if cli.HasSettings(c) {
 		c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
 			if !f.Hidden && f.Name != "help" && f.Name != "version" {
 				all[rowOfFlag(f)] = []string{name}
@@ -47,8 +49,8 @@ func commandsByFlag(c *cobra.Command) map[flagRow][]string {
 
 func (p *referencePage) writeFlags() {
 	var ofClients pflag.FlagSet
-	new(connection).addFlags(&ofClients)
-	new(output).addFlags(&ofClients)
+	new(cli.Connection).AddFlags(&ofClients)
+	new(cli.Output).AddFlags(&ofClients)
 	tables, flagOnly := map[string][][]string{}, map[string]bool{}
 	for row, commands := range commandsByFlag(newRootCommand()) {
 		heading := "### Single commands"
@@ -60,7 +62,7 @@ func (p *referencePage) writeFlags() {
 		slices.Sort(commands)
 		name := backquoted("--" + row.name)
 		tables[heading] = append(tables[heading], []string{name, strings.Join(commands, ", "), backquoted(row.value), row.usage})
-		if isFlagOnly(row.name) {
+		if cli.IsFlagOnly(row.name) {
 			flagOnly[name] = true
 		}
 	}
@@ -80,7 +82,7 @@ func (p *referencePage) writeFlags() {
 
 func (p *referencePage) checkSecrets() {
 	rows := p.rows("### Secrets")
-	for _, name := range append(secretVariables(), configVariable) {
+	for _, name := range append(cli.SecretVariables(), cli.ConfigVariable) {
 		if !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == backquoted(name) }) {
 			p.t.Errorf("docs/reference.md does not explain %s", name)
 		}

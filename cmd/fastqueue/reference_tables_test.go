@@ -10,13 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func (p *referencePage) writeExitCodes() {
 	var rows [][]string
-	for _, m := range exitMeanings() {
-		rows = append(rows, []string{backquoted(strconv.Itoa(m.code)), m.meaning})
+	for _, m := range cli.ExitMeanings() {
+		rows = append(rows, []string{backquoted(strconv.Itoa(m.Code)), m.Meaning})
 	}
 	p.write("## Exit codes", rows)
 }
@@ -36,13 +38,13 @@ func (p *referencePage) writeQueueSettings() {
 // writeLimits keeps the order of the source files.
 func (p *referencePage) writeLimits() {
 	var rows [][]string
-	add := func(prefix string, limits constants) {
+	add := func(prefix string, limits fixture.Constants) {
 		for _, name := range slices.SortedFunc(maps.Keys(limits), func(a, b string) int { return cmp.Compare(limits[a].Pos(), limits[b].Pos()) }) {
-			rows = append(rows, []string{backquoted(prefix + name), limits.shown(p.t, name), byHand})
+			rows = append(rows, []string{backquoted(prefix + name), shownConstant(p.t, limits, name), byHand})
 		}
 	}
-	add("", constantsOf(p.t, "fsm/limits.go"))
-	add("HTTP ", httpLimits(p.t))
+	add("", fixture.ConstantsOf(p.t, "fsm/limits.go"))
+	add("HTTP ", fixture.HTTPLimits(p.t))
 	p.write("## Limits", rows)
 }
 
@@ -112,12 +114,12 @@ func (p *referencePage) checkLabels(known map[string]family) {
 	}
 }
 
-// shown is a limit as the document writes it.
-func (c constants) shown(t *testing.T, name string) string {
+// shownConstant is a limit as the document writes it.
+func shownConstant(t *testing.T, c fixture.Constants, name string) string {
 	t.Helper()
-	n := c.number(t, name)
+	n := c.Number(t, name)
 	switch {
-	case c.isTime(name):
+	case c.IsTime(name):
 		return documentedTime(time.Duration(n))
 	case strings.Contains(name, "Bytes") && n%(1<<20) == 0:
 		return fmt.Sprintf("%d MiB", n>>20)

@@ -3,10 +3,13 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func TestRelayNeverPrintsThePassword(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	for _, line := range []string{
 		"--postgres postgres://u:sesame@127.0.0.1:port/db",
 		"--postgres postgres://u:sesame%zz@127.0.0.1:1/db",
@@ -22,7 +25,7 @@ func TestRelayNeverPrintsThePassword(t *testing.T) {
 		"",
 	} {
 		err := run(t.Context(), append([]string{"relay"}, strings.Fields(line)...))
-		if exitCode(err) != exitUsage || strings.Contains(err.Error(), "sesame") {
+		if cli.ExitCode(err) != cli.ExitUsage || strings.Contains(err.Error(), "sesame") {
 			t.Errorf("%s: %v", line, err)
 		}
 	}

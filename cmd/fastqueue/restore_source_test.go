@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/cluster/logstore"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -67,7 +68,7 @@ func TestRestoreNoticesACutOffLog(t *testing.T) {
 		{whole[:end+100], 0, fine},
 		{whole[:end], 0, doubt},
 		{nil, 0, doubt},
-		{whole[:end-20], exitFailed, "API keys 0 problem the last file of the log"},
+		{whole[:end-20], cli.ExitFailed, "API keys 0 problem the last file of the log"},
 	} {
 		must(t, os.WriteFile(last, test.content, 0o600))
 		restoreSays(t, test.code, test.text, dir, "--check")
@@ -78,7 +79,7 @@ func TestRestoreNoticesACutOffLog(t *testing.T) {
 
 	dir = stoppedNodeDir(t, logstore.Bolt)
 	must(t, os.Truncate(filepath.Join(dir, "log", "raft.db"), int64(2*os.Getpagesize())))
-	restoreSays(t, exitFailed, "the log is damaged", dir, "--check")
+	restoreSays(t, cli.ExitFailed, "the log is damaged", dir, "--check")
 }
 
 func TestRestoreOnlyReadsItsSource(t *testing.T) {
@@ -90,7 +91,7 @@ func TestRestoreOnlyReadsItsSource(t *testing.T) {
 		node, err := logstore.Lock(filepath.Join(dir, "log"))
 		must(t, err)
 		chmod(0o500)
-		restoreSays(t, exitFailed, "stop it first", dir, "--check")
+		restoreSays(t, cli.ExitFailed, "stop it first", dir, "--check")
 		must(t, node.Close())
 		restoreSays(t, 0, "2 ready", dir, "--data-dir", t.TempDir())
 		chmod(0o700)

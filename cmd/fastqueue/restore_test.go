@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cluster/logstore"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -28,8 +29,8 @@ func restoreSays(t *testing.T, code int, text string, args ...string) {
 	root.SetErr(&out)
 	err := root.ExecuteContext(t.Context())
 	fmt.Fprintln(&out, err)
-	if exitCode(err) != code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), text) {
-		t.Errorf("restore %q ended with code %d, want %d and %q:\n%s", args, exitCode(err), code, text, &out)
+	if cli.ExitCode(err) != code || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), text) {
+		t.Errorf("restore %q ended with code %d, want %d and %q:\n%s", args, cli.ExitCode(err), code, text, &out)
 	}
 }
 
@@ -60,7 +61,7 @@ func changedBackup(t *testing.T, change func(*store.Batch)) (path string) {
 	f, err := fsm.Open(t.TempDir(), fsm.Options{Fatal: func(err error) { t.Error(err) }})
 	must(t, err)
 	defer f.Close()
-	first := &fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: fsm.MaxLevel}, Keys: &fsmpb.Keys{}, AdminName: adminName, Member: &fsmpb.Member{Id: "n"}}
+	first := &fsmpb.InitCluster{Cluster: &fsmpb.Cluster{Level: fsm.MaxLevel}, Keys: &fsmpb.Keys{}, AdminName: cli.AdminName, Member: &fsmpb.Member{Id: "n"}}
 	queue := &fsmpb.CreateQueue{Name: "jobs", Settings: &fsmpb.QueueSettings{MaxLength: 10, VisibilityTimeoutS: 30}}
 	f.Apply(logEntry(t, 1, &fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: first}},
 		&fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: queue}}, sendToJobs(0), sendToJobs(600)))
@@ -79,25 +80,25 @@ func changedBackup(t *testing.T, change func(*store.Batch)) (path string) {
 
 func TestRestoreBeforeAnEntry(t *testing.T) {
 	backup := changedBackup(t, func(*store.Batch) {})
-	restoreSays(t, exitUsage, "A backup has no log", backup, "--check", "--before-entry=2")
+	restoreSays(t, cli.ExitUsage, "A backup has no log", backup, "--check", "--before-entry=2")
 	for _, kind := range []string{"wal", "bolt"} {
 		old, target := t.TempDir(), t.TempDir()
 		restoreSays(t, 0, "1 ready", backup, "--data-dir", old, "--log-store", kind) // its state is at entry 3
 		log, err := logstore.Open(filepath.Join(old, "log"), logstore.Kind(kind), logstore.Options{Fatal: func(err error) { t.Error(err) }})
 		must(t, err)
 		must(t, log.StoreLogs([]*raft.Log{logEntry(t, 4, sendToJobs(0)), {Index: 5, Term: 1, Data: []byte{0xff}}, logEntry(t, 6, sendToJobs(0))}))
-		restoreSays(t, exitFailed, "stop it first", old, "--data-dir", target, "--before-entry=5")
+		restoreSays(t, cli.ExitFailed, "stop it first", old, "--data-dir", target, "--before-entry=5")
 		must(t, log.Close())
 
 		restoreSays(t, cluster.ExitBug, "with --before-entry 5:", old, "--data-dir", target)
 		restoreSays(t, cluster.ExitBug, "applyEntry", old, "--data-dir", target, "--before-entry=6")
-		restoreSays(t, exitUsage, "at least 1", old, "--data-dir", target, "--before-entry=0")
-		restoreSays(t, exitUsage, "includes all entries up to 3", old, "--data-dir", target, "--before-entry=3")
-		restoreSays(t, exitUsage, "ends at entry 6", old, "--data-dir", target, "--before-entry=7")
-		restoreSays(t, exitUsage, "belongs to the source", old, "--data-dir", old+"/.", "--before-entry=5")
-		restoreSays(t, exitUsage, "belongs to the source", old, "--data-dir", old+"/state/new", "--before-entry=5")
+		restoreSays(t, cli.ExitUsage, "at least 1", old, "--data-dir", target, "--before-entry=0")
+		restoreSays(t, cli.ExitUsage, "includes all entries up to 3", old, "--data-dir", target, "--before-entry=3")
+		restoreSays(t, cli.ExitUsage, "ends at entry 6", old, "--data-dir", target, "--before-entry=7")
+		restoreSays(t, cli.ExitUsage, "belongs to the source", old, "--data-dir", old+"/.", "--before-entry=5")
+		restoreSays(t, cli.ExitUsage, "belongs to the source", old, "--data-dir", old+"/state/new", "--before-entry=5")
 		restoreSays(t, 0, `"dropped_entries": 3`, old, "--check", "--before-entry=4", "--output=json")
-		restoreSays(t, exitPartly, "The first entry that fails is 5", old, "--data-dir", t.TempDir(), "--before-entry=4")
+		restoreSays(t, cli.ExitPartly, "The first entry that fails is 5", old, "--data-dir", t.TempDir(), "--before-entry=4")
 		restoreSays(t, 0, "entry 4 dropped entries 2 (5 to 6)", old, "--data-dir", target, "--before-entry=5")
 		restoreSays(t, 0, "2 ready, 0 leased, 1 delayed", target, "--check") // the rehearsal has not ended the delay
 	}
@@ -109,7 +110,7 @@ func TestRestoreBeforeAHarmlessLastEntry(t *testing.T) {
 
 func TestRestoreFindsATimerThatWouldStopTheCluster(t *testing.T) {
 	backup, target := changedBackup(t, func(b *store.Batch) { b.Delete(store.StateKey(jobsID, 2)) }), t.TempDir()
-	restoreSays(t, exitPartly, "is restored, but a cluster with this data would stop in about", backup, "--data-dir", target)
+	restoreSays(t, cli.ExitPartly, "is restored, but a cluster with this data would stop in about", backup, "--data-dir", target)
 	for _, source := range []string{backup, target} {
 		restoreSays(t, cluster.ExitBug, "lists message 2, which has no state", source, "--check")
 	}
@@ -117,7 +118,7 @@ func TestRestoreFindsATimerThatWouldStopTheCluster(t *testing.T) {
 
 func TestWrongCountsFailOnlyTheCheck(t *testing.T) {
 	backup := changedBackup(t, func(b *store.Batch) { b.Delete(store.MessageKey(jobsID, 1)) })
-	restoreSays(t, exitFailed, "You can still restore", backup, "--check")
+	restoreSays(t, cli.ExitFailed, "You can still restore", backup, "--check")
 	restoreSays(t, 0, "warning: the records contradict", backup, "--data-dir", t.TempDir())
 }
 
@@ -130,7 +131,7 @@ func TestCheckVerifiesTheWholeState(t *testing.T) {
 	}{
 		{func(*store.Batch) {}, 0, "API keys 0 problems none"},
 		{func(b *store.Batch) { b.Set(orphan.Key(), nil) }, 0, "API keys 0 harmless"},
-		{func(b *store.Batch) { b.Set(store.FailuresKey(99, 1), nil) }, exitFailed, "has records of the deleted queue 99"},
+		{func(b *store.Batch) { b.Set(store.FailuresKey(99, 1), nil) }, cli.ExitFailed, "has records of the deleted queue 99"},
 	} {
 		backup, dir := changedBackup(t, test.change), t.TempDir()
 		restoreSays(t, test.code, test.text, backup, "--check")

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // TestControlCharactersAreEscapedOnTerminals receives a message with escape sequences, once on a
@@ -26,8 +28,8 @@ func TestControlCharactersAreEscapedOnTerminals(t *testing.T) {
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(answer) }))
 	defer node.Close()
-	withoutCredentials(t)
-	t.Setenv(tokenVariable, "t")
+	fixture.WithoutCredentials(t)
+	t.Setenv(cli.TokenVariable, "t")
 	receive := func(onTerminal bool, flags ...string) string {
 		t.Helper()
 		f, err := os.Create(filepath.Join(t.TempDir(), "out"))
@@ -37,9 +39,9 @@ func TestControlCharactersAreEscapedOnTerminals(t *testing.T) {
 		defer f.Close()
 		root := newRootCommand()
 		root.SetArgs(append([]string{"receive", "jobs", "--url", node.URL}, flags...))
-		root.SetOut(protected(f))
+		root.SetOut(cli.Protected(f))
 		if onTerminal {
-			root.SetOut(terminal{f})
+			root.SetOut(cli.Terminal{File: f})
 		}
 		if err := root.ExecuteContext(t.Context()); err != nil {
 			t.Error(err)
@@ -62,7 +64,7 @@ func TestControlCharactersAreEscapedOnTerminals(t *testing.T) {
 			t.Errorf("JSON, terminal %t: got %+v, %v", onTerminal, got, err)
 		}
 	}
-	if w := unprotected(terminal{os.Stdout}); w != io.Writer(os.Stdout) {
+	if w := cli.Unprotected(cli.Terminal{File: os.Stdout}); w != io.Writer(os.Stdout) {
 		t.Errorf("a job writes to %v, want the terminal itself", w)
 	}
 }

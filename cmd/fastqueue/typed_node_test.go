@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // TestWhatUsersType runs commands against a real node.
@@ -34,15 +36,15 @@ func (f fieldTest) takeBodies() (bodies []string) {
 
 func (f fieldTest) savedLines() {
 	const lines = "zoë\n \n{\"a\": 1}\n"
-	for _, file := range []string{lines, fromNotepad(lines), fromPowerShell(lines), strings.ReplaceAll(lines, "\n", "\r")} {
+	for _, file := range []string{lines, fixture.FromNotepad(lines), fixture.FromPowerShell(lines), strings.ReplaceAll(lines, "\n", "\r")} {
 		f.command(file, "send", f.name, "--lines", "--create")
 		if got := f.takeBodies(); !slices.Equal(got, []string{"zoë", `{"a": 1}`}) {
 			f.Errorf("%q gives the jobs %q", file, got)
 		}
 	}
-	for file, says := range map[string]string{fromPowerShell("one\ntwo\n")[2:]: "line 1 is UTF-16", "zo\xeb\n": "line 1 is not UTF-8 text: save it as UTF-8"} {
+	for file, says := range map[string]string{fixture.FromPowerShell("one\ntwo\n")[2:]: "line 1 is UTF-16", "zo\xeb\n": "line 1 is not UTF-8 text: save it as UTF-8"} {
 		_, _, err := typed(f.T, file, "send", f.name, "--lines")
-		wantError(f.T, err, exitUsage, says)
+		wantError(f.T, err, cli.ExitUsage, says)
 	}
 	if _, stderr, err := typed(f.T, "a\rb\nc\rd\n", "send", f.name, "--lines"); err != nil || strings.Count(stderr, "carriage return") != 1 {
 		f.Errorf("warning %q, error %v", stderr, err)
@@ -58,14 +60,14 @@ func (f fieldTest) savedLines() {
 }
 
 func (f fieldTest) savedBody() {
-	for body, says := range map[string]string{fromNotepad("{}\n"): "byte-order mark", fromPowerShell("{}")[2:]: "UTF-16"} {
+	for body, says := range map[string]string{fixture.FromNotepad("{}\n"): "byte-order mark", fixture.FromPowerShell("{}")[2:]: "UTF-16"} {
 		_, stderr, err := typed(f.T, body, "send", f.name, "--create")
 		if got := f.takeBodies(); err != nil || !strings.Contains(stderr, says) || !slices.Equal(got, []string{body}) {
 			f.Errorf("%q is stored as %q, with the warning %q and the error %v", body, got, stderr, err)
 		}
 	}
-	_, _, err := typed(f.T, fromPowerShell("{}"), "send", f.name)
-	wantError(f.T, err, exitUsage, "UTF-16")
+	_, _, err := typed(f.T, fixture.FromPowerShell("{}"), "send", f.name)
+	wantError(f.T, err, cli.ExitUsage, "UTF-16")
 }
 
 func (f fieldTest) fullQueue() {
@@ -75,23 +77,23 @@ func (f fieldTest) fullQueue() {
 	}
 	f.command("", "queue", "update", f.name, "--max-length", "11", "--max-message-bytes", "1K")
 	_, _, err := typed(f.T, "a\n"+strings.Repeat("b", 2000)+"\nc\n", "send", f.name, "--lines")
-	wantError(f.T, err, exitPartly, "Lines that were sent: 2. Not sent: line 2, and any after line 3")
+	wantError(f.T, err, cli.ExitPartly, "Lines that were sent: 2. Not sent: line 2, and any after line 3")
 	_, _, err = typed(f.T, strings.Repeat("job\n", 2500), "send", f.name, "--lines")
-	wantError(f.T, err, exitPartly, "Lines that were sent: 8. Not sent: line 9 and all later ones")
+	wantError(f.T, err, cli.ExitPartly, "Lines that were sent: 8. Not sent: line 9 and all later ones")
 }
 
 func (f fieldTest) sendAt() {
 	f.Setenv("FASTQUEUE_DELAY", "10m")
 	at := time.Now().AddDate(1, 0, 0).Truncate(time.Minute)
 	f.command("", "send", f.name, "later", "--create", "--at", at.UTC().Format("2006-01-02 15:04 UTC"))
-	m, err := collect(f.api.Peek(f.Context(), f.name, client.Filter{}))
+	m, err := cli.Collect(f.api.Peek(f.Context(), f.name, client.Filter{}))
 	f.check(err)
 	if len(m) != 1 || m[0].Until == nil || m[0].Until.Sub(at).Abs() > 2*time.Second {
 		f.Errorf("%+v, want a message that is ready at %s", m, at)
 	}
 	for flags, says := range map[string]string{"--at=2001-01-01": "past", "--at=9999-01-01": "3650d", "--at=": "such as", "--at=10:00 --delay=5": "only one"} {
 		_, _, err := typed(f.T, "x", append([]string{"send", f.name}, strings.Fields(flags)...)...)
-		wantError(f.T, err, exitUsage, says)
+		wantError(f.T, err, cli.ExitUsage, says)
 	}
 }
 
@@ -99,7 +101,7 @@ func (f fieldTest) updateOnlyTyped() {
 	f.command("", "queue", "create", f.name)
 	f.command("", "schedule", "create", f.name, "--cron", rarely, "--queue", f.name, "--body", "old")
 	f.Setenv("FASTQUEUE_QUEUE", "another")
-	f.Setenv(configVariable, writeConfig(f.T, "max-attempts: 3\ndelay: 10m\nremove-tag: team\n"))
+	f.Setenv(cli.ConfigVariable, fixture.WriteConfig(f.T, "max-attempts: 3\ndelay: 10m\nremove-tag: team\n"))
 	f.command("", "queue", "update", f.name, "--max-length", "500")
 	if q, err := f.api.Queue(f.Context(), f.name); err != nil || q.MaxLength != 500 || q.MaxAttempts != 0 || q.Delay != 0 {
 		f.Errorf("%+v, %v", q, err)
@@ -113,7 +115,7 @@ func (f fieldTest) updateOnlyTyped() {
 	}
 	f.Setenv("FASTQUEUE_EXPIRES_IN_DAYS", "1")
 	_, _, err = typed(f.T, "", "auth", "api-key", "update", "1")
-	wantError(f.T, err, exitUsage, "nothing to change")
+	wantError(f.T, err, cli.ExitUsage, "nothing to change")
 }
 
 func (f fieldTest) labels() {
@@ -139,17 +141,17 @@ func (f fieldTest) cancelledTask() {
 }
 
 func (f fieldTest) savedKeys() {
-	key := os.Getenv(apiKeyVariable)
-	for _, saved := range []string{key + "\n", key + "\r", " " + key + " \n \n", fromNotepad(key + "\n")} {
-		f.Setenv(apiKeyVariable, saved)
+	key := os.Getenv(cli.APIKeyVariable)
+	for _, saved := range []string{key + "\n", key + "\r", " " + key + " \n \n", fixture.FromNotepad(key + "\n")} {
+		f.Setenv(cli.APIKeyVariable, saved)
 		f.command("", "queue", "list")
-		f.command("", "queue", "list", "--api-key-file", secretFile(f.T, "key", saved))
+		f.command("", "queue", "list", "--api-key-file", fixture.SecretFile(f.T, "key", saved))
 	}
-	f.command("", "queue", "list", "--api-key-file", writeConfig(f.T, fromPowerShell(key+"\n")))
+	f.command("", "queue", "list", "--api-key-file", fixture.WriteConfig(f.T, fixture.FromPowerShell(key+"\n")))
 	token, err := f.api.Token(f.Context())
 	f.check(err)
-	f.Setenv(apiKeyVariable, "\r")
-	f.Setenv(tokenVariable, token+"\r\n")
+	f.Setenv(cli.APIKeyVariable, "\r")
+	f.Setenv(cli.TokenVariable, token+"\r\n")
 	f.command("", "queue", "list")
 }
 
@@ -158,26 +160,26 @@ func TestPasswordsAsSaved(t *testing.T) {
 	f := fieldTest{T: t, fieldNode: startFieldNode(t)}
 	token, err := f.api.Token(t.Context())
 	f.check(err)
-	t.Setenv(apiKeyVariable, "")
-	t.Setenv(tokenVariable, token)
-	f.command("", "auth", "create", "ada", "--new-password-file", writeConfig(t, fromNotepad(password+"\n")))
-	t.Setenv(newPasswordVariable, password+"\r\n")
+	t.Setenv(cli.APIKeyVariable, "")
+	t.Setenv(cli.TokenVariable, token)
+	f.command("", "auth", "create", "ada", "--new-password-file", fixture.WriteConfig(t, fixture.FromNotepad(password+"\n")))
+	t.Setenv(cli.NewPasswordVariable, password+"\r\n")
 	f.command("", "auth", "create", "bob")
 	for _, user := range []string{"ada", "bob"} {
-		for _, saved := range []string{password, password + "\n", fromNotepad(password + "\n\n")} {
-			t.Setenv(passwordVariable, saved)
+		for _, saved := range []string{password, password + "\n", fixture.FromNotepad(password + "\n\n")} {
+			t.Setenv(cli.PasswordVariable, saved)
 			f.command("", "queue", "list", "--username", user)
-			f.command("", "queue", "list", "--username", user, "--password-file", writeConfig(t, saved))
+			f.command("", "queue", "list", "--username", user, "--password-file", fixture.WriteConfig(t, saved))
 		}
 	}
-	f.command("", "queue", "list", "--username", "ada", "--password-file", writeConfig(t, fromPowerShell(password+"\n")))
+	f.command("", "queue", "list", "--username", "ada", "--password-file", fixture.WriteConfig(t, fixture.FromPowerShell(password+"\n")))
 
 	// Releases up to 2e21edc made the mark and the end of the line a part of the password.
 	f.check(f.api.Register(t.Context(), "cy", password+"\n"))
-	t.Setenv(passwordVariable, password+"\n")
+	t.Setenv(cli.PasswordVariable, password+"\n")
 	f.command("", "queue", "list", "--username", "cy")
 	f.check(f.api.Register(t.Context(), "dee", "\ufeff"+password))
-	f.command("", "queue", "list", "--username", "dee", "--password-file", writeConfig(t, fromNotepad(password+"\n")))
+	f.command("", "queue", "list", "--username", "dee", "--password-file", fixture.WriteConfig(t, fixture.FromNotepad(password+"\n")))
 }
 
 func (f fieldTest) longRetryDelay() {

@@ -6,9 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // typed runs a command line, and returns its standard output and standard error.
@@ -26,25 +28,14 @@ func typed(t *testing.T, stdin string, args ...string) (stdout, stderr string, e
 // wantError checks the exit code of an error and some of its words.
 func wantError(t *testing.T, err error, code int, says string) {
 	t.Helper()
-	if exitCode(err) != code || !strings.Contains(err.Error(), says) {
-		t.Errorf("error %v with code %d; want %d and %q", err, exitCode(err), code, says)
+	if cli.ExitCode(err) != code || !strings.Contains(err.Error(), says) {
+		t.Errorf("error %v with code %d; want %d and %q", err, cli.ExitCode(err), code, says)
 	}
-}
-
-// fromNotepad and fromPowerShell return a text as these programs save it.
-func fromNotepad(text string) string { return "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n") }
-
-func fromPowerShell(text string) string {
-	var b []byte
-	for _, unit := range utf16.Encode([]rune(fromNotepad(text))) {
-		b = append(b, byte(unit), byte(unit>>8))
-	}
-	return string(b)
 }
 
 // settingsOfServe returns what "config show serve" prints for a configuration file.
 func settingsOfServe(t *testing.T, file string) (values map[string]string, stderr string, err error) {
-	out, stderr, err := typed(t, "", "config", "show", "serve", "-o", "json", "--config", writeConfig(t, file))
+	out, stderr, err := typed(t, "", "config", "show", "serve", "-o", "json", "--config", fixture.WriteConfig(t, file))
 	if err != nil {
 		return nil, stderr, err
 	}
@@ -58,7 +49,7 @@ func settingsOfServe(t *testing.T, file string) (values map[string]string, stder
 }
 
 func TestValuesMeanTheSameEverywhere(t *testing.T) {
-	t.Setenv("HOME", withoutCredentials(t))
+	t.Setenv("HOME", fixture.WithoutCredentials(t))
 	for _, tc := range []struct{ name, text, want string }{
 		{"backup-every", "1d12h", "36h0m0s"}, {"backup-every", "2w", "336h0m0s"}, {"drain-time", "30", "30s"}, {"drain-time", "600.0", "10m0s"},
 		{"backup-keep", "010", "10"}, {"trailing-logs", "10,000", "10000"}, {"metrics-open", "yes", "true"}, {"segment-bytes", "256K", "256KiB"},
@@ -66,7 +57,7 @@ func TestValuesMeanTheSameEverywhere(t *testing.T) {
 	} {
 		t.Run(tc.name+" "+tc.text, func(t *testing.T) {
 			line := "# the shop\n" + tc.name + ": " + tc.text + "\n"
-			for _, file := range []string{line, fromNotepad(line), fromPowerShell(line), "# K\xf6ln\n" + line} {
+			for _, file := range []string{line, fixture.FromNotepad(line), fixture.FromPowerShell(line), "# K\xf6ln\n" + line} {
 				if values, _, err := settingsOfServe(t, file); err != nil || values[tc.name] != tc.want {
 					t.Errorf("the file %q gives %q, %v; want %s", file, values[tc.name], err, tc.want)
 				}
@@ -74,10 +65,10 @@ func TestValuesMeanTheSameEverywhere(t *testing.T) {
 			serve, _, err := newRootCommand().Find([]string{"serve"})
 			must(t, err)
 			must(t, serve.ParseFlags([]string{"--" + tc.name + "=" + tc.text}))
-			if err := configure(serve, nil); err != nil || serve.Flag(tc.name).Value.String() != tc.want {
+			if err := cli.Configure(serve, nil); err != nil || serve.Flag(tc.name).Value.String() != tc.want {
 				t.Errorf("the flag gives %s, %v; want %s", serve.Flag(tc.name).Value, err, tc.want)
 			}
-			t.Setenv(variableName(tc.name), tc.text+"\r")
+			t.Setenv(cli.VariableName(tc.name), tc.text+"\r")
 			if values, _, err := settingsOfServe(t, ""); err != nil || values[tc.name] != tc.want {
 				t.Errorf("the variable gives %q, %v; want %s", values[tc.name], err, tc.want)
 			}
@@ -87,10 +78,10 @@ func TestValuesMeanTheSameEverywhere(t *testing.T) {
 
 // A flag of another type, such as Int32Var, would read 010 as 8.
 func TestEveryFlagUsesOurParsers(t *testing.T) {
-	for _, c := range allCommands(newRootCommand()) {
+	for _, c := range cli.AllCommands(newRootCommand()) {
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			switch f.Value.(type) {
-			case parsedValue, *secondsFlag, *settingFlag, *dataSize:
+			case cli.ParsedValue, *cli.SecondsFlag, interface{ ParsesItself() }, *cli.DataSize:
 			default:
 				if !strings.HasPrefix(f.Value.Type(), "string") {
 					t.Errorf("--%s of %s has the type %s", f.Name, c.CommandPath(), f.Value.Type())
@@ -101,15 +92,15 @@ func TestEveryFlagUsesOurParsers(t *testing.T) {
 }
 
 func TestConfigShowAgreesWithServe(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	for line, says := range map[string]string{
 		"disk-reserve: lots": "--disk-reserve", "heartbeat: 99ms": "100ms to 10s", "node-name: a/b": "--node-name", "http-addr: 9080": "HOST:PORT",
 		"cluster-addr: 127.0.0.1:99999": "HOST:PORT", "trusted-proxies: lb": "--trusted-proxies", "backup-to: gs://b/p": "gs://", "node-name: K\xf6ln": "save it as UTF-8",
 	} {
 		_, _, err := settingsOfServe(t, line)
-		wantError(t, err, exitUsage, says)
-		_, _, err = typed(t, "", "serve", "--data-dir", t.TempDir(), "--config", writeConfig(t, line))
-		wantError(t, err, exitUsage, says)
+		wantError(t, err, cli.ExitUsage, says)
+		_, _, err = typed(t, "", "serve", "--data-dir", t.TempDir(), "--config", fixture.WriteConfig(t, line))
+		wantError(t, err, cli.ExitUsage, says)
 	}
 	for line, says := range map[string]string{"disk-reserve: 10Gi": "", "disk-reserve: 10": "10% or 10GiB", "http-addr: 0.0.0.0:80": "--advertise-http"} {
 		if _, stderr, err := settingsOfServe(t, line); err != nil || !strings.Contains(stderr, says) || says == "" && stderr != "" {
@@ -120,7 +111,7 @@ func TestConfigShowAgreesWithServe(t *testing.T) {
 
 // Releases up to 2e21edc created a directory with the name ~, and a node must find its data there.
 func TestDirectoryNamedTildeStaysInUse(t *testing.T) {
-	withoutCredentials(t)
+	fixture.WithoutCredentials(t)
 	t.Chdir(t.TempDir())
 	must(t, os.MkdirAll("~/fq", 0o700))
 	values, stderr, err := settingsOfServe(t, "data-dir: ~/fq")
@@ -135,18 +126,18 @@ func TestHintsAtCommands(t *testing.T) {
 		"queue send jobs": `"fastqueue send"`, "enqueue": `"fastqueue send"`, "pause": `"fastqueue queue pause"`, "queue ls": `"fastqueue queue list"`,
 	} {
 		_, _, err := typed(t, "", strings.Fields(line)...)
-		wantError(t, err, exitUsage, says)
+		wantError(t, err, cli.ExitUsage, says)
 	}
 }
 
 func TestSecretVariablesThatCannotWork(t *testing.T) {
 	for _, tc := range []struct{ variable, value, says string }{
-		{apiKeyVariable, "fqk_a\nfqk_b", "2 lines"}, {apiKeyVariable, "fqk_a\x7f", "character"}, {tokenVariable, "Bearer t", "character"},
-		{passwordVariable, "gr\xfcne Wiese", "save it as UTF-8"},
+		{cli.APIKeyVariable, "fqk_a\nfqk_b", "2 lines"}, {cli.APIKeyVariable, "fqk_a\x7f", "character"}, {cli.TokenVariable, "Bearer t", "character"},
+		{cli.PasswordVariable, "gr\xfcne Wiese", "save it as UTF-8"},
 	} {
-		withoutCredentials(t)
+		fixture.WithoutCredentials(t)
 		t.Setenv(tc.variable, tc.value)
-		_, _, err := typed(t, "", "queue", "list", "--url", freeAddress(t))
-		wantError(t, err, exitUsage, tc.says)
+		_, _, err := typed(t, "", "queue", "list", "--url", fixture.FreeAddress(t))
+		wantError(t, err, cli.ExitUsage, tc.says)
 	}
 }

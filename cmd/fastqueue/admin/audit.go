@@ -1,0 +1,91 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+func NewAuditCommand() *cobra.Command {
+	var out cli.Output
+	var filter client.AuditFilter
+	var follow bool
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "audit",
+		Short: "Show who changed the cluster (admins only)",
+		Long: `Show who changed the cluster, from oldest to newest. Only admins can do this.
+
+The audit trail has each request that needs the right manage or admin, also if it was rejected, and each backup, new leader and new
+node. Sending and receiving messages is not recorded. Equal requests within a minute share a line.`,
+		Example: `  fastqueue audit --queue invoices
+  fastqueue audit --by lena --follow`,
+		Args: cobra.NoArgs,
+	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
+		show := func() error {
+			records, err := cli.Collect(api.Audit(c.Context(), filter))
+			if err != nil {
+				return fmt.Errorf("audit trail: %w", err)
+			}
+			if follow && len(records) == 0 {
+				return nil
+			}
+			isFirst := filter.After == ""
+			if len(records) > 0 {
+				filter.After = records[len(records)-1].ID
+			}
+			return out.Print(c.OutOrStdout(), map[string][]client.AuditRecord{"records": records}, func(t *tabwriter.Writer) {
+				printAudit(t, records, isFirst)
+			})
+		}
+		if !follow {
+			return show()
+		}
+		return cli.KeepFollowing(c, func() error {
+			err := show()
+			if err == nil {
+				_ = cli.PauseFor(c.Context(), cli.FollowPause) // KeepFollowing ends with the context
+			}
+			return err
+		})
+	})
+	f := c.Flags()
+	f.BoolVar(&follow, "follow", false, "continue with new records until stopped")
+	cli.IgnoreSetting(f, "follow") // FASTQUEUE_FOLLOW is for workers
+	f.StringVar(&filter.By, "by", "", "show only what this user or API key did")
+	f.StringVar(&filter.Queue, "queue", "", "show only what concerns this queue")
+	return c
+}
+
+// printAudit prints a line for each record. The columns have a smallest width, so that the lines of --follow are aligned.
+func printAudit(t *tabwriter.Writer, records []client.AuditRecord, withTitle bool) {
+	const line = "%-20s\t%-10s\t%-19s\t%-24s\t%-15s\t%s\n"
+	if withTitle {
+		fmt.Fprintf(t, line, "TIME", "BY", "ACTION", "TARGET", "FROM", "RESULT")
+	}
+	for _, r := range records {
+		fmt.Fprintf(t, line, cli.ShownTime(&r.Time), cmp.Or(r.By, "-"), r.Action, cmp.Or(r.Target, "-"), cmp.Or(r.From, "-"), auditResult(&r))
+	}
+}
+
+// auditResult says what is special about the requests of a record.
+func auditResult(r *client.AuditRecord) string {
+	var result []string
+	if r.Error != "" {
+		result = append(result, "rejected: "+r.Error)
+	}
+	if r.Messages == 1 {
+		result = append(result, "1 message")
+	} else if r.Messages > 1 {
+		result = append(result, fmt.Sprintf("%d messages", r.Messages))
+	}
+	if r.Count > 1 {
+		result = append(result, fmt.Sprintf("%d requests", r.Count))
+	}
+	return cmp.Or(strings.Join(result, ", "), "-")
+}

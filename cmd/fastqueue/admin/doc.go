@@ -1,0 +1,2 @@
+// Package admin has the commands auth, cluster and audit.
+package admin

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"iter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// NewAPICommand completes a command that makes requests to a cluster. run gets a client that has
+// credentials. Without an output, the command has no flag --output.
+func NewAPICommand(c *cobra.Command, out *Output, run func(c *cobra.Command, api *client.Client, args []string) error) *cobra.Command {
+	var to Connection
+	to.AddFlags(c.Flags())
+	if out != nil {
+		out.AddFlags(c.Flags())
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		api, err := to.Open()
+		if err != nil {
+			return err
+		}
+		defer api.Close()
+		return run(c, api, args)
+	}
+	return c
+}
+
+// NewOwnUserCommand completes a command that logs in as a user, named by its argument or by
+// --username, with the current password. It changes this user.
+func NewOwnUserCommand(c *cobra.Command, out *Output, run func(c *cobra.Command, api *client.Client, username, password string) error) *cobra.Command {
+	var to Connection
+	to.AddFlags(c.Flags())
+	out.AddFlags(c.Flags())
+	c.RunE = func(c *cobra.Command, args []string) error {
+		username, password, err := to.UserAndPassword(c, args)
+		if err != nil {
+			return err
+		}
+		api, err := to.OpenAs(username, password)
+		if err != nil {
+			return err
+		}
+		defer api.Close()
+		return run(c, api, username, password)
+	}
+	return c
+}
+
+// Collect returns all items of a list that comes in pages. The result is never nil, so JSON shows
+// an empty list instead of null.
+func Collect[T any](items iter.Seq2[T, error]) ([]T, error) {
+	all := []T{}
+	for item, err := range items {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, item)
+	}
+	return all, nil
+}

@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/internal/input"
+)
+
+// ParsedValue is a number, duration or switch of pflag that reads its text with package input.
+type ParsedValue struct {
+	pflag.Value
+	parse func(text string) (any, error) // pflag reads the printed result
+}
+
+// Set implements pflag.Value.
+func (v ParsedValue) Set(text string) error {
+	value, err := v.parse(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(fmt.Sprint(value))
+}
+
+// UseParsers makes the flags of a command read their values like all others, except for values with the method ParsesItself.
+func UseParsers(c *cobra.Command) {
+	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if _, own := f.Value.(interface{ ParsesItself() }); own {
+			return
+		}
+		if parse := parserOf(f); parse != nil {
+			f.Value = ParsedValue{f.Value, parse}
+		}
+	})
+}
+
+func parserOf(f *pflag.Flag) func(string) (any, error) {
+	switch kind := f.Value.Type(); {
+	case kind == "int" && f.Name == "size":
+		return func(text string) (any, error) { return input.Size(text) }
+	case kind == "int", kind == "int64":
+		return func(text string) (any, error) { return input.Whole(text) }
+	case kind == "uint64":
+		return parseCount
+	case kind == "float64":
+		return parseNumber
+	case kind == "duration":
+		return func(text string) (any, error) { return input.Duration(text) }
+	case kind == "bool":
+		return func(text string) (any, error) { return input.Switch(text) }
+	}
+	return nil
+}
+
+func parseCount(text string) (any, error) {
+	n, err := input.Whole(text)
+	if n < 0 {
+		err = errors.New("use a whole number that is not negative")
+	}
+	return n, err
+}
+
+func parseNumber(text string) (any, error) {
+	if n, err := input.Whole(text); err == nil {
+		return n, nil
+	}
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	if err != nil {
+		err = errors.New("use a number")
+	}
+	return n, err
+}
+
+// isPath reports whether the value of a flag is a file or a directory.
+func isPath(f *pflag.Flag) bool {
+	switch f.Name {
+	case "backup-to", "cpu-profile", "tls-cert", "tls-key", "tls-client-ca":
+		return true
+	}
+	return f.Value.Type() == "string" && (strings.HasSuffix(f.Name, "-file") || strings.HasSuffix(f.Name, "-dir"))
+}
+
+// completePaths replaces the paths in flags by those that the user means. If a path exists as it is
+// written, it stays, because earlier releases have stored data there.
+func (c *Configuration) completePaths(flags *pflag.FlagSet) (err error) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if err != nil || !isPath(f) {
+			return
+		}
+		written := f.Value.String()
+		meant, homeErr := ExpandHome(strings.TrimRight(written, "\r\n"))
+		switch {
+		case meant == written:
+		case FileExists(written):
+			c.Warn("--%s uses %q, because that exists with exactly this name: to use %s, stop and move it there", f.Name, written, meant)
+		case homeErr != nil:
+			err = fmt.Errorf("--%s: %w", f.Name, homeErr)
+		default:
+			err = f.Value.Set(meant)
+		}
+	})
+	return err
+}
+
+// ExpandHome replaces ~ at the start of a path. A shell does not do that in --flag=~/x, between
+// quotes or in a file.
+func ExpandHome(path string) (string, error) {
+	if path != "~" && !strings.HasPrefix(path, "~/") {
+		return path, nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "$HOME" + path[1:], fmt.Errorf("%s begins with ~, but %w: give the whole path", path, err)
+	}
+	return home + path[1:], nil
+}
+
+func FileExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

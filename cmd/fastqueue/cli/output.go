@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// The values of --output.
+const (
+	formatTable = "table"
+	formatJSON  = "json"
+)
+
+// Output is the format in which a command prints its result.
+type Output struct {
+	Format string
+}
+
+func (o *Output) AddFlags(f *pflag.FlagSet) {
+	o.Format = formatTable
+	f.VarP(&Choice{&o.Format, []string{formatTable, formatJSON}}, "output", "o", "output format: table, or json as in the API")
+}
+
+func (o *Output) JSON() bool { return o.Format == formatJSON }
+
+// Print writes a value as JSON, or calls table, which puts tabs between the columns.
+func (o *Output) Print(w io.Writer, value any, table func(*tabwriter.Writer)) error {
+	if o.JSON() {
+		return PrintJSON(w, value)
+	}
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	table(t)
+	if err := t.Flush(); err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	return nil
+}
+
+// PrintJSON writes an indented value. Characters such as < stay readable, because the output is not
+// for web pages.
+func PrintJSON(w io.Writer, value any) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	if err := e.Encode(value); err != nil {
+		return fmt.Errorf("output: %w", err)
+	}
+	return nil
+}
+
+// ShownTime returns a time for a table, or a dash.
+func ShownTime(t *time.Time) string {
+	if t == nil || t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format(time.RFC3339)
+}
+
+// Times returns an ordinal number: "1st time".
+func Times(n int) string {
+	suffix := "th"
+	if n/10%10 != 1 {
+		switch n % 10 {
+		case 1:
+			suffix = "st"
+		case 2:
+			suffix = "nd"
+		case 3:
+			suffix = "rd"
+		}
+	}
+	return strconv.Itoa(n) + suffix + " time"
+}
+
+func SortedNames(attributes map[string]client.Attribute) []string {
+	return slices.Sorted(maps.Keys(attributes))
+}
+
+// ShownAttribute returns the value of an attribute. Bytes are in base64, as in JSON.
+func ShownAttribute(a client.Attribute) string {
+	if a.BinaryValue != nil {
+		return base64.StdEncoding.EncodeToString(a.BinaryValue)
+	}
+	return a.StringValue
+}
+
+// warnOfIgnoredFields returns a function for client.Config.OnIgnoredFields. It writes one warning
+// for each field.
+func warnOfIgnoredFields(w io.Writer) func(fields []string) {
+	var mu sync.Mutex
+	warned := map[string]bool{}
+	return func(fields []string) {
+		mu.Lock()
+		defer mu.Unlock()
+		var unknown []string
+		for _, f := range fields {
+			if !warned[f] {
+				warned[f] = true
+				unknown = append(unknown, f)
+			}
+		}
+		if len(unknown) > 0 {
+			fmt.Fprintf(w, "fastqueue: the node ignored %s, because its version is older than this program's; \"fastqueue cluster status\" shows the versions\n",
+				strings.Join(unknown, ", "))
+		}
+	}
+}
+
+// ShellWord quotes a text for a POSIX shell if necessary.
+func ShellWord(s string) string {
+	special := func(r rune) bool {
+		return !strings.ContainsRune("-_./:,=+@%", r) && !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	}
+	if s != "" && !strings.ContainsFunc(s, special) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

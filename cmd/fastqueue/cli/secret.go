@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/internal/input"
+)
+
+// SecretOf reads a secret from a file with one line.
+func SecretOf(flag, path string) (string, error) {
+	secret, _, err := secretAndContent(flag, path)
+	return secret, err
+}
+
+// secretAndContent is SecretOf that also returns the whole file.
+func secretAndContent(flag, path string) (secret, content string, err error) {
+	b, err := os.ReadFile(path)
+	if err != nil {
+		return "", "", Usage(fmt.Errorf("%s: %w", flag, err))
+	}
+	if secret, err = input.Secret(string(b)); err != nil {
+		return "", "", Usage(fmt.Errorf("%s %s: the file %w", flag, path, err))
+	}
+	return secret, string(b), nil
+}
+
+// SecretOfVariable reads a variable as SecretOf reads a file. What no such file may contain stays as
+// it is, because a join token can have several lines.
+func SecretOfVariable(name string) string {
+	value := os.Getenv(name)
+	if secret, err := input.Secret(value); err == nil {
+		return secret
+	}
+	if strings.TrimSpace(value) == "" {
+		return ""
+	}
+	return value
+}
+
+// keyOfVariable returns the API key or token in a variable, or nothing.
+func keyOfVariable(name string) (string, error) {
+	value := SecretOfVariable(name)
+	if value == "" {
+		return "", nil
+	}
+	if _, err := input.Secret(value); err != nil {
+		return "", Usage(fmt.Errorf("$%s %w", name, err))
+	}
+	return asKey("$"+name, value)
+}
+
+// asKey removes the spaces around an API key or token, and rejects what no HTTP header can hold.
+func asKey(source, secret string) (string, error) {
+	key := strings.TrimSpace(secret)
+	if i := strings.IndexFunc(key, func(r rune) bool { return r <= ' ' || r > '~' }); i >= 0 {
+		return "", Usage(fmt.Errorf("%s: character %d is a space or not visible ASCII: give only the key or token", source, i+1))
+	}
+	return key, nil
+}
+
+// PasswordOfVariable returns the password in a variable, or nothing.
+func PasswordOfVariable(name string) (string, error) {
+	password := SecretOfVariable(name)
+	if password == "" {
+		return "", nil
+	}
+	if err := input.Check(password); err != nil {
+		return "", Usage(fmt.Errorf("$%s is %w", name, err))
+	}
+	return password, nil
+}
+
+// ForLogin returns the form in which a command sends a current password. Releases up to 2e21edc made a
+// byte-order mark and line ends a part of new passwords, so they stay. Nodes also try it without them.
+func ForLogin(password, saved string) string {
+	if password != "" && strings.Trim(strings.TrimPrefix(saved, input.ByteOrderMark), "\r\n") == password {
+		return saved
+	}
+	return password
+}

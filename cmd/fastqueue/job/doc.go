@@ -1,0 +1,2 @@
+// Package job has the commands for jobs: send, wait, peek, return, delete, schedule, set and task.
+package job

@@ -1,0 +1,112 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// deleteOptions are the flags of the delete command.
+type deleteOptions struct {
+	selectionFlags
+	yes bool
+}
+
+func NewDeleteCommand() *cobra.Command {
+	var o deleteOptions
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "delete QUEUE [MESSAGE...]",
+		Short: "Delete messages",
+		Long: `Delete messages.
+
+Operators name messages by the IDs that "fastqueue peek" prints. This works in every state, and a worker that holds such a message
+loses its lease. Workers use the receipt handles that "fastqueue receive" prints. Producers can cancel a job by its --key, and need
+only the right to send.
+
+Without messages, filters such as --state and --error select them, as in "fastqueue peek". The command asks for confirmation, and the
+cluster then deletes them as a task.
+
+The command fails for messages that are deleted already, and for handles of messages that were received or returned again since.
+The exit code is 3, or 7 if it deleted some of the messages.`,
+		Example: `  fastqueue delete jobs 2f
+  fastqueue delete jobs HANDLE HANDLE HANDLE
+  fastqueue delete reminders --key order-4711
+  fastqueue delete jobs --state dead --sent-before 720h`,
+		Args:    cobra.MinimumNArgs(1),
+		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.parse(c.Flags(), args[1:], "")) },
+	}, nil, o.deleteMessages)
+	o.add(c.Flags())
+	cli.AddYesFlag(c, &o.yes)
+	return c
+}
+
+func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, args []string) error {
+	queue := args[0]
+	names, messages := o.named(args[1:], o.filterFlags.filter.Group)
+	if len(names) == 0 {
+		return o.deleteAll(c, api, queue)
+	}
+	results := forEach(messages, func(m client.Ref) client.EntryResult {
+		return client.EntryResult{Err: api.Cancel(c.Context(), queue, m)}
+	})
+	if deleted := countDone(results); deleted > 0 {
+		c.PrintErrf("Deleted messages: %d.\n", deleted)
+	}
+	return EntryErrors("delete from "+queue, names, results)
+}
+
+func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue string) error {
+	if !o.yes {
+		if err := cli.Confirm(c, "delete the selected messages of the queue "+queue, queue); err != nil {
+			return err
+		}
+	}
+	t, err := api.DeleteAll(c.Context(), queue, o.filter, client.TaskOptions{PerSecond: o.perSecond, Max: o.max})
+	if err != nil {
+		return fmt.Errorf("delete from %s: %w", queue, err)
+	}
+	printStarted(c, t)
+	return nil
+}
+
+// forEach calls do for all messages at the same time, so that the client combines the requests.
+func forEach(messages []client.Ref, do func(client.Ref) client.EntryResult) []client.EntryResult {
+	results := make([]client.EntryResult, len(messages))
+	var calls sync.WaitGroup
+	for i, m := range messages {
+		calls.Go(func() { results[i] = do(m) })
+	}
+	calls.Wait()
+	return results
+}
+
+// countDone counts the entries without an error.
+func countDone(results []client.EntryResult) (n int) {
+	for _, r := range results {
+		if r.Err == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// EntryErrors returns one error for the failed entries of a batch: the first one, with the number
+// of the others.
+func EntryErrors(what string, names []string, results []client.EntryResult) error {
+	done := countDone(results)
+	failed := len(results) - done
+	if failed == 0 {
+		return nil
+	}
+	i := slices.IndexFunc(results, func(r client.EntryResult) bool { return r.Err != nil })
+	first := fmt.Errorf("%s: %s: %w", what, names[i], results[i].Err)
+	if failed > 1 {
+		first = fmt.Errorf("%w (and %d more)", first, failed-1)
+	}
+	return cli.AfterSome(done, first)
+}

@@ -1,0 +1,165 @@
+package job
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/internal/input"
+)
+
+// filterFlags select messages by their state and content.
+type filterFlags struct {
+	filter     client.Filter
+	state      string
+	attributes []string
+	sentBefore string
+}
+
+// filterNames are the flags of filterFlags.
+var filterNames = []string{"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before"}
+
+func (o *filterFlags) add(f *pflag.FlagSet) {
+	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
+		slices.Concat([]string{"ready", "delayed", "leased", "dead", "any"}, cli.FinishedStates)...)
+	f.StringVar(&o.filter.Set, "set", "", "set of which the messages are members")
+	f.StringVar(&o.filter.Group, "group", "", "group of the messages")
+	f.StringVar(&o.filter.Worker, "worker", "", "name of the worker that received the message last")
+	f.StringVar(&o.filter.Error, "error", "", "beginning of the newest error, such as smtp_timeout")
+	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
+	f.StringVar(&o.filter.Text, "text", "", "part of the body")
+	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
+	f.StringVar(&o.sentBefore, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
+}
+
+// parse returns the filter. An empty value is an error, because it is often an unset variable of a
+// script and would select too much.
+func (o *filterFlags) parse(f *pflag.FlagSet, now time.Time) (client.Filter, error) {
+	for _, name := range filterNames {
+		if flag := f.Lookup(name); cli.IsTyped(flag) && flag.Value.String() == "" {
+			return o.filter, fmt.Errorf("--%s: the value is empty: give one, or leave the flag out", name)
+		}
+		if !utf8.ValidString(f.Lookup(name).Value.String()) {
+			return o.filter, fmt.Errorf("--%s: the value is not UTF-8 text, so no message can match", name)
+		}
+	}
+	if o.filter.MinAttempts < 0 {
+		return o.filter, fmt.Errorf("--min-attempts %d: use 1 or more", o.filter.MinAttempts)
+	}
+	o.filter.State = client.State(o.state)
+	var err error
+	if o.filter.Attributes, err = parseAttributes(o.attributes); err != nil || o.sentBefore == "" {
+		return o.filter, err
+	}
+	if o.filter.SentBefore, err = parseSentBefore(o.sentBefore, now); err != nil {
+		return o.filter, fmt.Errorf("--sent-before %q: %w", o.sentBefore, err)
+	}
+	return o.filter, nil
+}
+
+// parseSentBefore reads a time or an age. A number alone could be seconds, days or a year, and the
+// filter may delete messages.
+func parseSentBefore(text string, now time.Time) (time.Time, error) {
+	age, err := input.Duration(text)
+	switch {
+	case err == nil && age != 0 && !strings.ContainsFunc(text, unicode.IsLetter):
+		return now, errors.New("the number has no unit: use an age such as 2h or 30d, or a time such as 2026-12-17 03:15")
+	case err == nil:
+		return now.Add(-age), nil
+	case strings.ContainsAny(text, "-:/"):
+		return input.Time(text, now.Location())
+	}
+	return now, errors.New("use a time such as 2026-12-17 03:15, or an age such as 2h or 30d")
+}
+
+// parseAttributes parses the values of --attribute.
+func parseAttributes(list []string) (map[string]client.Attribute, error) {
+	var attributes map[string]client.Attribute
+	for _, a := range list {
+		name, value, ok := strings.Cut(a, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--attribute %q: use the form NAME=VALUE", a)
+		}
+		if !utf8.ValidString(a) {
+			return nil, fmt.Errorf("--attribute %q: the value is not UTF-8 text: encode it, for example with base64", name)
+		}
+		if attributes == nil {
+			attributes = map[string]client.Attribute{}
+		}
+		attributes[name] = client.StringAttribute(value)
+	}
+	return attributes, nil
+}
+
+// keyFlag names one message by its key, instead of arguments.
+type keyFlag struct{ key string }
+
+func (o *keyFlag) add(f *pflag.FlagSet) {
+	f.StringVar(&o.key, "key", "", "key of the only message; add its --group if each group has its own keys")
+}
+
+// check reports whether the command line names messages. Then flags that select many of them are errors, except for shared.
+func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (named bool, err error) {
+	hasKey := f.Changed("key")
+	if !hasKey && len(arguments) == 0 {
+		return false, nil
+	}
+	for _, name := range slices.Concat([]string{"max", "per-second"}, filterNames) {
+		flag := f.Lookup(name)
+		if flag != nil && cli.IsTyped(flag) && name != shared && !(hasKey && name == "group") {
+			return true, fmt.Errorf("--%s has no effect with IDs, handles or --key: use one of them", name)
+		}
+	}
+	switch {
+	case !hasKey:
+		return true, checkMessages(arguments)
+	case len(arguments) > 0:
+		return true, errors.New("--key has no effect with IDs or handles: use one of them")
+	}
+	return true, cmp.Or(checkName(f, "key", o.key, fsm.MaxKeyBytes), checkName(f, "group", f.Lookup("group").Value.String(), fsm.MaxGroupBytes))
+}
+
+// named returns the messages that the command line names, and their names for errors.
+func (o *keyFlag) named(arguments []string, group string) (names []string, messages []client.Ref) {
+	if o.key != "" {
+		return []string{"key " + o.key}, []client.Ref{client.ByKey(o.key).InGroup(group)}
+	}
+	for _, a := range arguments {
+		messages = append(messages, refOf(a))
+	}
+	return arguments, messages
+}
+
+// checkMessages returns an error for an argument that is neither the ID nor the receipt handle of a message.
+func checkMessages(arguments []string) error {
+	for _, a := range arguments {
+		if !isMessageID(a) && len(a) != fsm.ReceiptHandleBytes {
+			return fmt.Errorf("%q is not a message: use an ID from \"fastqueue peek\", such as 2f, or a receipt handle from \"fastqueue receive\", "+
+				"which has %d characters; --key names a message by its key", a, fsm.ReceiptHandleBytes)
+		}
+	}
+	return nil
+}
+
+// refOf returns the message that an argument names: by its ID, or by a receipt handle, which is longer.
+func refOf(argument string) client.Ref {
+	if isMessageID(argument) {
+		return client.ByID(argument)
+	}
+	return client.ByReceipt(argument)
+}
+
+func isMessageID(argument string) bool {
+	_, ok := fsm.ParseMessageID(argument)
+	return ok
+}

@@ -1,0 +1,123 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// returnOptions are the flags of the return command.
+type returnOptions struct {
+	selectionFlags
+	reason string // --error, which is a filter if there are no messages
+	delay  cli.SecondsFlag
+	dead   bool
+	to     string
+}
+
+func NewReturnCommand() *cobra.Command {
+	var o returnOptions
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:     "return QUEUE [MESSAGE...]",
+		Aliases: []string{"retry", "move"},
+		Short:   "Return messages to their queue: retry, delay, move or stop them",
+		Long: `Return messages, so that consumers can receive them again.
+
+Operators name messages by the IDs that "fastqueue peek" prints, or one by its --key. This works in every state: dead messages are ready again, delayed
+ones do not wait any longer, and leased ones are taken away from their worker. They get all their attempts again. Messages in a
+dead-letter queue go back to the queue in which they died.
+
+Workers use the receipt handles that "fastqueue receive" prints. Without --error, the messages are ready again and the attempt does
+not count. With --error, the attempt has failed: the messages are delayed for the retry delay of the queue, or dead if they have no
+attempts left. Messages that were returned before keep their state.
+
+Without messages, filters such as --state and --error select them, as in "fastqueue peek". The cluster then returns them as a task.
+
+The command fails for messages that are deleted, and for handles of messages that were received or returned again since. The exit
+code is 3, or 7 if it returned some of the messages.`,
+		Example: `  fastqueue return jobs 2f
+  fastqueue return jobs 2f 30 31 --delay 1h
+  fastqueue return jobs 2f --to urgent-jobs
+  fastqueue return reminders --key order-4711
+  fastqueue return jobs --state dead --error smtp_timeout --max 5
+  fastqueue return jobs --state dead --error smtp_timeout --per-second 8
+  fastqueue return jobs HANDLE --error "smtp_timeout: no response" --delay 1h
+  fastqueue return jobs HANDLE HANDLE --error "invalid address" --dead`,
+		Args:    cobra.MinimumNArgs(1),
+		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.validate(c, args[1:])) },
+	}, nil, o.returnMessages)
+	f := c.Flags()
+	o.add(f)
+	f.Lookup("error").Usage = "with handles: why the attempt failed, beginning with the kind of failure and a colon; without: beginning of the newest error"
+	f.Var(&o.delay, "delay", "time until the messages are ready again; by default, the retry delay of the queue, or 0 without --error")
+	f.BoolVar(&o.dead, "dead", false, "end the attempts: the messages stay in the queue, but no consumer receives them")
+	f.StringVar(&o.to, "to", "", "queue to which the messages move")
+	return c
+}
+
+func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
+	if err := o.parse(c.Flags(), messages, "error"); err != nil {
+		return err
+	}
+	o.reason = o.filterFlags.filter.Error
+	switch {
+	case o.dead && o.to != "":
+		return errors.New("--dead has no effect with --to: use one of them")
+	case o.dead && o.delay.Given:
+		return errors.New("--delay has no effect with --dead: use one of them")
+	case o.reason != "" && (o.key != "" || slices.ContainsFunc(messages, isMessageID)):
+		return errors.New("--error: only the worker that holds a message can fail its attempt: use the receipt handle, or leave --error out")
+	case !utf8.ValidString(o.reason) || len(o.reason) > client.MaxErrorBytes:
+		return fmt.Errorf("--error: use text in UTF-8 with at most %d bytes", client.MaxErrorBytes)
+	}
+	return nil
+}
+
+func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, args []string) error {
+	queue := args[0]
+	names, messages := o.named(args[1:], o.filterFlags.filter.Group)
+	if len(names) == 0 {
+		t, err := api.ReturnAll(c.Context(), queue, o.filter, client.TaskOptions{
+			PerSecond: o.perSecond, Max: o.max, Delay: o.delay.Value, Dead: o.dead, Queue: o.to,
+		})
+		if err != nil {
+			return fmt.Errorf("return to %s: %w", queue, err)
+		}
+		printStarted(c, t)
+		return nil
+	}
+	results := forEach(messages, func(m client.Ref) (r client.EntryResult) {
+		r.State, r.Err = api.Return(c.Context(), queue, m, client.ReturnOptions{
+			Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
+		})
+		return r
+	})
+	if text := returnedStates(results); text != "" {
+		c.PrintErrln("Returned messages: " + text + ".")
+	}
+	return EntryErrors("return to "+queue, names, results)
+}
+
+// returnedStates counts messages by state, such as "2 delayed, 1 dead".
+func returnedStates(results []client.EntryResult) string {
+	count := map[client.State]int{}
+	for _, r := range results {
+		if r.Err == nil {
+			count[r.State]++
+		}
+	}
+	var parts []string
+	for _, state := range []client.State{client.Delayed, client.Ready, client.Leased, client.Dead} {
+		if count[state] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", count[state], state))
+		}
+	}
+	return strings.Join(parts, ", ")
+}

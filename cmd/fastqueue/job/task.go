@@ -1,0 +1,151 @@
+package job
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// selectionFlags select messages for a command: one by its key, or many for a task.
+type selectionFlags struct {
+	filterFlags
+	keyFlag
+	filter    client.Filter
+	max       int
+	perSecond int
+}
+
+func (o *selectionFlags) add(f *pflag.FlagSet) {
+	o.filterFlags.add(f)
+	o.keyFlag.add(f)
+	f.IntVar(&o.max, "max", 0, "largest number of messages that a filter selects, beginning with the oldest ones; 0 means all")
+	f.IntVar(&o.perSecond, "per-second", 0, "messages in each second if a filter selects them; 0 means no limit")
+}
+
+// parse checks that the command line has messages, a key or a filter. shared is a flag that works with all of them.
+func (o *selectionFlags) parse(f *pflag.FlagSet, messages []string, shared string) (err error) {
+	named, err := o.check(f, messages, shared)
+	switch {
+	case err != nil || named:
+		return err
+	case !slices.ContainsFunc(filterNames, func(name string) bool { return cli.IsTyped(f.Lookup(name)) }):
+		return errors.New("no messages: give their IDs, --key, or a filter such as --state dead; --state any selects all messages")
+	case o.max < 0 || o.perSecond < 0:
+		return errors.New("--max and --per-second: use 0 or more")
+	}
+	o.filter, err = o.filterFlags.parse(f, time.Now())
+	return err
+}
+
+// printStarted tells how to follow a new task.
+func printStarted(c *cobra.Command, t client.Task) {
+	c.PrintErrf("Started task %s. To see its progress: fastqueue task list %s\n", t.ID, t.Queue)
+}
+
+func NewTaskCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "task",
+		Short: "Show, pause and cancel tasks, which return or delete many messages",
+		Long: `Show, pause and cancel tasks.
+
+"fastqueue return" and "fastqueue delete" start a task if a filter selects the messages. The cluster continues it even if a node fails.`,
+		Example: `  fastqueue return jobs --state dead --error smtp_timeout --per-second 8
+  fastqueue task list jobs
+  fastqueue task pause 41`,
+	}
+	c.AddCommand(newTaskListCommand(), newTaskPauseCommand(), newTaskResumeCommand(), newTaskCancelCommand())
+	return c
+}
+
+func newTaskListCommand() *cobra.Command {
+	var out cli.Output
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "list [QUEUE]",
+		Short: "List tasks and their progress",
+		Long:  "List tasks and their progress. Tasks that have ended are listed for 7 days.",
+		Example: `  fastqueue task list
+  fastqueue task list jobs -o json`,
+		Args: cobra.MaximumNArgs(1),
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		tasks, err := cli.Collect(api.Tasks(c.Context(), append(args, "")[0]))
+		if err != nil {
+			return fmt.Errorf("list tasks: %w", err)
+		}
+		for _, k := range tasks {
+			if k.Error != "" && !out.JSON() {
+				c.PrintErrf("The cluster has cancelled task %s: %s\n", k.ID, k.Error)
+			}
+		}
+		return out.Print(c.OutOrStdout(), map[string][]client.Task{"tasks": tasks}, func(t *tabwriter.Writer) {
+			fmt.Fprintln(t, "ID\tQUEUE\tACTION\tSTATUS\tDONE\tSKIPPED\tTOTAL\tPER SECOND\tCREATED\tBY")
+			for _, k := range tasks {
+				rate := "-"
+				if k.PerSecond > 0 {
+					rate = fmt.Sprint(k.PerSecond)
+				}
+				fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\t%s\t%s\n",
+					k.ID, k.Queue, k.Action, k.Status, k.Done, k.Skipped, k.Total, rate, cli.ShownTime(&k.Created), k.CreatedBy)
+			}
+		})
+	})
+}
+
+func newTaskPauseCommand() *cobra.Command {
+	return cli.NewAPICommand(&cobra.Command{
+		Use:     "pause ID",
+		Short:   "Pause a task",
+		Example: "  fastqueue task pause 41",
+		Args:    cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		paused := true
+		if _, err := api.UpdateTask(c.Context(), args[0], client.TaskUpdate{Paused: &paused}); err != nil {
+			return fmt.Errorf("pause task %s: %w", args[0], err)
+		}
+		return nil
+	})
+}
+
+func newTaskResumeCommand() *cobra.Command {
+	var perSecond int
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "resume ID",
+		Short: "Resume a paused task, or change its rate",
+		Example: `  fastqueue task resume 41
+  fastqueue task resume 41 --per-second 20`,
+		Args: cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		paused := false
+		update := client.TaskUpdate{Paused: &paused}
+		if c.Flags().Changed("per-second") {
+			update.PerSecond = &perSecond
+		}
+		if _, err := api.UpdateTask(c.Context(), args[0], update); err != nil {
+			return fmt.Errorf("resume task %s: %w", args[0], err)
+		}
+		return nil
+	})
+	c.Flags().IntVar(&perSecond, "per-second", 0, "new number of messages in each second; 0 means no limit")
+	return c
+}
+
+func newTaskCancelCommand() *cobra.Command {
+	return cli.NewAPICommand(&cobra.Command{
+		Use:     "cancel ID",
+		Short:   "Cancel a task; the remaining messages stay as they are",
+		Example: "  fastqueue task cancel 41",
+		Args:    cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		if err := api.CancelTask(c.Context(), args[0]); err != nil {
+			return fmt.Errorf("cancel task %s: %w", args[0], err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,192 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cluster/transport"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+func NewServeCommand() *cobra.Command {
+	var o Options
+	c := &cobra.Command{
+		Use:   "serve",
+		Short: "Run a node",
+		Long: `Run a node.
+
+If --data-dir is empty, the node starts a new cluster, and you can add other nodes with "fastqueue join". To start several nodes
+with the same command, use --peers. If --data-dir has the data of a node, that node continues.
+
+Only admins can create users, and they choose the rights of each. If the node listens only on loopback addresses, which is the
+default, all clients on this machine can also create users, who can then manage all queues. With --registration open, every client
+can do this, and with --registration closed, none.
+
+Other machines need HTTPS, so give the node a certificate with --tls-cert and --tls-key. It can be renewed without a restart.
+Use --plain-http only if a load balancer or a service mesh encrypts.`,
+		Example: `  # one node on this machine, data in ./fastqueue-data
+  fastqueue serve
+
+  # the same command on each of three machines, with its own addresses
+  FASTQUEUE_JOIN_TOKEN=... fastqueue serve --peers n1:9081,n2:9081,n3:9081 --tls-cert tls.pem --tls-key tls.key \
+      --http-addr 0.0.0.0:9080 --advertise-http n1:9080 --cluster-addr 0.0.0.0:9081 --advertise-cluster n1:9081`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return serve(c.Context(), o) },
+	}
+	o.AddFlags(c.Flags())
+	return c
+}
+
+func serve(ctx context.Context, o Options) error {
+	if err := o.Complete(); err != nil {
+		return cli.Usage(err)
+	}
+	o.joinToken = cli.SecretOfVariable(cli.JoinTokenVariable)
+	d, err := Open(ctx, o)
+	if err != nil {
+		return cli.UnlessStopped(ctx, err)
+	}
+	return d.serve(ctx, d.Start, d.greet)
+}
+
+// Start starts a member again, or creates or joins a cluster with a new one.
+func (d *Daemon) Start(ctx context.Context) error {
+	switch {
+	case d.member:
+		err := d.Node.Start()
+		if err == nil && len(d.options.peers) > 1 && len(d.Node.Cluster().Members) == 1 {
+			d.log.Warn("this node is the only member of its cluster, and --peers does not make it join another one; " +
+				"to join, stop it and empty its data directory, which deletes its messages")
+		}
+		return err
+	case len(d.options.peers) > 0:
+		return d.joinOrFound(ctx)
+	}
+	f, err := founding(d.options.dataDir)
+	if err != nil {
+		return err
+	}
+	return d.Node.Bootstrap(f)
+}
+
+func (d *Daemon) joinOrFound(ctx context.Context) error {
+	token := cli.SecretOfVariable(cli.JoinTokenVariable)
+	if token == "" {
+		return cli.Usage(fmt.Errorf("--peers needs a join token in %s, the same on all nodes: create one with openssl rand -base64 32", cli.JoinTokenVariable))
+	}
+	if err := CheckGivenSecrets(); err != nil {
+		return err
+	}
+	return d.Node.JoinOrBootstrap(ctx, token, func() (cluster.BootstrapOptions, error) { return founding(d.options.dataDir) })
+}
+
+// greet prints how to use the node.
+func (d *Daemon) greet() {
+	password := "chosen earlier; the first node may have it in its data directory"
+	if path := filepath.Join(d.options.dataDir, cli.AdminPasswordFile); cli.FileExists(path) {
+		password = "in " + path
+	}
+	_, registration := d.options.registrationHere()
+	fmt.Printf(`FastQueue is running. To send and receive a message, open another terminal in this directory:
+
+%s
+  console         %s/console, log in with the user below
+  API             %s/v1
+  other machines  %s
+  user            %s, password %s
+  registration    %s
+  add a node      %s
+
+`, d.firstCommands(), d.options.APIURL(), d.options.APIURL(), d.options.encryptionHere(), cli.AdminName, password, registration, d.joinLine())
+}
+
+// firstCommands returns the commands that send and receive a first message.
+func (d *Daemon) firstCommands() string {
+	var flags, login string
+	url := d.options.APIURL()
+	if local := "http://" + cli.Dialable(d.options.httpAddr); cli.IsLocalNode(local, d.options.httpAddr) {
+		url = local
+	}
+	if url != cli.DefaultURL {
+		flags += " --url " + url
+	}
+	if _, err := (&cli.Connection{URLs: []string{url}, DataDir: d.options.dataDir}).LocalAdmin(); err != nil {
+		login = fmt.Sprintf("  %s auth login %s%s\n", Program(), cli.AdminName, flags)
+	} else if d.options.dataDir != cli.DefaultDataDir {
+		flags += " --data-dir " + cli.ShellWord(d.options.dataDir)
+	}
+	return fmt.Sprintf("%s  %s send jobs hello --create%[3]s\n  %[2]s receive jobs --delete%[3]s\n", login, Program(), flags)
+}
+
+func NewJoinCommand() *cobra.Command {
+	var o Options
+	var token, tokenFile string
+	c := &cobra.Command{
+		Use:   "join TARGET...",
+		Short: "Run a node that joins an existing cluster",
+		Long: `Run a node that joins an existing cluster. TARGET is the cluster address of a member.
+
+The node needs a join token, but never sends it. It copies the data of the cluster, prints "joined" when it is a voter, and
+then accepts requests. If --data-dir has the data of a node, that node continues.`,
+		Example: `  # a second node on the same machine
+  fastqueue join 127.0.0.1:9081 --token-file fastqueue-data/join-token \
+      --data-dir fastqueue-data-2 --http-addr 127.0.0.1:9180 --cluster-addr 127.0.0.1:9181
+
+  # on another machine
+  FASTQUEUE_JOIN_TOKEN=... fastqueue join n1:9081 --http-addr 10.0.0.2:9080 --cluster-addr 10.0.0.2:9081 \
+      --tls-cert tls.pem --tls-key tls.key`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(c *cobra.Command, targets []string) error {
+			return join(c.Context(), o, targets, token, tokenFile)
+		},
+	}
+	o.AddFlags(c.Flags())
+	c.Flags().StringVar(&token, "token", "", "join token; visible in the process list, so prefer --token-file")
+	c.Flags().StringVar(&tokenFile, "token-file", "", "file with the join token (default: the token in $"+cli.JoinTokenVariable+")")
+	return c
+}
+
+func join(ctx context.Context, o Options, targets []string, token, tokenFile string) error {
+	if err := o.Complete(); err != nil {
+		return cli.Usage(err)
+	}
+	if err := checkAddresses("TARGET", targets); err != nil {
+		return cli.Usage(err)
+	}
+	token, tokenErr := joinToken(token, tokenFile)
+	if tokenErr == nil {
+		if _, err := transport.JoinKey(token); err != nil {
+			return cli.Usage(err)
+		}
+	}
+	o.peers, o.joinToken = targets, token
+	d, err := Open(ctx, o)
+	if err != nil {
+		return cli.UnlessStopped(ctx, err)
+	}
+	start := func(ctx context.Context) error { return d.become(ctx, targets, token, tokenErr) }
+	return d.serve(ctx, start, func() {
+		fmt.Printf("joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), o.APIURL())
+	})
+}
+
+// become starts a member again, or joins the cluster of the targets. A member needs no token, but
+// with one it checks that the targets belong to its cluster.
+func (d *Daemon) become(ctx context.Context, targets []string, token string, tokenErr error) error {
+	if !d.member {
+		if tokenErr != nil {
+			return tokenErr
+		}
+		return d.Node.Join(ctx, targets, token)
+	}
+	if tokenErr == nil {
+		if err := d.Node.CheckCluster(ctx, targets, token); err != nil {
+			return err
+		}
+	}
+	return d.Node.Start()
+}

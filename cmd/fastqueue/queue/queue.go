@@ -1,0 +1,276 @@
+package queue
+
+import (
+	"context"
+	"fmt"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+func NewCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "queue",
+		Short: "Create, list, change, pause and delete queues",
+		Example: `  fastqueue queue create jobs --visibility-timeout 5m
+  fastqueue queue show jobs`,
+	}
+	c.AddCommand(
+		newQueueCreateCommand(),
+		newQueueListCommand(),
+		newQueueShowCommand(),
+		newQueueGroupsCommand(),
+		newQueueWorkersCommand(),
+		newQueueUpdateCommand(),
+		newQueuePauseCommand(),
+		newQueueResumeCommand(),
+		newQueuePurgeCommand(),
+		newQueueDeleteCommand(),
+	)
+	return c
+}
+
+func newQueueCreateCommand() *cobra.Command {
+	var out cli.Output
+	var settings queueFlags
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "create QUEUE",
+		Short: "Create a queue",
+		Long: `Create a queue.
+
+Consumers receive the messages with the highest priority first. Messages with the same priority come from all groups in turn, and the
+oldest message of a group comes first. With --fifo, each group is also delivered strictly in order: the next message waits until the
+last one is deleted.
+
+The key of a message names a job. While the key is taken, a second send with it stores no message. By default, this protects from
+repeated sends for 5 minutes. With --deduplication-window 0, the key is taken while the message exists, so that a job is never in the
+queue twice.`,
+		Example: `  fastqueue queue create jobs
+  fastqueue queue create jobs --max-attempts 5 --retry-delay 30s
+  fastqueue queue create jobs --max-attempts 5 --dead-letter-queue failed-jobs
+  fastqueue queue create webhooks --max-leased-per-group 40 --tag team=payments
+  fastqueue queue create reports --deduplication-window 0
+  fastqueue queue create resize --keep-finished 24h
+  fastqueue queue create orders --fifo --retention 14d`,
+		Args: cobra.ExactArgs(1),
+		PreRunE: func(c *cobra.Command, _ []string) error {
+			_, err := settings.forCreate(c.Flags())
+			return cli.Usage(err)
+		},
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		wanted, err := settings.forCreate(c.Flags())
+		if err != nil {
+			return err
+		}
+		q, err := api.CreateQueue(c.Context(), args[0], wanted)
+		if err != nil {
+			return fmt.Errorf("create queue %s: %w", args[0], err)
+		}
+		settings.warn(c, api, args[0])
+		warnOfSettings(c, q)
+		return out.Print(c.OutOrStdout(), q, queueTable(q))
+	})
+	settings.add(c.Flags(), true)
+	return c
+}
+
+func newQueueListCommand() *cobra.Command {
+	var out cli.Output
+	var filter client.QueueFilter
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "list",
+		Short: "List the queues",
+		Example: `  fastqueue queue list
+  fastqueue queue list --prefix shop- --tag team=payments
+  fastqueue queue list --dead-letter-queue failed-jobs
+  fastqueue queue list -o json`,
+		Args: cobra.NoArgs,
+	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
+		queues, err := cli.Collect(api.EachQueue(c.Context(), filter))
+		if err != nil {
+			return fmt.Errorf("list queues: %w", err)
+		}
+		if len(queues) == 0 && !out.JSON() {
+			if filter != (client.QueueFilter{}) {
+				c.PrintErrln("No queue matches.")
+			}
+			c.PrintErrln("The list has only queues for which you have a right. `fastqueue auth rights` shows your rights.")
+		}
+		return out.Print(c.OutOrStdout(), map[string][]client.QueueDetails{"queues": queues}, func(t *tabwriter.Writer) {
+			fmt.Fprintln(t, "QUEUE\tMESSAGES\tDEAD\tMAX LENGTH\tVISIBILITY TIMEOUT\tSTATE")
+			for _, q := range queues {
+				state := "active"
+				if q.Paused {
+					state = "paused"
+				}
+				fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%ds\t%s\n", q.Name, q.MessageCount, q.Dead, q.MaxLength, q.VisibilityTimeout, state)
+			}
+		})
+	})
+	c.Flags().StringVar(&filter.DeadLetterQueue, "dead-letter-queue", "", "list only the queues whose dead messages move to this queue")
+	c.Flags().StringVar(&filter.Prefix, "prefix", "", "list only the queues whose names begin with this text")
+	c.Flags().StringVar(&filter.Tag, "tag", "", "list only the queues with this tag, as NAME=VALUE, or NAME for any value")
+	return c
+}
+
+// queueTable prints a queue after a change.
+func queueTable(q client.Queue) func(*tabwriter.Writer) {
+	return func(t *tabwriter.Writer) {
+		fmt.Fprintln(t, "QUEUE\tMESSAGES\tMAX LENGTH\tVISIBILITY TIMEOUT")
+		fmt.Fprintf(t, "%s\t%d\t%d\t%ds\n", q.Name, q.MessageCount, q.MaxLength, q.VisibilityTimeout)
+	}
+}
+
+func newQueueUpdateCommand() *cobra.Command {
+	var out cli.Output
+	var settings queueFlags
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "update QUEUE",
+		Short: "Change the settings of a queue",
+		Long: `Change the settings of a queue. Settings without a flag stay as they are.
+
+If the queue holds more than --max-length messages, it keeps them and rejects new ones until it is shorter. A lower limit of leased
+messages takes no lease away. A new visibility timeout does not change current leases, new retry settings apply to later failures, and
+a new --deduplication-window applies to later sends. A queue cannot become a FIFO queue or stop being one.`,
+		Example: `  fastqueue queue update jobs --max-length 2000000
+  fastqueue queue update jobs --max-attempts 10 --max-retry-delay 1h
+  fastqueue queue update jobs --tag team=payments --remove-tag owner`,
+		Args: cobra.ExactArgs(1),
+		PreRunE: func(c *cobra.Command, _ []string) error {
+			_, err := settings.forUpdate(c.Flags())
+			return cli.Usage(err)
+		},
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		changes, err := settings.forUpdate(c.Flags())
+		if err != nil {
+			return err
+		}
+		q, err := api.UpdateQueue(c.Context(), args[0], changes)
+		if err != nil {
+			return fmt.Errorf("update queue %s: %w", args[0], err)
+		}
+		settings.warn(c, api, args[0])
+		warnOfSettings(c, q)
+		return out.Print(c.OutOrStdout(), q, queueTable(q))
+	})
+	settings.add(c.Flags(), false)
+	return c
+}
+
+func newQueuePauseCommand() *cobra.Command {
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "pause QUEUE",
+		Short: "Pause a queue, so that consumers receive no messages",
+		Long: `Pause a queue, so that consumers receive no messages. Messages that are leased already can be finished, and producers can
+continue to send messages.`,
+		Example: "  fastqueue queue pause jobs",
+		Args:    cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		if _, err := api.UpdateQueue(c.Context(), args[0], client.QueueUpdate{Paused: new(true)}); err != nil {
+			return fmt.Errorf("pause queue %s: %w", args[0], err)
+		}
+		c.PrintErrf("Paused the queue %s. To continue: fastqueue queue resume %s\n", args[0], args[0])
+		return nil
+	})
+}
+
+func newQueueResumeCommand() *cobra.Command {
+	return cli.NewAPICommand(&cobra.Command{
+		Use:     "resume QUEUE",
+		Short:   "Resume a paused queue",
+		Example: "  fastqueue queue resume jobs",
+		Args:    cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		if _, err := api.UpdateQueue(c.Context(), args[0], client.QueueUpdate{Paused: new(false)}); err != nil {
+			return fmt.Errorf("resume queue %s: %w", args[0], err)
+		}
+		c.PrintErrf("Resumed the queue %s.\n", args[0])
+		return nil
+	})
+}
+
+func newQueuePurgeCommand() *cobra.Command {
+	var out cli.Output
+	var yes bool
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "purge QUEUE",
+		Short: "Delete the messages of a queue in all states",
+		Example: `  fastqueue queue purge jobs
+  fastqueue queue purge jobs --yes`,
+		Args: cobra.ExactArgs(1),
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		if !yes {
+			if err := cli.Confirm(c, "delete all messages of the queue "+args[0], args[0]); err != nil {
+				return err
+			}
+		}
+		q, err := api.PurgeQueue(c.Context(), args[0])
+		if err != nil {
+			return fmt.Errorf("purge queue %s: %w", args[0], err)
+		}
+		return out.Print(c.OutOrStdout(), q, queueTable(q))
+	})
+	cli.AddYesFlag(c, &yes)
+	return c
+}
+
+func newQueueDeleteCommand() *cobra.Command {
+	var yes, ifEmpty bool
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "delete QUEUE",
+		Short: "Delete a queue and its messages",
+		Example: `  fastqueue queue delete jobs
+  fastqueue queue delete jobs --yes
+  fastqueue queue delete jobs --if-empty`,
+		Args: cobra.ExactArgs(1),
+	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		remove := api.DeleteQueue
+		if ifEmpty {
+			remove = api.DeleteQueueIfEmpty
+		} else if !yes {
+			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
+				return err
+			}
+		}
+		if err := remove(c.Context(), args[0]); err != nil {
+			return fmt.Errorf("delete queue %s: %w", args[0], err)
+		}
+		c.PrintErrf("Deleted the queue %s.\n", args[0])
+		return nil
+	})
+	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and do not ask for confirmation")
+	cli.AddYesFlag(c, &yes)
+	return c
+}
+
+// createdLength is the maximum length of a queue that --create creates. It is as large as that of a queue from the SQS API,
+// because the user has not chosen a limit.
+const createdLength = 100_000_000
+
+// CreateFlag is the flag --create of commands that use a queue.
+type CreateFlag bool
+
+func (create *CreateFlag) AddFlag(f *pflag.FlagSet) {
+	f.BoolVar((*bool)(create), "create", false, fmt.Sprintf("create the queue if it does not exist, with a maximum length of %d", createdLength))
+}
+
+// Try calls use. If the queue does not exist and the flag is set, it creates the queue and calls
+// use again.
+func (create CreateFlag) Try(ctx context.Context, api *client.Client, queue string, use func() error) error {
+	err := use()
+	if !cli.HasCode(err, client.CodeQueueNotFound) {
+		return err
+	}
+	if !create {
+		return fmt.Errorf("%w To create it, use --create", err)
+	}
+	_, err = api.CreateQueue(ctx, queue, client.QueueSettings{MaxLength: createdLength})
+	if err != nil && !cli.HasCode(err, client.CodeQueueExists) { // another client may have created it in the meantime
+		return fmt.Errorf("create queue %s: %w", queue, err)
+	}
+	return use()
+}

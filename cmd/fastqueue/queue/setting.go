@@ -1,0 +1,243 @@
+package queue
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/internal/input"
+)
+
+// settingUsages are the help texts of the flags for fsm.QueueSettings. The setting paused has commands instead of a flag.
+var settingUsages = map[string]string{
+	"max_length":            "messages that the queue can hold, MIN to MAX; DEFAULT in a new queue",
+	"visibility_timeout":    "how long consumers lease a message, at most MAX; DEFAULT in a new queue",
+	"max_attempts":          "attempts after which a failing message is dead, at most MAX; 0 means no limit, as in a new queue",
+	"retry_delay":           "time before the second attempt, at most MAX; it doubles with each attempt; DEFAULT in a new queue",
+	"max_retry_delay":       "longest retry delay before jitter adds up to a quarter, at most MAX; DEFAULT in a new queue, or the retry delay if that is longer",
+	"delay":                 "time until messages are ready that were sent without a delay, at most MAX; 0 in a new queue",
+	"retention":             "delete messages this long after they were sent, 1m to MAX; 0 means never, as in a new queue",
+	"wait_time":             "how long a receive without a wait time waits for a message, at most MAX; 0 in a new queue",
+	"max_message_bytes":     "largest size of a message with its attributes, MIN to MAX; DEFAULT in a new queue",
+	"max_leased":            "messages that consumers can lease at the same time, MIN to MAX; DEFAULT in a new queue",
+	"max_leased_per_group":  "messages of each group that consumers can lease at the same time, at most MAX; 0 means no limit, as in a new queue",
+	"max_per_second":        "messages that consumers receive in each second, at most MAX; 0 means no limit, as in a new queue",
+	"keep_finished":         "how long finished jobs stay with their results, at most MAX; 0 means that they are deleted at once, as in a new queue",
+	"max_finished":          "finished jobs that the queue keeps, MIN to MAX; above that, the oldest ones are deleted; DEFAULT in a new queue",
+	"fifo":                  "deliver each group in order, one message after the other; each message then needs a group",
+	"deduplication_window":  "how long the key of a message is taken, at most MAX; 0 means while the message exists; DEFAULT in a new queue",
+	"deduplicate_content":   "use the body as the key of messages without one; only with --fifo",
+	"deduplicate_per_group": "give each group its own keys; only with --fifo",
+}
+
+// settingFlag is the flag of a row in fsm.QueueSettings.
+type settingFlag struct {
+	fsm.QueueSetting
+	value int64
+	given bool
+}
+
+var _ pflag.Value = (*settingFlag)(nil)
+
+// flagName returns the name of a setting with dashes.
+func (s *settingFlag) flagName() string { return strings.ReplaceAll(s.Name, "_", "-") }
+
+func (s *settingFlag) usage() string {
+	return strings.NewReplacer("MIN", s.shown(s.Min), "MAX", s.shown(s.Max), "DEFAULT", s.shown(s.Default)).Replace(settingUsages[s.Name])
+}
+
+func (s *settingFlag) shown(value int64) string {
+	switch {
+	case s.Seconds:
+		return cli.ShownSeconds(value)
+	case s.isSize():
+		return cli.DataSize(value).String()
+	}
+	return strconv.FormatInt(value, 10)
+}
+
+func (s *settingFlag) isSize() bool { return strings.HasSuffix(s.Name, "_bytes") }
+
+// ParsesItself keeps the common parsers away from this flag.
+func (s *settingFlag) ParsesItself() {}
+
+// Type implements pflag.Value.
+func (s *settingFlag) Type() string {
+	switch {
+	case s.Switch:
+		return "bool"
+	case s.Seconds:
+		return "seconds"
+	case s.isSize():
+		return "size"
+	}
+	return "number"
+}
+
+func (s *settingFlag) String() string {
+	if !s.given {
+		return ""
+	}
+	return s.shown(s.value)
+}
+
+// Set implements pflag.Value.
+func (s *settingFlag) Set(text string) error {
+	value, err := s.parse(text)
+	if err != nil {
+		return err
+	}
+	least := s.Min
+	if s.Name == "retention" && value > 0 {
+		least = int64(fsm.MinRetention.Seconds())
+	}
+	if value < least || value > s.Max {
+		return fmt.Errorf("use %s to %s", s.shown(least), s.shown(s.Max))
+	}
+	s.value, s.given = value, true
+	return nil
+}
+
+func (s *settingFlag) parse(text string) (int64, error) {
+	switch {
+	case s.Switch:
+		on, err := input.Switch(text)
+		if on {
+			return 1, nil
+		}
+		return 0, err
+	case s.Seconds:
+		return input.Seconds(text)
+	case s.isSize():
+		return input.Size(text)
+	}
+	n, err := input.Whole(text)
+	if errors.Is(err, input.ErrRange) {
+		return math.MaxInt64, nil // so that the error names the range of the setting
+	}
+	return n, err
+}
+
+// queueFlags are the flags for the settings of a queue.
+type queueFlags struct {
+	settings        []*settingFlag
+	deadLetterQueue string
+	tags            []string
+	removeTags      []string
+}
+
+func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
+	for _, setting := range fsm.QueueSettings {
+		s := &settingFlag{QueueSetting: setting}
+		if settingUsages[s.Name] == "" || s.Fixed && !isNew {
+			continue
+		}
+		q.settings = append(q.settings, s)
+		flag := f.VarPF(s, s.flagName(), "", s.usage())
+		if s.Switch {
+			flag.NoOptDefVal = "true"
+		}
+	}
+	f.StringVar(&q.deadLetterQueue, "dead-letter-queue", "", "queue to which messages move when they die; by default, they stay")
+	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
+	if !isNew {
+		f.StringArrayVar(&q.removeTags, "remove-tag", nil, "name of a tag to remove; can be given several times")
+	}
+}
+
+// given returns the settings whose flags were given, with their names in the API. zero stands for a number of 0.
+func (q *queueFlags) given(f *pflag.FlagSet, zero int64) (map[string]any, error) {
+	settings := map[string]any{}
+	for _, s := range q.settings {
+		switch {
+		case !s.given:
+		case s.Switch:
+			settings[s.Name] = s.value == 1
+		case s.value == 0:
+			settings[s.Name] = zero
+		default:
+			settings[s.Name] = s.value
+		}
+	}
+	if f.Changed("dead-letter-queue") {
+		settings["dead_letter_queue"] = q.deadLetterQueue
+	}
+	tags := map[string]string{}
+	for _, tag := range q.tags {
+		name, value, ok := strings.Cut(tag, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--tag %q: use the form NAME=VALUE", tag)
+		}
+		tags[name] = value
+	}
+	if len(tags) > 0 {
+		settings["tags"] = tags
+	}
+	if len(q.removeTags) > 0 {
+		settings["remove_tags"] = q.removeTags
+	}
+	return settings, nil
+}
+
+// copyTo copies settings to a client.QueueSettings or client.QueueUpdate, whose JSON has the names of the API.
+func copyTo(target any, settings map[string]any) error {
+	b, err := json.Marshal(settings)
+	if err == nil {
+		err = json.Unmarshal(b, target)
+	}
+	if err != nil {
+		return fmt.Errorf("settings: %w", err)
+	}
+	return nil
+}
+
+// forCreate returns the settings of a new queue.
+func (q *queueFlags) forCreate(f *pflag.FlagSet) (s client.QueueSettings, err error) {
+	settings, err := q.given(f, -1) // 0 would mean the default
+	if err != nil {
+		return s, err
+	}
+	return s, copyTo(&s, settings)
+}
+
+// forUpdate returns the changes of a queue. At least one is necessary.
+func (q *queueFlags) forUpdate(f *pflag.FlagSet) (u client.QueueUpdate, err error) {
+	settings, err := q.given(f, 0)
+	switch {
+	case err != nil:
+		return u, err
+	case len(settings) == 0:
+		return u, errors.New("nothing to change: give a setting, such as --max-length or --max-attempts")
+	}
+	return u, copyTo(&u, settings)
+}
+
+// warn warns about a dead-letter queue that does not exist. It is allowed, because it can be created later.
+func (q *queueFlags) warn(c *cobra.Command, api *client.Client, name string) {
+	if q.deadLetterQueue == "" {
+		return
+	}
+	_, err := api.Queue(c.Context(), q.deadLetterQueue)
+	switch {
+	case cli.HasCode(err, client.CodeQueueNotFound):
+		c.PrintErrf("Warning: there is no queue %s yet. Until you create it, dead messages stay in %s.\n", q.deadLetterQueue, name)
+	case err != nil:
+		c.PrintErrf("Warning: it is not known whether the dead-letter queue %s exists: %v\n", q.deadLetterQueue, err)
+	}
+}
+
+// warnOfSettings prints what the node has said about the settings of a queue.
+func warnOfSettings(c *cobra.Command, q client.Queue) {
+	if q.Warning != "" {
+		c.PrintErrln("Warning:", q.Warning)
+	}
+}

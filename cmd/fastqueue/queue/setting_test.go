@@ -1,0 +1,35 @@
+package queue
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+// TestQueueSettingsHaveOneName checks that each row in fsm.QueueSettings is also an API field, a
+// flag and part of the documentation.
+func TestQueueSettingsHaveOneName(t *testing.T) {
+	apiFields := map[string]bool{}
+	for field := range reflect.TypeFor[client.QueueSettings]().Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		apiFields[name] = true
+	}
+	documentation := fixture.RepositoryFile(t, "docs/api.md")
+	for _, setting := range fsm.QueueSettings {
+		name, flag := setting.Name, strings.ReplaceAll(setting.Name, "_", "-")
+		if !apiFields[name] {
+			t.Errorf("setting %s: client.QueueSettings has no such field", name)
+		}
+		hasFlag := newQueueCreateCommand().Flags().Lookup(flag) != nil && (setting.Fixed || newQueueUpdateCommand().Flags().Lookup(flag) != nil)
+		if !hasFlag && name != "paused" { // "queue pause" sets it
+			t.Errorf("setting %s: queue create and queue update need the flag --%s", name, flag)
+		}
+		if !strings.Contains(documentation, "`"+name+"`") {
+			t.Errorf("setting %s: docs/api.md does not describe it", name)
+		}
+	}
+}

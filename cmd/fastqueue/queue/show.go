@@ -1,0 +1,130 @@
+package queue
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+func newQueueShowCommand() *cobra.Command {
+	var out cli.Output
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "show QUEUE",
+		Short: "Show the settings of a queue and the states of its messages",
+		Long:  "Show the states of the messages in a queue, and its settings. Some settings are left out if they have no effect.",
+		Example: `  fastqueue queue show jobs
+  fastqueue queue show jobs -o json`,
+		Args: cobra.ExactArgs(1),
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		q, err := api.Queue(c.Context(), args[0])
+		if err != nil {
+			return fmt.Errorf("show queue %s: %w", args[0], err)
+		}
+		warnOfSettings(c, q.Queue)
+		return out.Print(c.OutOrStdout(), q, DetailTable(&q))
+	})
+}
+
+func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
+	oldest := "-"
+	if q.Ready > 0 {
+		oldest = cli.ShownSeconds(q.OldestMessageAge)
+	}
+	attempts := "no limit"
+	if q.MaxAttempts > 0 {
+		attempts = strconv.FormatInt(q.MaxAttempts, 10)
+	}
+	return func(t *tabwriter.Writer) {
+		fmt.Fprintf(t, "queue\t%s\ncreated\t%s\nmodified\t%s\n", q.Name, cli.ShownTime(&q.Created), cli.ShownTime(&q.Modified))
+		if q.Paused {
+			fmt.Fprintln(t, "paused\tyes, so consumers receive no messages")
+		}
+		fmt.Fprintf(t, "messages\t%d of %d\n", q.MessageCount, q.MaxLength)
+		fmt.Fprintf(t, "  delayed\t%d\n  ready\t%d\n  leased\t%d\n  dead\t%d\n", q.Delayed, q.Ready, q.Leased, q.Dead)
+		if q.Finished > 0 || q.KeepFinished > 0 {
+			fmt.Fprintf(t, "finished jobs\t%d of %d\n", q.Finished, q.MaxFinished)
+		}
+		fmt.Fprintf(t, "oldest ready message\t%s\nvisibility timeout\t%ds\n", oldest, q.VisibilityTimeout)
+		if q.DeadLetterQueue != "" {
+			fmt.Fprintf(t, "dead-letter queue\t%s\n", q.DeadLetterQueue)
+		}
+		fmt.Fprintf(t, "max attempts\t%s\nretry delay\t%ds, at most %ds\n", attempts, q.RetryDelay, q.MaxRetryDelay)
+		for _, s := range specialSettings(q) {
+			fmt.Fprintf(t, "%s\t%s\n", s[0], s[1])
+		}
+	}
+}
+
+// specialSettings returns the names and values of the settings that few queues have.
+func specialSettings(q *client.QueueDetails) (settings [][2]string) {
+	add := func(name, value string, isSet bool) {
+		if isSet {
+			settings = append(settings, [2]string{name, value})
+		}
+	}
+	number := func(name string, value, most int64) {
+		add(name, strconv.FormatInt(value, 10), value > 0 && value != most)
+	}
+	add("order", "FIFO", q.FIFO)
+	add("delay", cli.ShownSeconds(q.Delay), q.Delay > 0)
+	add("retention", cli.ShownSeconds(q.Retention), q.Retention > 0)
+	add("keep finished", cli.ShownSeconds(q.KeepFinished), q.KeepFinished > 0)
+	add("wait time", cli.ShownSeconds(q.WaitTime), q.WaitTime > 0)
+	add("max message size", cli.DataSize(q.MaxMessageBytes).String(), q.MaxMessageBytes != cli.MaxBodyBytes)
+	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
+	number("max leased per group", q.MaxLeasedPerGroup, 0)
+	number("max per second", q.MaxPerSecond, 0)
+	window := "keys are taken for " + cli.ShownSeconds(q.DeduplicationWindow)
+	if q.DeduplicationWindow == 0 {
+		window = "keys are taken while their message exists"
+	}
+	add("deduplication", window, true)
+	add("", "the body is the key of messages without one", q.DeduplicateContent)
+	add("", "each group has its own keys", q.DeduplicatePerGroup)
+	for _, name := range slices.Sorted(maps.Keys(q.Tags)) {
+		add("tag", name+"="+q.Tags[name], true)
+	}
+	return settings
+}
+
+func newQueueGroupsCommand() *cobra.Command {
+	var out cli.Output
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "groups QUEUE",
+		Short: "List the groups of a queue with their ready and leased messages",
+		Long: `List the groups of a queue with their ready and leased messages.
+
+The group of a message names the customer, order or import that it belongs to. "fastqueue send --group" sets it.`,
+		Example: `  fastqueue queue groups webhooks
+  fastqueue queue groups webhooks -o json`,
+		Args: cobra.ExactArgs(1),
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		groups, err := cli.Collect(api.Groups(c.Context(), args[0]))
+		if err != nil {
+			return fmt.Errorf("groups of %s: %w", args[0], err)
+		}
+		slices.SortFunc(groups, func(a, b client.Group) int {
+			return cmp.Or(cmp.Compare(b.Ready, a.Ready), strings.Compare(a.Name, b.Name))
+		})
+		return out.Print(c.OutOrStdout(), map[string][]client.Group{"groups": groups}, func(t *tabwriter.Writer) {
+			fmt.Fprintln(t, "GROUP\tREADY\tLEASED\tOLDEST READY MESSAGE")
+			for _, g := range groups {
+				oldest := "-"
+				if g.Ready > 0 {
+					oldest = cli.ShownSeconds(g.OldestMessageAge)
+				}
+				fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", cmp.Or(g.Name, "-"), g.Ready, g.Leased, oldest)
+			}
+		})
+	})
+}

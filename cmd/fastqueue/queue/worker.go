@@ -1,0 +1,60 @@
+package queue
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+func newQueueWorkersCommand() *cobra.Command {
+	var out cli.Output
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "workers QUEUE",
+		Short: "List the connected workers of a queue, also idle ones",
+		Long: `List the connected workers of a queue, also idle ones.
+
+A worker is connected while it gets its jobs on the stream, as "fastqueue receive --follow --exec" and the Go client do. The
+list lacks consumers that receive with HTTP requests. SINCE begins again whenever a stream moves, every 10 to 20 minutes.`,
+		Example: `  fastqueue queue workers jobs
+  fastqueue queue workers jobs -o json`,
+		Args: cobra.ExactArgs(1),
+	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		list, err := api.Workers(c.Context(), args[0])
+		if cli.HasCode(err, "not_found") {
+			return fmt.Errorf("workers of %s: the node is older than this program, and has no connected workers: %w", args[0], err)
+		} else if err != nil {
+			return fmt.Errorf("workers of %s: %w", args[0], err)
+		}
+		for _, node := range list.MissingNodes {
+			if node.Reason == cluster.NodeOlder {
+				c.PrintErrf("The node %s runs an older version, which has no connected workers.\n", node.Name)
+			} else {
+				c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
+			}
+		}
+		slices.SortFunc(list.Workers, func(a, b client.Worker) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since)) })
+		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
+			fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tNODE\tSINCE")
+			for _, w := range list.Workers {
+				fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\n", shownWorker(w.Name), w.Running, w.Slots, w.Node, cli.ShownTime(&w.Since))
+			}
+		})
+	})
+}
+
+// shownWorker quotes a name that could break its row of a table.
+func shownWorker(name string) string {
+	if strings.ContainsFunc(name, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(name)
+	}
+	return cmp.Or(name, "-")
+}

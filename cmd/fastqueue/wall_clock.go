@@ -1,8 +1,0 @@
-//go:build !faultclock
-
-package main
-
-import "time"
-
-// wallClock is the machine's clock.
-func wallClock() func() time.Time { return time.Now }

@@ -1,0 +1,218 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// maxAttributesText is the longest FASTQUEUE_MESSAGE_ATTRIBUTES. Linux allows 128 KiB for one
+// variable.
+const maxAttributesText = 64 << 10
+
+// jobCount counts the jobs of a worker.
+type jobCount struct {
+	running, done, failed, stopped atomic.Int64
+}
+
+// dyingCommands counts the commands that have lost their lease and wait for SIGKILL. Work gives their slots away after two
+// seconds, but no more commands than --concurrency may run.
+type dyingCommands struct{ count atomic.Int64 }
+
+type jobFunc = func(context.Context, *client.Delivery) error
+
+func (c *dyingCommands) watch(run jobFunc) jobFunc {
+	return func(ctx context.Context, d *client.Delivery) error {
+		ended := make(chan struct{})
+		defer close(ended)
+		defer context.AfterFunc(ctx, func() {
+			if context.Cause(ctx) == client.ErrLeaseLost {
+				c.count.Add(1)
+				<-ended
+				c.count.Add(-1)
+			}
+		})()
+		return run(ctx, d)
+	}
+}
+
+// work runs the command or posts a request for messages until it is stopped, or without --follow
+// until there are no more.
+func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string) error {
+	failures := failureLog{print: func(line string) { c.PrintErrln("fastqueue:", line) }}
+	defer failures.close()
+	wanted := client.WorkerOptions{
+		Concurrency:       o.concurrency,
+		Wait:              o.wait.Value,
+		VisibilityTimeout: o.visibility.Value,
+		TimeLimit:         o.timeLimit,
+		DrainTime:         max(o.drainTime, 1), // 0 would be the default
+		OnError:           func(err error) { failures.add(withoutOutput(err)) },
+	}
+	if !o.follow {
+		wanted.Limit = o.max
+	}
+	var count jobCount
+	settled := make(chan struct{})
+	r := &runner{c: c, command: o.command, queue: queue, result: o.result, timeLimit: o.timeLimit,
+		hurry: cli.Hurried(c.Context()), stopping: c.Context().Done(), settled: settled}
+	defer r.guard.close()
+	var dying dyingCommands
+	run, jobs := dying.watch(r.run), "commands"
+	wanted.Throttle = func() int { return o.concurrency - int(dying.count.Load()) }
+	if o.target != nil {
+		p := &poster{target: o.target, log: failures.add, hurry: r.hurry, isSharedStop: r.hasJustStopped,
+			settings: func(ctx context.Context) (client.QueueDetails, error) { return api.Queue(ctx, queue) }}
+		run, jobs = p.run, "requests"
+		wanted.Throttle = func() int { return p.outage.slots(time.Now(), o.concurrency) }
+	}
+	untold := context.AfterFunc(c.Context(), func() {
+		time.AfterFunc(sharedStopTime, func() { close(settled) })
+		tellStopping(c, count.running.Load(), o.drainTime)
+	})
+	defer untold()
+	err := api.Work(c.Context(), queue, wanted, func(ctx context.Context, d client.Delivery) error {
+		count.running.Add(1)
+		defer count.running.Add(-1)
+		err := run(ctx, &d)
+		switch {
+		case err == nil:
+			count.done.Add(1)
+		case isClosed(r.hurry): // the attempt does not count, because the user has stopped it
+			count.stopped.Add(1)
+			return client.RetryAfter(0, nil)
+		case errors.Is(err, errSharedStop):
+			return client.RetryAfter(0, nil)
+		default:
+			count.failed.Add(1)
+		}
+		return err
+	})
+	if err == nil && count.stopped.Load() > 0 {
+		return fmt.Errorf("stopped the %s at once; their messages will be received again", jobs)
+	}
+	if failed := count.failed.Load(); err == nil && failed > 0 && !o.follow {
+		err = cli.AfterSome(int(count.done.Load()), fmt.Errorf("%d of %d commands failed; their messages will be received again, or are dead if they have no attempts left", failed, failed+count.done.Load()))
+	}
+	return err
+}
+
+// tellStopping explains why the program does not end at once.
+func tellStopping(c *cobra.Command, running int64, drainTime time.Duration) {
+	if running == 0 || drainTime == 0 {
+		return
+	}
+	jobs := "1 job"
+	if running > 1 {
+		jobs = fmt.Sprintf("%d jobs", running)
+	}
+	c.PrintErrf("stopping: waiting up to %g s for %s; press Ctrl-C again to stop them now\n", drainTime.Seconds(), jobs)
+}
+
+// isClosed reports whether a channel is closed. Nothing may be sent on it.
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// attributesVariable is missing for a message whose attributes are too long.
+const attributesVariable = "FASTQUEUE_MESSAGE_ATTRIBUTES"
+
+// jobEnvironment returns the variables of the worker without its credentials, and those that describe a
+// message. Of two entries with the same name, a command gets the last one.
+func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []string {
+	withheld := append(cli.SecretVariables(), attributesVariable, cli.VariableName("api-key-file"), cli.VariableName("username"), cli.VariableName("password-file"),
+		cli.WebhookSecretVariable, cli.VariableName("webhook-secret-file"))
+	env := slices.DeleteFunc(ofWorker, func(entry string) bool {
+		name, _, _ := strings.Cut(entry, "=")
+		return slices.Contains(withheld, name)
+	})
+	env = append(env,
+		"FASTQUEUE_QUEUE="+queue,
+		"FASTQUEUE_MESSAGE_ID="+d.MessageID,
+		"FASTQUEUE_RECEIVE_COUNT="+strconv.Itoa(d.ReceiveCount()),
+		"FASTQUEUE_SENT="+cli.ShownTime(new(d.Sent())),
+		"FASTQUEUE_MESSAGE_GROUP="+d.Group(),
+		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
+		"FASTQUEUE_MESSAGE_SET="+d.Set(),
+		"FASTQUEUE_PROGRESS_FD="+progressDescriptor,
+	)
+	if attributes, err := json.Marshal(d.Attributes); err == nil && len(attributes) <= maxAttributesText {
+		env = append(env, attributesVariable+"="+string(attributes))
+	}
+	return env
+}
+
+// failureInterval is the time between two lines of a failureLog.
+const failureInterval = 5 * time.Second
+
+// failureLog prints the first failure at once, and then the number of failures every
+// failureInterval. If a backend is down, all jobs fail.
+type failureLog struct {
+	print func(string)
+
+	mu    sync.Mutex
+	timer *time.Timer // runs while failures are only counted
+	more  int
+	last  string
+}
+
+func (l *failureLog) add(failure string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.timer != nil {
+		l.more, l.last = l.more+1, failure
+		return
+	}
+	l.print(failure)
+	l.timer = time.AfterFunc(failureInterval, l.tick)
+}
+
+// tick prints the number of failures, and continues counting if there were any.
+func (l *failureLog) tick() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.timer = nil
+	if l.more > 0 {
+		l.flush()
+		l.timer = time.AfterFunc(failureInterval, l.tick)
+	}
+}
+
+// close prints the failures that were only counted so far. Do not call add after it.
+func (l *failureLog) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.timer != nil {
+		l.timer.Stop()
+	}
+	if l.more > 0 {
+		l.flush()
+	}
+}
+
+// flush prints the counted failures. The caller holds mu.
+func (l *failureLog) flush() {
+	if l.more == 1 {
+		l.print(l.last)
+	} else {
+		l.print(fmt.Sprintf("%d more failures; the latest: %s", l.more, l.last))
+	}
+	l.more = 0
+}
