@@ -189,7 +189,7 @@ func TestWrongWaitsAndSets(t *testing.T) {
 	}
 }
 
-// The responses are those of release 2e21edc.
+// The responses are those of release 0.2.
 func TestOlderNodesNeedAnUpgrade(t *testing.T) {
 	fixture.WithoutCredentials(t)
 	t.Setenv(cli.APIKeyVariable, "fqk_"+strings.Repeat("A", 43))

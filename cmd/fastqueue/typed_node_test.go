@@ -174,7 +174,7 @@ func TestPasswordsAsSaved(t *testing.T) {
 	}
 	f.command("", "queue", "list", "--username", "ada", "--password-file", fixture.WriteConfig(t, fixture.FromPowerShell(password+"\n")))
 
-	// Releases up to 2e21edc made the mark and the end of the line a part of the password.
+	// Releases up to 0.2 made the mark and the end of the line a part of the password.
 	f.check(f.api.Register(t.Context(), "cy", password+"\n"))
 	t.Setenv(cli.PasswordVariable, password+"\n")
 	f.command("", "queue", "list", "--username", "cy")

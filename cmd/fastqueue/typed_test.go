@@ -109,7 +109,7 @@ func TestConfigShowAgreesWithServe(t *testing.T) {
 	}
 }
 
-// Releases up to 2e21edc created a directory with the name ~, and a node must find its data there.
+// Releases up to 0.2 created a directory with the name ~, and a node must find its data there.
 func TestDirectoryNamedTildeStaysInUse(t *testing.T) {
 	fixture.WithoutCredentials(t)
 	t.Chdir(t.TempDir())

@@ -9,7 +9,7 @@ import (
 
 const (
 	// ModeBatch sends BatchLength messages with one request in each operation. It is there for scripts
-	// that were written for release 5412592, and help does not show it.
+	// that were written for release 0.1, and help does not show it.
 	ModeBatch = "batch"
 	// BatchLength is the number of messages in an operation of ModeBatch.
 	BatchLength = 10

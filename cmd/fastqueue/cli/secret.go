@@ -72,7 +72,7 @@ func PasswordOfVariable(name string) (string, error) {
 	return password, nil
 }
 
-// ForLogin returns the form in which a command sends a current password. Releases up to 2e21edc made a
+// ForLogin returns the form in which a command sends a current password. Releases up to 0.2 made a
 // byte-order mark and line ends a part of new passwords, so they stay. Nodes also try it without them.
 func ForLogin(password, saved string) string {
 	if password != "" && strings.Trim(strings.TrimPrefix(saved, input.ByteOrderMark), "\r\n") == password {

@@ -1,17 +1,16 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/internal/version"
 )
 
-// release is the version number of a release. scripts/release.sh sets it with -ldflags "-X main.release=v1.2.3".
-var release string
-
+// NewVersionCommand returns the command "fastqueue version".
 func NewVersionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
@@ -25,14 +24,13 @@ func NewVersionCommand() *cobra.Command {
 	}
 }
 
-// Version returns the version number of the release or of the module, and the commit if the binary was built in a checkout.
+// Version returns the version number with a leading "v". If "go build" ran in a checkout, a space and the commit follow.
+// Nodes only show this text. They compare levels to decide what they can do.
 func Version() string {
-	v, info := release, &debug.BuildInfo{}
-	if read, ok := debug.ReadBuildInfo(); ok {
-		info = read
-	}
-	if v == "" {
-		v = cmp.Or(info.Main.Version, "unknown")
+	v := "v" + version.Number
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return v
 	}
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
