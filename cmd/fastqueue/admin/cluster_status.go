@@ -51,6 +51,7 @@ clock of a node and that of the node that responds.`,
 		return out.Print(c.OutOrStdout(), view, func(w *tabwriter.Writer) { statusTable(w, &view) })
 	})
 	c.Flags().BoolVar(&wait, "wait", false, "wait until you can safely restart the next node")
+	cli.IgnoreSetting(c.Flags(), "wait") // FASTQUEUE_WAIT is how long "fastqueue receive" waits
 	c.Flags().DurationVar(&timeout, "timeout", 5*time.Minute, "longest time that --wait waits")
 	return c
 }

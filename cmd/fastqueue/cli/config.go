@@ -180,9 +180,6 @@ func IsSetting(f *pflag.Flag) bool {
 	case "help", "version", ConfigFlag:
 		return false
 	}
-	if f.Name == "wait" && f.Value.Type() == "bool" { // FASTQUEUE_WAIT is how long "fastqueue receive" waits
-		return false
-	}
 	return !f.Hidden && !IsFlagOnly(f.Name) && f.Annotations[noSettingAnnotation] == nil
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -138,11 +139,11 @@ func distance(a, b string) int {
 	return row[len(b)]
 }
 
-// NewHelpTopics returns the help pages that belong to no command.
-func NewHelpTopics() []*cobra.Command {
+// NewHelpTopics returns the help pages that belong to no command. root must have all its commands.
+func NewHelpTopics(root *cobra.Command) []*cobra.Command {
 	return []*cobra.Command{
 		{Use: "exit-codes", Short: "Meaning of the exit codes", Long: exitCodesHelp()},
-		{Use: "configuration", Short: "Flags, variables and the configuration file", Long: configurationHelp},
+		{Use: "configuration", Short: "Flags, variables and the configuration file", Long: configurationHelp(root)},
 	}
 }
 
@@ -156,7 +157,35 @@ func exitCodesHelp() string {
 	return b.String()
 }
 
-const configurationHelp = `You can set most flags in four ways. The first one in this list takes precedence:
+// CommandLineFlags returns the flags that no variable or configuration file sets, such as "--yes" or "send --wait".
+func CommandLineFlags(root *cobra.Command) (flags []string) {
+	for _, c := range AllCommands(root) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			switch {
+			case f.Hidden || !HasSettings(c):
+			case IsFlagOnly(f.Name):
+				flags = append(flags, "--"+f.Name)
+			case f.Annotations[noSettingAnnotation] != nil:
+				flags = append(flags, strings.TrimPrefix(c.CommandPath(), root.Name()+" ")+" --"+f.Name)
+			}
+		})
+	}
+	slices.Sort(flags)
+	return slices.Compact(flags)
+}
+
+func configurationHelp(root *cobra.Command) string {
+	var flags, secrets strings.Builder
+	for line := range slices.Chunk(CommandLineFlags(root), 7) {
+		fmt.Fprintf(&flags, "  %s\n", strings.Join(line, ", "))
+	}
+	for _, s := range Secrets() {
+		fmt.Fprintf(&secrets, "  %-26s %s\n", s.Variable, s.Meaning)
+	}
+	return fmt.Sprintf(configurationText, &flags, &secrets)
+}
+
+const configurationText = `You can set most flags in four ways. The first one in this list takes precedence:
 
   1. the command line         --log-level debug
   2. the environment          FASTQUEUE_LOG_LEVEL=debug
@@ -166,8 +195,9 @@ const configurationHelp = `You can set most flags in four ways. The first one in
 The variable of a flag is its name in capitals, with FASTQUEUE_ in front and _ instead of -. An empty variable has no effect. Use
 commas for several values.
 
-These flags work only on the command line: --yes, --at, --can, --cancel, --create, --delete, --exec, --key, --result, --set and
---token. So do "audit --follow", "cluster status --wait", "send --wait" and "set create --queue".
+These flags work only on the command line:
+
+%s
 The update commands and "task resume" change only what the command line says.
 
 Values have the same forms in all places:
@@ -193,13 +223,7 @@ An example:
 
 Secrets come from files or from these variables:
 
-  FASTQUEUE_JOIN_TOKEN       serve, join: join token of the cluster
-  FASTQUEUE_ADMIN_PASSWORD   serve: first password of the user admin
-  FASTQUEUE_PASSWORD         password of --username
-  FASTQUEUE_NEW_PASSWORD     password that a command sets
-  FASTQUEUE_API_KEY          API key, instead of a user and password
-  FASTQUEUE_TOKEN            access token, instead of a user and password
-
+%s
 Commands use the first of these credentials: an API key, --username with a password, an access token, the login of "fastqueue auth
 login", and the admin password in --data-dir. The last one works only on the machine of the node, at its loopback address.
 

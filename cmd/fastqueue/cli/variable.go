@@ -33,9 +33,28 @@ func flagOf(variable string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, VariablePrefix), "_", "-"))
 }
 
-// SecretVariables returns the variables without a flag. Flags are visible in the process list.
-func SecretVariables() []string {
-	return []string{JoinTokenVariable, AdminVariable, PasswordVariable, NewPasswordVariable, APIKeyVariable, TokenVariable, WebhookSecretVariable}
+// SecretVariable is a variable without a flag, because flags are visible in the process list.
+type SecretVariable struct{ Variable, Meaning string }
+
+// Secrets returns these variables as help and the manual show them.
+func Secrets() []SecretVariable {
+	return []SecretVariable{
+		{JoinTokenVariable, "serve, join, restore, dev: join token of the cluster; a new cluster creates this token"},
+		{AdminVariable, "serve, dev: first password of the user admin; bench: its password, if there are no other credentials"},
+		{PasswordVariable, "password of --username"},
+		{NewPasswordVariable, "password that a command sets"},
+		{APIKeyVariable, "API key, instead of a user and password"},
+		{TokenVariable, "access token, instead of a user and password"},
+		{WebhookSecretVariable, "receive --post: secret that signs the requests, or two with a space between them"},
+	}
+}
+
+// SecretVariables returns the names of Secrets.
+func SecretVariables() (names []string) {
+	for _, s := range Secrets() {
+		names = append(names, s.Variable)
+	}
+	return names
 }
 
 // UnknownVariables warns of variables that have no effect: misspelled ones, and those of flags that
