@@ -10,7 +10,7 @@ import (
 )
 
 // Metrics are the counters and histograms of one node. Gauges are read on demand by nodeCollector
-// and queueCollector. docs/reference.md describes all metrics.
+// and queueCollector. docs/metrics.md describes all metrics.
 type Metrics struct {
 	registry prometheus.Registerer // may be nil
 	replica  *replica.Metrics

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Limits are those of connections and requests. docs/reference.md describes them.
+// Limits are those of connections and requests. docs/limits.md describes them.
 type Limits struct {
 	ReadHeader    time.Duration // for the header of a request
 	Read          time.Duration // for the whole request

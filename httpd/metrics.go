@@ -15,7 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// Metrics counts the requests to this node, whichever node leads. docs/reference.md describes all
+// Metrics counts the requests to this node, whichever node leads. docs/metrics.md describes all
 // metrics. Clients cannot choose the value of a label.
 type Metrics struct {
 	registry *prometheus.Registry

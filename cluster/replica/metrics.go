@@ -11,7 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// Metrics are the counters and histograms of a replica. docs/reference.md describes them.
+// Metrics are the counters and histograms of a replica. docs/metrics.md describes them.
 type Metrics struct {
 	leaderChanges   prometheus.Counter
 	proposalsFailed prometheus.Counter

@@ -1,18 +1,20 @@
 package main
 
 import (
-	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
-// flagRow is what the reference says of a flag. Commands with the same text share a row.
+// flagRow is what the reference says of a flag. Commands with the same text share it.
 type flagRow struct{ name, value, usage string }
 
 func rowOfFlag(f *pflag.Flag) flagRow {
@@ -47,44 +49,94 @@ func commandsByFlag(c *cobra.Command) map[flagRow][]string {
 	return all
 }
 
+// item leaves out a default that is zero, as help does.
+func (r flagRow) item() string {
+	if slices.Contains([]string{"", "0", "0s", "false"}, r.value) {
+		return "- `--" + r.name + "`: " + r.usage
+	}
+	return "- `--" + r.name + "` (`" + r.value + "`): " + r.usage
+}
+
+// isQueueSetting reports whether the table of queue settings has the flag.
+func (r flagRow) isQueueSetting(commands []string) bool {
+	hasName := func(s fsm.QueueSetting) bool { return s.Name == strings.ReplaceAll(r.name, "-", "_") }
+	return slices.Contains(commands, "queue create") && slices.ContainsFunc(fsm.QueueSettings, hasName)
+}
+
 func (p *referencePage) writeFlags() {
 	var ofClients pflag.FlagSet
 	new(cli.Connection).AddFlags(&ofClients)
 	new(cli.Output).AddFlags(&ofClients)
-	tables, flagOnly := map[string][][]string{}, map[string]bool{}
-	for row, commands := range commandsByFlag(newRootCommand()) {
-		heading := "### Single commands"
+	var nodes, clients, singles []string
+	byCommands := map[string][]string{}
+	root := newRootCommand()
+	for row, commands := range commandsByFlag(root) {
 		if f := ofClients.Lookup(row.name); f != nil && rowOfFlag(f) == row {
-			heading = "### Clients"
-		} else if slices.Contains(commands, "serve") || slices.Contains(commands, "join") {
-			heading = "### Nodes"
+			clients = append(clients, row.item())
+			continue
 		}
-		slices.Sort(commands)
-		name := backquoted("--" + row.name)
-		tables[heading] = append(tables[heading], []string{name, strings.Join(commands, ", "), backquoted(row.value), row.usage})
-		if cli.IsFlagOnly(row.name) {
-			flagOnly[name] = true
+		if slices.Contains(commands, "serve") && slices.Contains(commands, "join") {
+			nodes = append(nodes, row.item())
+			commands = slices.DeleteFunc(commands, func(c string) bool { return c == "serve" || c == "join" })
+		}
+		if title := strings.Join(slices.Sorted(slices.Values(commands)), ", "); title != "" && !row.isQueueSetting(commands) {
+			byCommands[title] = append(byCommands[title], row.item())
 		}
 	}
-	for heading, rows := range tables {
-		slices.SortFunc(rows, func(a, b []string) int {
-			byFlag := cmp.Or(strings.Compare(strings.Trim(a[0], "`"), strings.Trim(b[0], "`")), slices.Compare(a, b))
-			if heading == "### Single commands" {
-				return cmp.Or(strings.Compare(a[1], b[1]), byFlag)
-			}
-			return byFlag
-		})
-		p.write(heading, rows)
+	for _, title := range slices.Sorted(maps.Keys(byCommands)) {
+		singles = slices.Concat(singles, []string{"**" + title + "**", ""}, sortedItems(byCommands[title]))
 	}
+	p.writeList("### Nodes", sortedItems(nodes))
+	p.writeList("### Clients", sortedItems(clients))
+	p.writeList("### Single commands", singles)
 	const onlyTyped = "- **Only on the command line:** "
-	p.lines[p.find(onlyTyped)] = onlyTyped + strings.Join(slices.Sorted(maps.Keys(flagOnly)), ", ") + "."
+	p.lines[p.find(onlyTyped)] = onlyTyped + "`" + strings.Join(cli.CommandLineFlags(root), "`, `") + "`."
 }
 
-func (p *referencePage) checkSecrets() {
-	rows := p.rows("### Secrets")
-	for _, name := range append(cli.SecretVariables(), cli.ConfigVariable) {
-		if !slices.ContainsFunc(rows, func(row []string) bool { return row[0] == backquoted(name) }) {
-			p.t.Errorf("docs/reference.md does not explain %s", name)
+// sortedItems sorts a list by the names of its flags, and adds the empty line that ends it.
+func sortedItems(items []string) []string {
+	slices.SortFunc(items, func(a, b string) int { return slices.Compare(strings.Split(a, "`"), strings.Split(b, "`")) })
+	return append(items, "")
+}
+
+// writeList replaces what a section has after its first paragraph.
+func (p *referencePage) writeList(heading string, lines []string) {
+	from := p.find(heading) + 2
+	from += slices.Index(p.lines[from:], "") + 1
+	to := from + slices.IndexFunc(p.lines[from:], func(line string) bool { return strings.HasPrefix(line, "#") })
+	p.lines = slices.Replace(p.lines, from, to, lines...)
+}
+
+func (p *referencePage) writeSecrets() {
+	var rows [][]string
+	for _, s := range cli.Secrets() {
+		rows = append(rows, []string{backquoted(s.Variable), s.Meaning})
+	}
+	p.write("### Secrets", rows)
+}
+
+// TestHelpListsCommandLineFlagsAndSecrets: a flag must be in the list exactly if no setting reaches it.
+func TestHelpListsCommandLineFlagsAndSecrets(t *testing.T) {
+	root := newRootCommand()
+	topic, _, err := root.Find([]string{"configuration"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, list, _ := strings.Cut(topic.Long, "only on the command line:\n\n")
+	list, _, _ = strings.Cut(list, "\n\n")
+	listed := regexp.MustCompile(`(,|\n) +`).Split(strings.TrimSpace(list), -1)
+	for _, c := range cli.AllCommands(root) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			ofCommand := strings.TrimPrefix(c.CommandPath(), "fastqueue ") + " --" + f.Name
+			isListed := slices.Contains(listed, "--"+f.Name) || slices.Contains(listed, ofCommand)
+			if cli.HasSettings(c) && !f.Hidden && f.Name != cli.ConfigFlag && isListed == cli.IsSetting(f) {
+				t.Errorf("%s is a setting: %t, but help lists %q", ofCommand, isListed, listed)
+			}
+		})
+	}
+	for _, name := range cli.SecretVariables() {
+		if !strings.Contains(topic.Long, "\n  "+name+" ") {
+			t.Errorf("help does not explain %s", name)
 		}
 	}
 }

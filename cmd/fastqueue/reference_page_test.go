@@ -6,44 +6,46 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/reference.md from the code")
+var rewrite = flag.Bool("rewrite", false, "write docs/reference.md and docs/metrics.md from the code")
 
-const (
-	referencePath = "../../docs/reference.md"
-	// byHand stands for a cell that the code does not know. The page keeps what it has there.
-	byHand = "TODO"
-)
+// byHand stands for a cell that the code does not know. The page keeps what it has there.
+const byHand = "TODO"
 
-// TestReference compares docs/reference.md with the program. With -rewrite, it changes the page instead.
+// TestReference compares docs/reference.md and docs/metrics.md with the program. With -rewrite, it changes the pages instead.
 func TestReference(t *testing.T) {
-	b, err := os.ReadFile(referencePath)
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := strings.Split(string(b), "\n")
-	p := &referencePage{t, slices.Clone(old)}
+	p := readReference(t, "reference.md")
 	p.writeFlags()
+	p.writeSecrets()
 	p.writeExitCodes()
 	p.writeQueueSettings()
-	p.writeLimits()
+	p.finish()
+
+	p = readReference(t, "metrics.md")
 	p.writeMetrics()
-	p.checkSecrets()
+	p.finish()
+}
+
+// finish compares the written page with its file, or replaces the file.
+func (p *referencePage) finish() {
+	t, old := p.t, p.old
 	for _, line := range p.lines {
 		if slices.Contains(cellsOf(line), byHand) {
-			t.Errorf("docs/reference.md needs your words instead of %s:\n%s", byHand, line)
+			t.Errorf("%s needs your words instead of %s:\n%s", p.path, byHand, line)
 		}
 	}
 	switch {
 	case slices.Equal(p.lines, old):
 	case *rewrite:
-		if err := os.WriteFile(referencePath, []byte(strings.Join(p.lines, "\n")), 0o644); err != nil {
+		if err := os.WriteFile("../../"+p.path, []byte(strings.Join(p.lines, "\n")), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	default:
-		t.Errorf("docs/reference.md differs from the program in these lines, or in their order:\n%s%sRun: go test ./cmd/fastqueue -run TestReference -rewrite",
-			onlyIn("- ", old, p.lines), onlyIn("+ ", p.lines, old))
+		t.Errorf("%s differs from the program in these lines, or in their order:\n%s%sRun: go test ./cmd/fastqueue -run TestReference -rewrite",
+			p.path, onlyIn("- ", old, p.lines), onlyIn("+ ", p.lines, old))
 	}
 }
 
@@ -62,10 +64,17 @@ func onlyIn(mark string, lines, others []string) string {
 	return list.String()
 }
 
-// referencePage is docs/reference.md while its tables are written.
+// referencePage is a page of the manual while its tables are written.
 type referencePage struct {
-	t     *testing.T
-	lines []string
+	t          *testing.T
+	path       string // in the repository
+	old, lines []string
+}
+
+func readReference(t *testing.T, name string) *referencePage {
+	t.Helper()
+	lines := strings.Split(fixture.RepositoryFile(t, "docs/"+name), "\n")
+	return &referencePage{t, "docs/" + name, lines, slices.Clone(lines)}
 }
 
 // find returns the index of the first line with a prefix.
@@ -73,7 +82,7 @@ func (p *referencePage) find(prefix string) int {
 	p.t.Helper()
 	i := slices.IndexFunc(p.lines, func(line string) bool { return strings.HasPrefix(line, prefix) })
 	if i < 0 {
-		p.t.Fatalf("docs/reference.md has no line that begins with %q", prefix)
+		p.t.Fatalf("%s has no line that begins with %q", p.path, prefix)
 	}
 	return i
 }
@@ -84,7 +93,7 @@ func (p *referencePage) table(heading string) (from, to int) {
 	from = p.find(heading) + 1
 	for ; from < len(p.lines) && cellsOf(p.lines[from]) == nil; from++ {
 		if strings.HasPrefix(p.lines[from], "#") {
-			p.t.Fatalf("docs/reference.md has no table under %q", heading)
+			p.t.Fatalf("%s has no table under %q", p.path, heading)
 		}
 	}
 	for to = from; to < len(p.lines) && cellsOf(p.lines[to]) != nil; {

@@ -1,18 +1,13 @@
 package main
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
-	"time"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 func (p *referencePage) writeExitCodes() {
@@ -35,20 +30,7 @@ func (p *referencePage) writeQueueSettings() {
 	p.write("## Queue settings", rows)
 }
 
-// writeLimits keeps the order of the source files.
-func (p *referencePage) writeLimits() {
-	var rows [][]string
-	add := func(prefix string, limits fixture.Constants) {
-		for _, name := range slices.SortedFunc(maps.Keys(limits), func(a, b string) int { return cmp.Compare(limits[a].Pos(), limits[b].Pos()) }) {
-			rows = append(rows, []string{backquoted(prefix + name), shownConstant(p.t, limits, name), byHand})
-		}
-	}
-	add("", fixture.ConstantsOf(p.t, "fsm/limits.go"))
-	add("HTTP ", fixture.HTTPLimits(p.t))
-	p.write("## Limits", rows)
-}
-
-const labelsHeading = "### Values of labels"
+const labelsHeading = "## Values of labels"
 
 // writeMetrics leaves each metric in its table and place. A new one follows the metric with the most similar name.
 func (p *referencePage) writeMetrics() {
@@ -56,8 +38,8 @@ func (p *referencePage) writeMetrics() {
 	maps.DeleteFunc(known, func(_ string, f family) bool { return strings.Contains(strings.ToLower(f.help), "deprecated") })
 	var order []string
 	headingOf, tables := map[string]string{}, map[string][][]string{}
-	for _, heading := range p.lines[p.find("## Metrics"):p.find(labelsHeading)] {
-		if !strings.HasPrefix(heading, "### ") {
+	for _, heading := range p.lines[:p.find(labelsHeading)] {
+		if !strings.HasPrefix(heading, "## ") {
 			continue
 		}
 		tables[heading] = nil
@@ -85,7 +67,7 @@ func (p *referencePage) writeMetrics() {
 		p.write(heading, rows)
 		for _, row := range p.rows(heading) {
 			if !strings.HasSuffix(row[0], "_total`") && !slices.Contains([]string{"gauge", "histogram", byHand}, row[1]) {
-				p.t.Errorf("docs/reference.md calls %s a %s", row[0], row[1])
+				p.t.Errorf("docs/metrics.md calls %s a %s", row[0], row[1])
 			}
 		}
 	}
@@ -109,26 +91,9 @@ func (p *referencePage) checkLabels(known map[string]family) {
 			found = found || (metric == "" || metric == name) && slices.Contains(strings.Split(f.labels, ", "), label)
 		}
 		if !found {
-			p.t.Errorf("docs/reference.md has values for the label %s, which does not exist", row[0])
+			p.t.Errorf("docs/metrics.md has values for the label %s, which does not exist", row[0])
 		}
 	}
-}
-
-// shownConstant is a limit as the document writes it.
-func shownConstant(t *testing.T, c fixture.Constants, name string) string {
-	t.Helper()
-	n := c.Number(t, name)
-	switch {
-	case c.IsTime(name):
-		return documentedTime(time.Duration(n))
-	case strings.Contains(name, "Bytes") && n%(1<<20) == 0:
-		return fmt.Sprintf("%d MiB", n>>20)
-	case strings.Contains(name, "Bytes") && n%(1<<10) == 0:
-		return fmt.Sprintf("%d KiB", n>>10)
-	case strings.Contains(name, "Bytes"):
-		return fmt.Sprintf("%d bytes", n)
-	}
-	return thousands(n)
 }
 
 // thousands writes a number with commas.
@@ -138,17 +103,4 @@ func thousands(n int64) string {
 		digits = digits[:i] + "," + digits[i:]
 	}
 	return digits
-}
-
-func documentedTime(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d > day && d%day == 0:
-		return fmt.Sprintf("%d days", d/day)
-	case d%time.Hour == 0:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	case d%time.Minute == 0:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	}
-	return fmt.Sprintf("%d s", d/time.Second)
 }

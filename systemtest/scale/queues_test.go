@@ -15,7 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-// The limits of docs/reference.md.
+// The limits of docs/limits.md.
 const maxQueues, maxSets = 100_000, 100_000
 
 // callers is the number of calls that run at the same time.
