@@ -1,7 +1,7 @@
 package client
 
 // Codes of errors that programs may want to handle. An Error can also have another code.
-// docs/api.md lists all of them.
+// docs/errors.md lists all of them.
 const (
 	CodeInvalid            = "invalid" // a field is missing or has an invalid value
 	CodeQueueNotFound      = "queue_not_found"

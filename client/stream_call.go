@@ -44,7 +44,7 @@ func (s *streams) call(ctx context.Context, o operation, key string, e entry) (r
 	w := waitingCalls.Get().(*waitingCall)
 	w.operation, w.fields = o, e
 	if key != "" {
-		w.fields, _ = e.withText("IdempotencyKey", key) // it is ASCII
+		w.fields, _ = e.withText("IdempotencyKey", key) // fails only for invalid UTF-8, and the node then rejects the frame
 	}
 	ok, err := s.retry(ctx, w)
 	s.closeWrite(&w.request)
