@@ -20,7 +20,10 @@ class JobHandle(JobCalls[Out]):
         return self._queue._api.run(self._status())
 
     def result(self, timeout: Timeout = None) -> Out:
-        """Waits for the end of a kept job, and returns its result. Raises JobFailedError or WaitTimeoutError."""
+        """Waits for the end of a job that was sent with `keep`, and returns its result. Raises JobFailedError if it is not done.
+
+        After `timeout` seconds, it raises WaitTimeoutError, and the job goes on. By default, it waits forever.
+        """
         return self._queue._api.run(self._result(timeout))
 
     def cancel(self) -> bool:
@@ -40,11 +43,17 @@ class JobSet(SetCalls):
         return self._api.run(self._status())
 
     def wait(self, timeout: Timeout = None) -> SetStatus:
-        """Waits until the set has ended or expired. Raises WaitTimeoutError."""
+        """Waits until the set has ended or expired. Only a sealed set can end.
+
+        After `timeout` seconds, it raises WaitTimeoutError. By default, it waits forever.
+        """
         return self._api.run(self._wait(timeout))
 
     def delete(self, *, cancel: bool = False) -> bool:
-        """Deletes the set, and with cancel also its open jobs. Returns False if there was none."""
+        """Deletes the set, which then never sends its job. Returns False if there was none.
+
+        By default, its open jobs go on. `cancel` deletes them, and needs the right manage on their queues.
+        """
         return self._api.run(self._delete(cancel))
 
 
@@ -52,7 +61,11 @@ class Queue(QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
 
     def create(self, **settings: Unpack[QueueSettings]) -> Self:
-        """Creates the queue with the settings of the API, such as max_attempts=5. An existing queue stays as it is."""
+        """Creates the queue with QueueSettings. An existing queue stays as it is, even if its settings differ.
+
+        By default, a queue holds 10,000 jobs (`max_length`), retries them forever (`max_attempts`),
+        and keeps no results (`keep_finished`).
+        """
         self._api.run(self._create(settings))
         return self
 
@@ -65,19 +78,33 @@ class Queue(QueueCalls[In, Out]):
         return self._api.run(self._delete())
 
     def send(self, data: In, **options: Unpack[SendOptions]) -> JobHandle[Out]:
-        """Returns when a majority of the nodes has the job on disk. A retry at another node never stores it twice."""
+        """Returns when a majority of the nodes has the job on disk. A retry at another node never stores it twice.
+
+        SendOptions say when it runs (`delay`, `at`, `priority`, `group`), make it unique (`key`), and add it
+        to a `set`. It has a result only with `keep`, or in a queue with `keep_finished`.
+        """
         return JobHandle(self, *self._api.run(self._send(data, options)))
 
     def send_many(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[JobHandle[Out]]:
-        """Sends any number of jobs in their order, with few requests. Raises BatchError if only some are stored."""
+        """Sends any number of jobs in their order, with few requests. Raises BatchError if only some are stored.
+
+        The SendOptions apply to every job, so give a `key` to each job with Message, and not here.
+        """
         return self._api.run(self._send_many(items, options, lambda sent: JobHandle(self, *sent)))
 
     def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None) -> JobHandle[Out]:
-        """Returns the handle of an earlier job. A key needs its group if the queue has deduplicate_per_group."""
+        """Returns the handle of an earlier job by its `id` or `key`, without a request.
+
+        A key names its job only while it is taken, and needs the `group` if the queue has deduplicate_per_group.
+        """
         return JobHandle(self, id, False, key, group)
 
     def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
-        """Creates or updates a schedule, which sends the job at the times of a cron expression."""
+        """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
+
+        `time_zone` is a name such as "Europe/Berlin". The default is UTC, and not the zone of this machine.
+        All queues share the names of schedules. The job has up to 16 KiB, and SendOptions except `at` and `set`.
+        """
         self._api.run(self._schedule(name, cron, data, time_zone, options))
 
     def unschedule(self, name: str) -> bool:
@@ -85,19 +112,27 @@ class Queue(QueueCalls[In, Out]):
         return self._api.run(self._unschedule(name))
 
     def create_set(self, name: str, data: In | None = None, **options: Unpack[SendOptions]) -> JobSet:
-        """Creates a set that sends this job to the queue at its end. Without a payload, it only counts."""
+        """Creates a set that sends `data` to this queue at its end, even if members have failed. By default, it only counts.
+
+        Seal it after the last member, or it expires after a day. Its name stays taken for 7 days after its end.
+        The job has up to 16 KiB, and SendOptions except `at`, `key` and `set`.
+        """
         self._api.run(self._create_set(name, data, options))
         return JobSet(self._api, name)
 
     def work(self, handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> None:
-        """Runs jobs until SIGTERM or Ctrl-C. Worker has the details, and takes several queues."""
+        """Runs jobs until SIGTERM or Ctrl-C. Worker has the details, and takes several queues.
+
+        A job can run twice. By default, one runs at a time, without a time limit (see WorkOptions).
+        """
         Worker().add(self, handler, **options).run()
 
 
 class Client:
     """The access to a cluster. Threads and forked processes can share it, and it need not be closed.
 
-    `url` is the address of a node or a load balancer, or several of them. Its default is FASTQUEUE_URL.
+    `url` is the address of a node or a load balancer, or several of them. Its default is FASTQUEUE_URL, or else
+    http://127.0.0.1:9080. ClientOptions has the credential, which by default is FASTQUEUE_API_KEY, and the timeouts.
     """
 
     def __init__(self, url: str | Sequence[str] | None = None, **options: Unpack[ClientOptions]) -> None:
@@ -112,7 +147,11 @@ class Client:
     @overload
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]: ...
     def queue(self, name: str, *, payload: object = None, result: object = None, text: bool = False) -> Queue[Any, Any]:
-        """Names a queue, without a request. Payloads and results are JSON of the given types, or with text=True plain strings."""
+        """Names a queue, without a request. Call `create` if it may not exist.
+
+        `payload` and `result` are types, such as dataclasses, which producers and workers check. By default, any JSON fits.
+        With `text`, both are plain strings instead of JSON, like the bodies of "fastqueue send".
+        """
         return Queue(self._api, name, payload, result, text)
 
     def set(self, name: str) -> JobSet:

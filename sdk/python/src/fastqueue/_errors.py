@@ -12,7 +12,7 @@ Outcome = Literal["not_applied", "unknown"]
 class FastQueueError(Exception):
     """A call has failed.
 
-    `code` is one of docs/api.md, or one of this library. With the `outcome` "unknown", a write may have had its effect.
+    `code` is one of docs/errors.md, or one of this library. With the `outcome` "unknown", a write may have had its effect.
     The outcome is about this call only: an error of `result()` does not undo the send.
     `status` is the HTTP status, or 0 without a response.
     """

@@ -26,7 +26,10 @@ DRAINED = "the worker is stopping, and the job took too long"
 
 
 class RetryAfter(Exception):
-    """Raise it to run the job again after some seconds. Without a reason, the attempt does not count."""
+    """Raise it to run the job again after `delay` seconds.
+
+    Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
+    """
 
     def __init__(self, delay: float | timedelta, reason: str | BaseException | None = None) -> None:
         super().__init__(delay, reason)
@@ -131,6 +134,7 @@ class Job(Generic[In]):
     def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns.
 
+        A job can add 10, each with its own SendOptions. If their queue is full or missing, this attempt fails.
         With the name of another queue, the payload is JSON without a type.
         """
         if isinstance(queue, str):

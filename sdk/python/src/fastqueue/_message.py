@@ -15,25 +15,35 @@ MAX_MESSAGE_BYTES = 1 << 20  # also of all messages of one request
 
 
 class SendOptions(TypedDict, total=False):
+    """The options of a job. None means the default. Times are whole seconds, and are rounded up."""
+
     delay: float | timedelta | None
-    """Seconds until a worker can get the job."""
+    """Seconds until the job is ready, up to ten years. It must be shorter than the retention of the queue.
+    FIFO queues reject it. Default: the delay of the queue."""
     at: datetime | None
-    """The time at which a worker can get the job. It needs a time zone."""
+    """The time at which the job is ready, instead of delay. It needs a time zone, and one in the past means now.
+    FIFO queues, schedules and the job of a set reject it. Default: none."""
     priority: int | None
-    """From -9 to 9. Higher ones run first."""
+    """From -9 to 9. Higher ones run first, and the others wait as long as there are any.
+    FIFO queues take only 0. Default: 0."""
     group: str | None
-    """Groups share the workers fairly. In a FIFO queue, each group runs in order."""
+    """The customer or order of the job, in up to 128 bytes. Groups share the workers fairly.
+    A FIFO queue needs a group, and runs each one in order. Default: none."""
     key: str | None
-    """A name for the job. While it is taken, a send with the same key stores nothing."""
+    """The deduplication key, in up to 128 bytes. While it is taken, a send stores nothing and returns the first job.
+    Most queues free it 5 minutes after the send, whether or not the job has ended (deduplication_window). Default: none."""
     attributes: Mapping[str, str] | None
+    """Up to 10 strings by name, which count towards the 1 MiB of the payload. Default: none."""
     keep: float | timedelta | None
-    """Seconds for which the job stays with its result after its end."""
+    """Seconds for which the job stays after its end, up to 30 days. `result()` works only for a kept job.
+    Default: keep_finished of the queue, which is 0 unless you set it."""
     set: str | None
-    """The name of the set that counts the job."""
+    """The name of the set that counts the job. After its seal, only follow-up jobs of its members can join.
+    Default: none, also for a follow-up job of a member."""
 
 
 class Message(Generic[In]):
-    """A payload with options of its own, for send_many."""
+    """A payload with SendOptions of its own, which replace those of send_many."""
 
     __slots__ = ("data", "options")
 

@@ -13,18 +13,24 @@ from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
 
 
 class ClientOptions(TypedDict, total=False):
+    """The credential and the timeouts of a client."""
+
     api_key: str | None
-    """Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN."""
+    """An API key or access token. If there is none, the first call fails, and not the constructor.
+    Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN."""
     api_key_file: str | os.PathLike[str] | None
-    """A file with a key or token, which is read again when it changes. Default: FASTQUEUE_API_KEY_FILE."""
+    """A file with a key or token, which can change while the program runs. It overrides api_key.
+    Default: FASTQUEUE_API_KEY_FILE, unless you give api_key."""
     ca_file: str | os.PathLike[str] | None
-    """The authority of the nodes' certificates. Default: FASTQUEUE_CA_FILE, or else those of this machine."""
+    """A PEM file with the certificate authority of the nodes, which replaces those of this machine.
+    Default: FASTQUEUE_CA_FILE."""
     cert_file: str | os.PathLike[str] | None
-    """A client certificate with its key. Default: FASTQUEUE_CERT_FILE."""
+    """One PEM file with a client certificate and its key. Default: FASTQUEUE_CERT_FILE."""
     timeout: float
-    """Seconds for one attempt at one node. Default: 10."""
+    """Seconds for one attempt at one node. A call with retries can take longer. Default: 10."""
     retry_timeout: float
-    """Seconds for which a call is retried while no node can do it. Default: 10."""
+    """Seconds for which a call is retried after it has failed at every node. Then it raises UnavailableError,
+    and its outcome says whether it may have had an effect. Default: 10."""
 
 
 def check_names(given: Iterable[str], known: type) -> None:

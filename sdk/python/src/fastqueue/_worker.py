@@ -33,16 +33,22 @@ _DRAINED_HANG_TIME = 2  # seconds for which it waits for jobs after the drain ti
 
 
 class WorkOptions(TypedDict, total=False):
+    """How a worker runs the jobs of one queue."""
+
     concurrency: int
-    """How many jobs run at a time. Default: 1."""
+    """How many jobs run at a time. Threads share one CPU, so CPU-bound jobs need more processes instead. Default: 1."""
     visibility_timeout: float | timedelta
-    """Seconds until other workers get the jobs of a worker that has died, from 2. Jobs can take longer. Default: 30."""
+    """Seconds until other workers get the jobs of a worker that has died, from 2 to 43,200. Jobs can take longer.
+    Default: 30, whatever the setting of the queue is."""
     time_limit: float | timedelta | None
-    """Seconds after which a job is told to end. Two seconds later, its attempt has failed. Default: none."""
+    """Seconds after which a job is told to end. Two seconds later, its attempt has failed.
+    A thread cannot be interrupted, so call `job.check()` in long loops. Default: none."""
     drain_time: float | timedelta
-    """Seconds that running jobs get after a stop. Then they are told to end, and use no attempt. Default: 30."""
+    """Seconds that running jobs get after a stop. Then they are told to end, and use no attempt.
+    Keep it below the time after which your platform kills the process. Default: 30."""
     handle_signals: bool
-    """With False for any of its queues, the worker leaves SIGTERM and Ctrl-C to the application. Default: True."""
+    """Whether SIGTERM and Ctrl-C stop the worker. With False for any of its queues, the application must stop it.
+    Default: True."""
 
 
 @dataclass
@@ -57,7 +63,7 @@ class Assignment:
 
 
 class Worker:
-    """Runs the jobs of several queues, and keeps the contract of docs/workers.md.
+    """Runs the jobs of several queues, and keeps the contract of docs/worker-contract.md.
 
     A handler that returns has succeeded, and its value is the result. One that raises has failed, and the settings of its queue decide
     on the next attempt. Ordinary functions run in threads, and async functions in the event loop. The connection has a thread of its own.
@@ -73,7 +79,7 @@ class Worker:
         self._handles_signals = True
 
     def add(self, queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Self:
-        """Adds a queue, before the worker runs."""
+        """Adds a queue with its own WorkOptions, before the worker runs. By default, one of its jobs runs at a time."""
         check_names(options, WorkOptions)
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")

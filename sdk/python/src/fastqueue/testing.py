@@ -32,10 +32,12 @@ def _free_address() -> str:
 
 
 class Node:
-    """Starts the program `fastqueue` in a temporary folder. Close it, or use it with `with`.
+    """Starts a real node in a temporary folder. Close it, or use it with `with`.
 
-    `url` and `api_key` give all rights for queues. `env` has them as variables for other processes. `flags` are added to
-    "fastqueue serve".
+    `program` is the path of the server, which this package does not contain. By default, it is fastqueue in the PATH.
+    `flags` are added to "fastqueue serve", which ignores your configuration file and FASTQUEUE_ variables.
+
+    `url` and `api_key` give all rights for queues. `env` has them as variables for other processes.
     """
 
     def __init__(self, program: str | os.PathLike[str] = "fastqueue", *, flags: Sequence[str] = ()) -> None:
@@ -85,6 +87,7 @@ class Node:
         return api.run(api.request(method, path, fields))
 
     def client(self) -> Client:
+        """Returns a new client with all rights for queues."""
         return Client(self.url, api_key=self.api_key)
 
     def reset(self) -> None:
@@ -110,7 +113,10 @@ class Node:
 
 @contextmanager
 def working(queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Iterator[None]:
-    """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()`."""
+    """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()` inside the block.
+
+    It takes WorkOptions, but the default of `drain_time` is 1 second.
+    """
     options.setdefault("drain_time", 1)
     worker = Worker().add(queue, handler, **options)
     ended: Future[None] = Future()

@@ -25,7 +25,16 @@ _MAX_PRIORITY = 9
 
 
 class Backend(BaseTaskBackend):
-    """aenqueue and aget_result are those of Django. They use the thread of the database connections, and so see its transaction."""
+    """The BACKEND in TASKS. Its OPTIONS are fastqueue.ClientOptions and these:
+
+    - `url`: one or more addresses of nodes. Default: FASTQUEUE_URL.
+    - `prefix`: the start of all queue names. Projects that share a cluster need different ones. Default: none.
+    - `keep`: seconds for which a result stays after the end of its task, up to 30 days. Default: 7 days.
+    - `max_attempts`: how often a task that raises an exception runs. A queue that exists keeps its own max_attempts,
+      which must be 2 higher for tasks whose worker dies. Default: 1.
+
+    aenqueue and aget_result are those of Django. They use the thread of the database connections, and so see its transaction.
+    """
 
     supports_defer = True
     supports_async_task = True

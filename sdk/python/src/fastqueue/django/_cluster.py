@@ -21,6 +21,8 @@ _MAX_ATTEMPTS = 1000 - CRASHES
 
 
 class Options(ClientOptions, total=False):
+    """Backend explains them, because users cannot import this class."""
+
     url: str | Sequence[str] | None
     prefix: str
     keep: float | timedelta
