@@ -9,7 +9,9 @@ let clients = 0;
 export class Client {
   readonly #connection: Connection;
 
+  /** By default, the client uses FASTQUEUE_URL and FASTQUEUE_API_KEY. */
   constructor(options?: ClientOptions);
+  /** `url` has one or more addresses of nodes. By default, the client uses FASTQUEUE_API_KEY. */
   constructor(url: ClientOptions["url"], options?: Omit<ClientOptions, "url">);
   constructor(first?: ClientOptions | ClientOptions["url"], second?: ClientOptions) {
     const isUrl = first === undefined || typeof first === "string" || Array.isArray(first) || first instanceof URL;
@@ -18,11 +20,15 @@ export class Client {
     this.#connection = { id: ++clients, http: new Http(settings), settings, logger: options.logger ?? console };
   }
 
-  /** Returns a queue, without a request. */
+  /** Returns a queue of plain strings, without a request. Call `create` if it may not exist. */
   queue<In = string, Out = string, Sent = In, Returned = unknown>(
     name: string,
-    options: QueueOptions<In, Out, Sent, Returned> & { text: true },
+    options: QueueOptions<In, Out, Sent, Returned> & {
+      /** Payloads and results are plain strings instead of JSON. Producers and workers need the same value. */
+      text: true;
+    },
   ): Queue<In, Out, Sent, Returned>;
+  /** Returns a queue whose payloads and results are JSON, without a request. Call `create` if it may not exist. */
   queue<In = unknown, Out = unknown, Sent = In, Returned = Out>(
     name: string,
     options?: QueueOptions<In, Out, Sent, Returned>,

@@ -41,11 +41,12 @@ export class JobSet {
     return camelCase(await this.#http.call({ method: "POST", path: `${this.#path}/seal`, expect: "status" }));
   }
 
+  /** Returns the counts so far. */
   status(): Promise<SetStatus> {
     return this.#look(0, Infinity);
   }
 
-  /** Waits until the set has ended or expired. */
+  /** Waits until the set has ended or expired. Only a sealed set can end. */
   wait(options: WaitOptions = {}): Promise<SetStatus> {
     return waitFor(this.#http.waits, `Set ${this.name}`, options, async (wait, deadline, signal) => {
       const set = await this.#look(wait, deadline, signal);
@@ -53,8 +54,13 @@ export class JobSet {
     });
   }
 
-  /** Deletes the set, and with cancel its open members. It returns false if there was no such set. */
-  async delete(options: { cancel?: boolean } = {}): Promise<boolean> {
+  /** Deletes the set, which then never sends its job. It returns false if there was no such set. */
+  async delete(
+    options: {
+      /** Deletes its open members, too. That needs the right manage on their queues. Default: false. */
+      cancel?: boolean;
+    } = {},
+  ): Promise<boolean> {
     checkOptions(options, ["cancel"]);
     return this.#http.delete({ method: "DELETE", path: this.#path + (options.cancel ? "?cancel=true" : "") }, "set_not_found");
   }

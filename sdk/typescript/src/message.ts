@@ -5,27 +5,50 @@ import { invalid } from "./errors.js";
 export const maxMessageBytes = 1 << 20;
 export const maxAttributes = 10;
 
-/** Times are seconds. */
+/** The options of a job. Times are seconds, and are rounded up. */
 export interface SendOptions {
-  /** The time until the job is ready. */
+  /**
+   * Seconds until the job is ready, up to ten years. It must be shorter than the retention of the queue.
+   * FIFO queues reject it. Default: the delay of the queue.
+   */
   delay?: number | undefined;
-  /** The moment at which the job is ready, instead of delay. */
+  /**
+   * The time at which the job is ready, instead of delay. One in the past means now.
+   * FIFO queues, schedules and the job of a set reject it. Default: none.
+   */
   at?: Date | undefined;
-  /** From -9 to 9. Higher ones run first. */
+  /**
+   * From -9 to 9. Higher ones run first, and the others wait as long as there are any.
+   * FIFO queues take only 0. Default: 0.
+   */
   priority?: number | undefined;
-  /** The customer or order. Groups share the workers, and keep their order in a FIFO queue. */
+  /**
+   * The customer or order of the job, in up to 128 bytes. Groups share the workers fairly.
+   * A FIFO queue needs a group, and runs each one in order. Default: none.
+   */
   group?: string | undefined;
-  /** The deduplication key. While it is taken, a send returns the first job. */
+  /**
+   * The deduplication key, in up to 128 bytes. While it is taken, a send stores nothing and returns the first job.
+   * Most queues free it 5 minutes after the send, whether or not the job has ended (deduplicationWindow). Default: none.
+   */
   key?: string | undefined;
-  /** Up to 10 names and values. */
+  /** Up to 10 strings by name, which count towards the 1 MiB of the payload. Default: none. */
   attributes?: Record<string, string> | undefined;
-  /** How long the job stays after its end. Only a kept job has a result. */
+  /**
+   * Seconds for which the job stays after its end, up to 30 days. `result()` works only for a kept job.
+   * Default: keepFinished of the queue, which is 0 unless you set it.
+   */
   keep?: number | undefined;
-  /** The set that the job joins. */
+  /**
+   * The set that counts the job, or its name. After its seal, only follow-up jobs of its members can join.
+   * Default: none, also for a follow-up job of a member.
+   */
   set?: string | { readonly name: string } | undefined;
 }
 
+/** A job for sendMany. Its options replace those of the call. */
 export interface Message<Data> extends SendOptions {
+  /** The payload, with up to 1 MiB. */
   data: Data;
 }
 

@@ -1,29 +1,81 @@
-/** The settings of a queue, as in docs/reference.md. Times are seconds. */
+/** The settings of a new queue. Times are whole seconds. */
 export interface QueueSettings {
+  /**
+   * The number of jobs that the queue holds, up to 100,000,000. Default: 10,000.
+   * Delayed and dead jobs count, too, and a send to a full queue throws QueueFullError.
+   */
   maxLength?: number;
+  /**
+   * Seconds for which a received job is leased, up to 12 hours. Default: 30.
+   * Workers of this library ignore it, and use the option of `work` with the same name.
+   */
   visibilityTimeout?: number;
-  /** After this many failed attempts, a job is dead. Default: no limit. */
+  /**
+   * A job is dead when this many attempts have failed, up to 1,000. An expired lease is a failed attempt, too.
+   * Default: 0, which retries forever.
+   */
   maxAttempts?: number;
+  /** Seconds between the first failed attempt and the next one, up to a day. It doubles with each attempt. Default: 1. */
   retryDelay?: number;
+  /**
+   * Seconds at which the retry delay stops doubling, up to a day. Jitter adds up to 25 %.
+   * Default: 300, or retryDelay if that is longer.
+   */
   maxRetryDelay?: number;
+  /**
+   * The queue to which jobs move when they die. They are ready there, so its workers run them.
+   * If it is full or missing, they stay dead in their own queue. Default: none.
+   */
   deadLetterQueue?: string;
+  /** Seconds until a job without its own delay is ready, up to 900. It must be shorter than retention. Default: 0. */
   delay?: number;
+  /**
+   * Jobs expire this many seconds after their send, even if they are delayed or running. Dead jobs stay.
+   * From 60 seconds to ten years. Default: 0, which means never.
+   */
   retention?: number;
+  /** Seconds for which a receive over HTTP waits for a job, up to 20. Workers of this library ignore it. Default: 0. */
   waitTime?: number;
+  /** The largest size of a payload with its attributes, from 1,024 bytes. Default: 1,048,576, which is also the maximum. */
   maxMessageBytes?: number;
+  /** Workers get no new jobs. Producers can still send, and jobs still expire. Default: false. */
   paused?: boolean;
+  /** The number of jobs that all workers together can hold at a time. Default: 1,000,000, which is also the maximum. */
   maxLeased?: number;
+  /** Like maxLeased, for each group. It does not limit jobs without a group. Default: 0, which means no limit. */
   maxLeasedPerGroup?: number;
+  /**
+   * The rate limit: jobs that all workers together get in one second, up to 1,000,000. They can all begin at once.
+   * Default: 0, which means no limit.
+   */
   maxPerSecond?: number;
+  /**
+   * The jobs of each group run one after the other, and a failing one holds up its group until it is dead.
+   * Each job needs a group, and cannot have priority, delay or at. This setting can never change. Default: false.
+   */
   fifo?: boolean;
+  /**
+   * Seconds after a send for which its key is taken, whether or not the job has ended, up to 7 days.
+   * With 0, the key is taken until the job has ended. Default: 300.
+   */
   deduplicationWindow?: number;
+  /** A hash of the payload is the key of jobs without one. It needs fifo. Default: false. */
   deduplicateContent?: boolean;
+  /** Each group has its own keys, so `job({ key })` also needs the group. It needs fifo. Default: false. */
   deduplicatePerGroup?: boolean;
-  /** How long jobs without the option keep stay after their end. */
+  /**
+   * Seconds for which a job without the option keep stays with its result after its end, up to 30 days.
+   * Default: 0, so such jobs have no result.
+   */
   keepFinished?: number;
+  /**
+   * The number of finished jobs that stay, up to 100,000,000. Above it, the oldest ones are deleted early.
+   * Default: 1,000,000.
+   */
   maxFinished?: number;
+  /** Up to 50 names and values by which operators find the queue. Default: none. */
   tags?: Record<string, string>;
-  /** They have an effect only for clients of Amazon SQS. */
+  /** Attributes that have an effect only for clients of Amazon SQS. Default: none. */
   sqsAttributes?: Record<string, string>;
 }
 

@@ -13,11 +13,17 @@ import { Trace } from "./trace.js";
 import { type WorkOptions, work } from "./work.js";
 
 export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
-  /** Checks each payload, in the producer and in the worker. */
+  /**
+   * A schema, such as one of Zod, that checks each payload in the producer and in the worker.
+   * A job whose payload does not fit is dead at once. Default: none, so nothing checks the type at run time.
+   */
   payload?: Schema<Sent, In>;
-  /** Checks the result of each kept job. */
+  /** A schema that checks the result of each kept job. A job whose result does not fit is dead. Default: none. */
   result?: Schema<Returned, Out>;
-  /** Payloads and results are plain strings instead of JSON. */
+  /**
+   * Payloads and results are plain strings instead of JSON, like the bodies of "fastqueue send".
+   * Producers and workers need the same value. Default: false.
+   */
   text?: boolean;
 }
 
@@ -47,7 +53,10 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     this.#source = { http: connection.http, path: pathOf("queue", name), result: new Codec("result", isText, options.result) };
   }
 
-  /** Creates the queue. An existing queue stays as it is. */
+  /**
+   * Creates the queue. An existing queue stays as it is, even if its settings differ.
+   * By default, a queue holds 10,000 jobs, retries them forever, and keeps no results.
+   */
   async create(settings: QueueSettings = {}): Promise<this> {
     checkOptions(settings, settingNames);
     try {
@@ -60,6 +69,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return this;
   }
 
+  /** Returns the settings, and the numbers of jobs in each state. */
   async details(): Promise<QueueDetails> {
     return camelCase(await this.#source.http.call({ method: "GET", path: pathOf("queues", this.name), expect: "name", isRead: true }));
   }
@@ -103,19 +113,31 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
 
   /** Returns the handle of a job, without a request. */
   job(id: string): JobHandle<Out>;
-  job(name: { key: string; group?: string }): JobHandle<Out, undefined>;
+  /** Returns the handle of the job with a deduplication key, without a request. */
+  job(name: {
+    /** It names its job only while it is taken. */
+    key: string;
+    /** The group of the job, which a queue with deduplicatePerGroup needs. Default: none. */
+    group?: string;
+  }): JobHandle<Out, undefined>;
   job(name: string | { key: string; group?: string }): JobHandle<Out, string | undefined> {
     if (typeof name !== "object") return new JobHandle(this.#source, { MessageId: checkName("The ID of a job", name) });
     checkOptions(name, ["key", "group"]);
     return new JobHandle(this.#source, { MessageDeduplicationId: checkKey(name.key), MessageGroupId: name.group });
   }
 
-  /** Creates or updates a schedule, which sends a job at the times of a crontab line. The default time zone is UTC. */
+  /**
+   * Creates or updates a schedule, which sends a job at the times of `cron`, such as "15 2 * * *".
+   * All queues share the names of schedules. The job has up to 16 KiB.
+   */
   async schedule(
     name: string,
     cron: string,
     data: Sent,
-    options: Omit<SendOptions, "at" | "set"> & { timeZone?: string } = {},
+    options: Omit<SendOptions, "at" | "set"> & {
+      /** The time zone of `cron`, such as "Europe/Berlin". Default: UTC, and not the zone of this machine. */
+      timeZone?: string;
+    } = {},
   ): Promise<void> {
     const path = pathOf("schedules", checkName("The name of a schedule", name));
     const { timeZone = "UTC", ...others } = options;
@@ -134,7 +156,10 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return this.#source.http.delete({ method: "DELETE", path }, "schedule_not_found");
   }
 
-  /** Creates a set that sends data to this queue after its last member. Without data, it only counts. */
+  /**
+   * Creates a set that sends `data` to this queue at its end, even if members have failed. Without data, it only counts.
+   * Seal it after the last member, or it expires after a day. Its name stays taken for 7 days after its end.
+   */
   async createSet(name: string, data?: Sent, options: Omit<SendOptions, "at" | "set" | "key"> = {}): Promise<JobSet> {
     const set = new JobSet(this.#source.http, name);
     const message = data === undefined ? undefined : await toEntry(this.payload, data, options);
@@ -146,7 +171,10 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return set;
   }
 
-  /** Runs jobs until SIGTERM, SIGINT or options.signal. It fails if the credential is rejected or the queue is missing. */
+  /**
+   * Runs jobs until SIGTERM, SIGINT or options.signal. It fails if the credential is rejected or the queue is missing.
+   * A job can run twice. If the handler throws, the settings of the queue decide on the next attempt.
+   */
   work(handler: (job: Job<In>) => Returned | PromiseLike<Returned>, options: WorkOptions = {}): Promise<void> {
     const task = { queue: this.name, payload: this.payload, result: this.#source.result, handler: handler as (job: Job) => unknown };
     return work(this.#connection, task, options);

@@ -12,19 +12,28 @@ export interface Logger {
 export interface ClientOptions {
   /** One address, several with commas, or a list. Default: FASTQUEUE_URL, or http://127.0.0.1:9080. */
   url?: string | readonly string[] | undefined;
-  /** An API key or access token. Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN. */
+  /** An API key or access token. The library takes no password. Default: FASTQUEUE_API_KEY or FASTQUEUE_TOKEN. */
   apiKey?: string | undefined;
-  /** A file with a key or token, which is read again when it changes. Default: FASTQUEUE_API_KEY_FILE. */
+  /**
+   * A file with a key or token, which can change while the program runs. It overrides apiKey, and the constructor
+   * throws if it cannot read the file. Default: FASTQUEUE_API_KEY_FILE, unless you give apiKey.
+   */
   apiKeyFile?: string | undefined;
-  /** A PEM file with the certificate authority of the nodes. Default: FASTQUEUE_CA_FILE. */
+  /**
+   * A PEM file with the certificate authority of the nodes, which replaces those of this machine.
+   * Default: FASTQUEUE_CA_FILE.
+   */
   caFile?: string | undefined;
-  /** A PEM file with a client certificate and its key. Default: FASTQUEUE_CERT_FILE. */
+  /** One PEM file with a client certificate and its key. Default: FASTQUEUE_CERT_FILE. */
   certFile?: string | undefined;
-  /** The time for one attempt. Default: 10. */
+  /** Seconds, not milliseconds, for one attempt at one node. A call with retries can take longer. Default: 10. */
   timeout?: number | undefined;
-  /** How long a call is retried after its first failure. Default: 10. */
+  /**
+   * Seconds for which a call is retried after its first failure. Then it throws UnavailableError,
+   * and its outcome says whether it may have had an effect. Default: 10.
+   */
   retryTimeout?: number | undefined;
-  /** Default: console. */
+  /** Gets warnings, such as failed jobs and lost connections. Default: console. */
   logger?: Logger | undefined;
 }
 

@@ -12,15 +12,17 @@ import { Http } from "./http.js";
 import { readSettings } from "./settings.js";
 
 export interface NodeOptions {
-  /** The path of the program. Default: fastqueue in PATH. */
+  /** The path of the server, which this package does not contain. Default: fastqueue in the PATH. */
   program?: string | undefined;
-  /** Seconds until the node must be ready. Default: 60. */
+  /** Seconds until the node must be ready. Your test runner may end a hook earlier. Default: 60. */
   timeout?: number | undefined;
 }
 
 /** A real node with its data in a temporary folder. */
 export interface TestNode {
+  /** Uses url and apiKey. */
   readonly client: Client;
+  /** The address of the node, for FASTQUEUE_URL of other processes. */
   readonly url: string;
   /** A key with the right `manage *`. */
   readonly apiKey: string;

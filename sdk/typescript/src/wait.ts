@@ -5,9 +5,9 @@ import { UnavailableError, WaitTimeoutError } from "./errors.js";
 import type { Lane } from "./lane.js";
 
 export interface WaitOptions {
-  /** Seconds until WaitTimeoutError. Default: no limit. */
+  /** Seconds, not milliseconds, until WaitTimeoutError. The job or set goes on. Default: no limit. */
   timeout?: number | undefined;
-  /** Ends the wait, which then throws the reason of the signal. The job or set goes on. */
+  /** Ends the wait, which then throws the reason of the signal. The job or set goes on. Default: none. */
   signal?: AbortSignal | undefined;
 }
 

@@ -13,22 +13,31 @@ import { startThread } from "./start-thread.js";
 
 /** Times are seconds. */
 export interface WorkOptions {
-  /** How many jobs run at the same time. Default: 1. */
+  /** How many jobs run at a time. They share the event loop, so CPU-bound jobs need more processes instead. Default: 1. */
   concurrency?: number | undefined;
-  /** How long the jobs of a crashed worker stay leased. A job can run longer, because its lease is renewed. Default: 30. */
+  /**
+   * Seconds until other workers get the jobs of a worker that has died, from 2 to 43,200. Jobs can take longer.
+   * Default: 30, whatever the setting of the queue is.
+   */
   visibilityTimeout?: number | undefined;
-  /** How long a job can run until its signal aborts. Two seconds later, its attempt has failed. Default: no limit. */
+  /**
+   * Seconds after which `job.signal` aborts. Two seconds later, the attempt has failed.
+   * Nothing interrupts the handler, so pass the signal on to what it awaits. Default: no limit.
+   */
   timeLimit?: number | undefined;
-  /** How long running jobs can continue after a stop. Default: 30. */
+  /**
+   * Seconds that running jobs get after a stop. Then their signals abort, and they use no attempt.
+   * Keep it below the time after which your platform kills the process. Default: 30.
+   */
   drainTime?: number | undefined;
-  /** Stops the worker, like SIGTERM. */
+  /** Stops the worker, like SIGTERM. Await `work` afterwards, because its running jobs continue. Default: none. */
   signal?: AbortSignal | undefined;
   /**
    * Whether SIGTERM and SIGINT stop the worker. Default: true.
    * Set it to false in an application with its own shutdown, which then aborts `signal` and awaits `work` before it exits.
    */
   handleSignals?: boolean | undefined;
-  /** Default: that of the client. */
+  /** Gets warnings, such as failed jobs and lost connections. Default: that of the client. */
   logger?: Logger | undefined;
 }
 
