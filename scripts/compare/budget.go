@@ -150,7 +150,7 @@ func (f *fastQueue) profiles() (all []*profile.Profile, err error) {
 
 func budgetTable(r *results) *table {
 	t := &table{text: 1}
-	head := []string{"µs for a message, all nodes"}
+	head := []string{"share, all nodes"}
 	var budgets []budget
 	for _, c := range r.ours() {
 		for _, b := range r.budgets[c.name] {
@@ -164,18 +164,21 @@ func budgetTable(r *results) *table {
 	if len(budgets) == 0 {
 		return t
 	}
-	row := func(name string, value func(budget) time.Duration) {
+	row := func(name string, value func(budget) string) {
 		cells := []string{name}
 		for _, b := range budgets {
-			cells = append(cells, fmt.Sprintf("%.1f", float64(value(b))/float64(time.Microsecond)))
+			cells = append(cells, value(b))
 		}
 		t.add(cells...)
 	}
-	for _, l := range layers() {
-		row(l.name, func(b budget) time.Duration { return b.Layers[l.name] })
+	for _, l := range append(layers(), layer{name: restLayer}) {
+		row(l.name, func(b budget) string {
+			all := sum(slices.Collect(maps.Values(b.Layers)))
+			return fmt.Sprintf("%.0f %%", 100*float64(b.Layers[l.name])/float64(max(all, 1)))
+		})
 	}
-	row(restLayer, func(b budget) time.Duration { return b.Layers[restLayer] })
-	row("together", func(b budget) time.Duration { return sum(slices.Collect(maps.Values(b.Layers))) })
-	row("of that, the apply loop of one node", func(b budget) time.Duration { return b.ApplyLoop })
+	row("apply loop of one node, for a message", func(b budget) string {
+		return fmt.Sprintf("%.1f µs", float64(b.ApplyLoop)/float64(time.Microsecond))
+	})
 	return t
 }

@@ -137,8 +137,10 @@ func (p panel) draw(b *strings.Builder, x, y int) {
 	}
 	for i, one := range p.bars {
 		top := y + panelHead + i*barDistance
-		share, _ := ratio(one.value, longest, true)
-		width := int(share*longestBar + 0.5)
+		width := 0
+		if longest > 0 {
+			width = int(one.value/longest*longestBar + 0.5)
+		}
 		drawText(b, x, top+12, "name", one.name)
 		fmt.Fprintf(b, `<rect class="%s" x="%d" y="%d" width="%d" height="%d" rx="2"/>`+"\n", one.class, x+nameWidth, top, width, barHeight)
 		drawText(b, x+nameWidth+width+6, top+12, "value", one.label)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Names for --systems and the goals.
+// Names for --systems.
 const (
 	fastQueueWAL  = "fastqueue-wal"
 	fastQueueBolt = "fastqueue-bolt"

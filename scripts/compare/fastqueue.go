@@ -184,8 +184,8 @@ func buildFastQueue(ctx context.Context, tree, work string) (program, release st
 	if err := build(ctx, tree, program, "./cmd/fastqueue"); err != nil {
 		return "", "", err
 	}
-	release, err = output(ctx, tree, "git", "describe", "--always", "--dirty")
-	return program, release, err
+	commit, err := output(ctx, tree, "git", "describe", "--always", "--dirty")
+	return program, client.Version + "+" + commit, err
 }
 
 // build builds a program without cgo.

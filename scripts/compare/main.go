@@ -51,7 +51,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) error {
 		return measured
 	}
 	c := file.circumstances(o)
-	if _, err := fmt.Fprint(out, report(r, c)); err != nil {
+	if _, err := fmt.Fprint(out, measurements(r, c)); err != nil {
 		return err
 	}
 	if measured != nil { // the report still contains the other results

@@ -31,6 +31,9 @@ type options struct {
 	base     string // another commit of FastQueue, or empty
 }
 
+// tenMillion is the number of ready messages in the whole comparison.
+const tenMillion = 10_000_000
+
 // warmUpShare is the duration of a measurement divided by that of its warm-up.
 const warmUpShare = 8
 
@@ -49,7 +52,7 @@ func parseOptions(args []string) (*options, error) {
 	f.IntVar(&o.rounds, "rounds", 5, "number of rounds; 0 runs only --waiting, --sizing and --profiles")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "duration of each measurement, without its warm-up")
 	f.StringVar(&systems, "systems", strings.Join([]string{fastQueueWAL, natsAlways, natsDefault, rabbitQuorum}, ","), "systems to measure: some of "+strings.Join(systemNames(), ","))
-	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, goals, or some of "+strings.Join(shapeNames(), ","))
+	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, or some of "+strings.Join(shapeNames(), ","))
 	f.StringVar(&waiting, "waiting", "", "also measure jobs of FastQueue with this many ready messages, for example 1000000,10000000; needs tens of GB of disk space")
 	f.BoolVar(&o.singles, "waiting-singles", false, "send the messages of --waiting one by one from 1,600 callers, and not in batches")
 	f.IntVar(&o.groups, "waiting-groups", 0, "spread the messages and jobs of --waiting over this many groups, for example 1000")
@@ -73,11 +76,8 @@ func parseOptions(args []string) (*options, error) {
 		return nil, errors.New("--from uses the flags of its file: give only --write, --tree or --dir with it")
 	}
 	o.systems, o.shapes = list(systems), list(chosen)
-	switch chosen {
-	case "all":
+	if chosen == "all" {
 		o.shapes = shapeNames()
-	case "goals":
-		o.shapes = goalShapes()
 	}
 	for _, n := range list(waiting) {
 		messages, err := strconv.Atoi(n)

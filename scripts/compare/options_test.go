@@ -32,7 +32,7 @@ func TestOptionsChoose(t *testing.T) {
 }
 
 func TestTheWholeComparisonRunsUnlessAFlagSelectsParts(t *testing.T) {
-	for args, whole := range map[string]bool{"": true, "--write": true, "--rounds 2 --dir /mnt": true, "--shapes goals": false, "--base v1": false, "--json": false} {
+	for args, whole := range map[string]bool{"": true, "--write": true, "--rounds 2 --dir /mnt": true, "--shapes all": false, "--base v1": false, "--json": false} {
 		o, err := parseOptions(list(args))
 		if err != nil || o.sizing != whole || slices.Equal(o.waiting, []int{tenMillion}) != whole {
 			t.Errorf("%q: %+v, %v", args, o, err)

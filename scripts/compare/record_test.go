@@ -27,7 +27,7 @@ func TestASavedRunGivesTheSameReport(t *testing.T) {
 	if err := run(t.Context(), []string{"--from", file.path}, &got, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	if want := report(r, file.circumstances(o)); got.String() != want {
+	if want := measurements(r, file.circumstances(o)); got.String() != want {
 		t.Errorf("report:\n%s\nwant:\n%s", &got, want)
 	}
 }

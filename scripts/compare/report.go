@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -24,23 +25,19 @@ In parentheses: the rate of FastQueue divided by that of the other system. The n
 `, rateTable(r), c.options.rounds, c.options.duration, c.command, c.machine, releases(r))
 }
 
+// commitSuffix follows the version of FastQueue. Only the file with the results keeps it.
+var commitSuffix = regexp.MustCompile(`\+\S+`)
+
 func releases(r *results) string {
 	var each []string
 	for _, c := range r.contenders {
-		each = append(each, c.title+" "+c.release)
+		each = append(each, c.title+" "+commitSuffix.ReplaceAllString(c.release, ""))
 	}
 	return strings.Join(each, "; ")
 }
 
-// report returns the text for the terminal: the measurements, and how they compare with the goals.
-func report(r *results, c circumstances) string {
-	var b strings.Builder
-	b.WriteString(measurements(r, c))
-	section(&b, "Goals", goalTable(r))
-	return b.String()
-}
-
-// measurements returns all results as Markdown. Each figure is in one table.
+// measurements returns all results as Markdown. Each figure is in one table: where another run repeats a load, its
+// table has ratios to the base of that run.
 func measurements(r *results, c circumstances) string {
 	var b strings.Builder
 	b.WriteString(summary(r, c))
@@ -57,28 +54,6 @@ func section(b *strings.Builder, heading string, t *table) {
 	if text := t.String(); text != "" {
 		fmt.Fprintf(b, "\n### %s\n\n%s", heading, text)
 	}
-}
-
-func goalTable(r *results) *table {
-	t := &table{text: 2}
-	ours := r.ours()
-	head := []string{"", "goal"}
-	for _, c := range ours {
-		head = append(head, c.title)
-	}
-	t.add(head...)
-	for _, g := range goals() {
-		row, some := []string{g.text, g.want()}, false
-		for _, c := range ours {
-			value, measured := g.value(r, c.name)
-			some = some || measured
-			row = append(row, map[bool]string{true: g.judge(value), false: "not measured"}[measured])
-		}
-		if some {
-			t.add(row...)
-		}
-	}
-	return t
 }
 
 // rateTable shows the rate of each system, and how many times faster FastQueue is.
@@ -98,9 +73,9 @@ func rateTable(r *results) *table {
 		for _, c := range r.contenders {
 			f, measured := r.figure(s.name, c.name)
 			cell := map[bool]string{true: thousands(f.Rate), false: ""}[measured]
-			if len(ours) > 0 && c.name != ours[0].name {
-				if times, ok := r.rateRatio(s.name, ours[0].name, c.name); ok {
-					cell += fmt.Sprintf(" (%.1f×)", times)
+			if len(ours) > 0 && c.name != ours[0].name && f.Rate > 0 {
+				if our, ok := r.figure(s.name, ours[0].name); ok {
+					cell += fmt.Sprintf(" (%.1f×)", our.Rate/f.Rate)
 				}
 			}
 			row = append(row, cell)
@@ -136,6 +111,7 @@ func resourceTable(r *results) *table {
 	t := &table{text: 2}
 	t.add("", "", "lowest-highest messages/s", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed")
 	for _, s := range r.shapes {
+		title := s.title
 		for _, c := range r.contenders {
 			rounds := r.figures[c.name][s.name]
 			if len(rounds) == 0 {
@@ -145,39 +121,51 @@ func resourceTable(r *results) *table {
 			if lowest, highest := spread(rounds); s.hasRate() {
 				rates = thousands(lowest) + "-" + thousands(highest)
 			}
-			t.add(slices.Concat([]string{s.title, c.title, rates}, columns(medianFigure(rounds)))...)
+			f := medianFigure(rounds)
+			t.add(title, c.title, rates, milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()),
+				fmt.Sprintf("%.1f", f.ClientCPU.Seconds()), megabytes(f.Anonymous), megabytes(f.Resident), thousands(f.Written),
+				fmt.Sprint(f.Failed))
+			title = ""
 		}
 	}
-	return t
+	return t.withoutZeros("failed")
 }
 
-// columns returns all values of a figure except the rate, p50 and p99.
-func columns(f figure) []string {
-	return []string{milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()), fmt.Sprintf("%.1f", f.ClientCPU.Seconds()),
-		megabytes(f.Anonymous), megabytes(f.Resident), thousands(f.Written), fmt.Sprint(f.Failed)}
-}
-
+// waitingTable compares long queues with the empty one that took turns with them, which is the first figure.
 func waitingTable(r *results) *table {
 	t := &table{text: 1}
-	t.add("", "ready", "pause s", "messages/s", "p50", "p99", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed",
-		"RssAnon MB during sends", "restart s")
+	t.add("× an empty queue", "ready", "pause s", "rate", "p50", "p99", "p99.9", "CPU: servers", "client", "bytes written",
+		"RssAnon MB", "VmHWM MB", "RssAnon MB during sends", "restart s", "failed")
 	for _, c := range r.contenders {
 		for _, w := range r.waiting[c.name] {
-			filling, rested, restart := "", "", ""
-			if w.Waiting > 0 {
-				filling, rested = megabytes(w.Filling), "none"
+			if w.Waiting == 0 {
+				continue
 			}
+			empty, rested, restart := r.waiting[c.name][0], "none", ""
 			if w.Rested > 0 {
 				rested = fmt.Sprintf("%.0f", w.Rested.Seconds())
 			}
 			if w.Restart > 0 {
 				restart = fmt.Sprintf("%.1f", w.Restart.Seconds())
 			}
-			first := []string{c.title, thousands(float64(w.Waiting)), rested, thousands(w.Rate), milliseconds(w.P50), milliseconds(w.P99)}
-			t.add(slices.Concat(first, columns(w.figure), []string{filling, restart})...)
+			t.add(c.title, thousands(float64(w.Waiting)), rested, multiple(w.Rate, empty.Rate), multiple(w.P50, empty.P50),
+				multiple(w.P99, empty.P99), multiple(w.P999, empty.P999), multiple(w.ServerCPU, empty.ServerCPU),
+				multiple(w.ClientCPU, empty.ClientCPU), multiple(w.Written, empty.Written), megabytes(w.Anonymous),
+				megabytes(w.Resident), megabytes(w.Filling), restart, fmt.Sprint(w.Failed+empty.Failed))
 		}
 	}
-	return t
+	return t.withoutZeros("failed")
+}
+
+// multiple formats the ratio of a value to its base.
+func multiple[T ~int64 | ~float64](value, base T) string {
+	switch {
+	case base == 0:
+		return ""
+	case value < base:
+		return fmt.Sprintf("%.2f×", float64(value)/float64(base))
+	}
+	return fmt.Sprintf("%.1f×", float64(value)/float64(base))
 }
 
 // ours returns the measured log stores of FastQueue.

@@ -12,7 +12,7 @@ import (
 func sample() *results {
 	r := &results{
 		shapes: shapesOf([]string{sends1600, sendsOne}),
-		contenders: []contender{{name: fastQueueWAL, title: "FastQueue", release: "v1", ours: true}, {name: fastQueueWAL + baseSuffix, title: "base", release: "v0"},
+		contenders: []contender{{name: fastQueueWAL, title: "FastQueue", release: "v1+0a1b2c3", ours: true}, {name: fastQueueWAL + baseSuffix, title: "base", release: "v0"},
 			{name: natsAlways, title: "NATS", release: "v2"}},
 		figures: map[string]map[string][]figure{
 			fastQueueWAL:              {sendsOne: {{Rate: 900, P50: 2 * time.Millisecond, P99: 9 * time.Millisecond}}, sends1600: {{Rate: 12000}, {Rate: 14000}, {Rate: 20000, Failed: 2}}},
@@ -29,30 +29,35 @@ func sample() *results {
 	return r
 }
 
-func TestTheReportJudgesTheGoals(t *testing.T) {
+func TestRepeatedLoadsAreRatiosToTheirOwnBase(t *testing.T) {
 	r := sample()
-	r.figures[fastQueueWAL][sends256], r.figures[natsAlways][sends256] = []figure{{Rate: 11000}}, []figure{{Rate: 20000}}
-	text := report(r, circumstances{options: &options{rounds: 3, duration: time.Second}})
+	r.sizing.add("3 nodes", jobs512, figure{Rate: 11110})
+	text := measurements(r, circumstances{options: &options{rounds: 3, duration: time.Second}})
 	for _, want := range []string{
-		"1.40, **missed**: 70 % of the goal", "at least 1.5", // 14,000 / 10,000
-		"0.55, **missed**: 37 % of the goal", // 11,000 / 20,000
-		"2.00, **missed** by 100 %",          // p50 of one caller, compared with the base
-		"1.50, **missed** by 25 %",           // time of a job with ten million ready messages
-		"3.00, **missed** by 150 %",          // the same right after they were sent
-		"5.00, **missed** by 150 %",          // their p99
-		"300.00, met",                        // MB while they were sent
+		"0.33×", "0.67×", "5.0×", // both rates and the p99 with ready messages
+		"0.70×", // five nodes
+		"100 %", // the only layer
 		"2.00 ms / 9.00 ms", "12,000-20,000", "10,000 (1.4×)", "FastQueue v1; base v0; NATS v2.",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report does not contain %q:\n%s", want, text)
 		}
 	}
-	if strings.Contains(text, "jobs, 512 at a time / ") {
-		t.Errorf("the report contains a goal that was not measured:\n%s", text)
+	for _, repeated := range []string{"1,500", "11,110", "7,777", "75.0"} {
+		if strings.Contains(text, repeated) {
+			t.Errorf("the report has %s, a second figure for a load:\n%s", repeated, text)
+		}
 	}
 }
 
-func TestDocumentsGetEachFigureOnceAndNoGoals(t *testing.T) {
+func TestOnlyTablesWithFailuresHaveTheirColumn(t *testing.T) {
+	r := sample()
+	if !strings.Contains(resourceTable(r).String(), "failed") || strings.Contains(waitingTable(r).String(), "failed") {
+		t.Errorf("want the column only in the first table:\n%s\n%s", resourceTable(r), waitingTable(r))
+	}
+}
+
+func TestDocumentsGetEachFigureOnce(t *testing.T) {
 	tree := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(tree, "docs", "images"), 0o755); err != nil {
 		t.Fatal(err)
@@ -81,9 +86,6 @@ func TestDocumentsGetEachFigureOnceAndNoGoals(t *testing.T) {
 			if n := strings.Count(text, want); n != 1 {
 				t.Errorf("%s contains %q %d times, want once:\n%s", name, want, n, text)
 			}
-		}
-		if strings.Contains(strings.ToLower(text), "goal") {
-			t.Errorf("%s contains a goal:\n%s", name, text)
 		}
 	}
 }

@@ -6,7 +6,6 @@
 #   scripts/compare/run.sh --from /tmp/FILE.json --write        finish an earlier run, or write its results again
 #   scripts/compare/run.sh --shapes jobs-512 --rounds 1         a quick test
 #   scripts/compare/run.sh --systems fastqueue-wal --base v1.0  this tree and another commit, each with its own client
-#   scripts/compare/run.sh --shapes goals --base v1.0           all loads that have a goal
 #   scripts/compare/run.sh --systems fastqueue-wal --rounds 0 --shapes jobs-512 --profiles /tmp/profiles     CPU profiles of one load
 #
 # The long queue (--waiting) and the other clusters (--sizing) are part of a run unless it has a flag that selects loads or systems.

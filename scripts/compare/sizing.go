@@ -111,26 +111,33 @@ func (r *results) measureWithRoundTrip(ctx context.Context, o *options, c conten
 	return f, errors.Join(err, failed)
 }
 
+// sizingTable compares each layout with the first one. A load that the first one has not run keeps its own figures.
 func sizingTable(r *results) *table {
 	t := &table{text: 2}
-	t.add("", "", "round trip", "jobs/s", "p50", "p99", "CPU µs/job: leader", "follower", "elections", "failed")
+	first := layouts()[0].title
+	t.add("× "+first, "", "round trip", "rate", "p50", "p99", "CPU µs/job: leader", "follower", "elections", "failed")
 	for _, l := range layouts() {
 		for _, s := range shapesOf(l.shapes) {
 			measured := r.sizing[l.title][s.name]
 			if len(measured) == 0 {
 				continue
 			}
-			f, roundTrip, rate := medianFigure(measured), "", ""
+			f, roundTrip := medianFigure(measured), ""
 			if f.RoundTrip > 0 {
 				roundTrip = milliseconds(f.RoundTrip)
 			}
-			if s.hasRate() {
-				rate = thousands(f.Rate)
+			rate, p50, p99 := thousands(f.Rate)+"/s", milliseconds(f.P50), milliseconds(f.P99)
+			if rounds := r.sizing[first][s.name]; len(rounds) > 0 {
+				base := medianFigure(rounds)
+				rate, p50, p99 = multiple(f.Rate, base.Rate), multiple(f.P50, base.P50), multiple(f.P99, base.P99)
+			}
+			if !s.hasRate() {
+				rate = ""
 			}
 			// Seconds for a million jobs are microseconds for one.
-			t.add(l.title, s.title, roundTrip, rate, milliseconds(f.P50), milliseconds(f.P99),
+			t.add(l.title, s.title, roundTrip, rate, p50, p99,
 				thousands(f.LeaderCPU.Seconds()), thousands(f.FollowerCPU.Seconds()), fmt.Sprint(f.Elections), fmt.Sprint(f.Failed))
 		}
 	}
-	return t
+	return t.withoutZeros("elections", "failed")
 }

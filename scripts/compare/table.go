@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -12,6 +13,20 @@ type table struct {
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
+
+// withoutZeros removes the columns with these headers if all their cells are 0.
+func (t *table) withoutZeros(headers ...string) *table {
+	for _, header := range headers {
+		column := slices.Index(t.rows[0], header)
+		if slices.ContainsFunc(t.rows[1:], func(row []string) bool { return row[column] != "0" }) {
+			continue
+		}
+		for i, row := range t.rows {
+			t.rows[i] = slices.Delete(row, column, column+1)
+		}
+	}
+	return t
+}
 
 func (t *table) String() string {
 	if len(t.rows) < 2 {

@@ -44,7 +44,7 @@ def machine(directory: Path) -> str:
 def versions() -> str:
     packages = json.loads((HERE / "package.json").read_text())["dependencies"]
     return (
-        f"FastQueue {output('git', '-C', str(HERE), 'describe', '--always', '--dirty')}; "
+        f"FastQueue {version('fastqueue')}; "
         f"Redis {output('redis-server', '--version').split()[2].removeprefix('v=')}; "
         f"BullMQ {packages['bullmq']} with ioredis {packages['ioredis']} on Node.js {output('node', '--version').removeprefix('v')}; "
         f"Celery {version('celery')} on Python {platform.python_version()}"
