@@ -43,10 +43,12 @@ func TestSystemPoisonedLog(t *testing.T) {
 
 func newRescue(t *testing.T, binary, logStore string) *rescue {
 	r := &rescue{testCluster: newTestCluster(t, binary, 3, "--log-store="+logStore), old: map[*testNode]string{}}
-	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "docs/operations.md"), "\n#### A log entry stops the nodes\n")
-	section, _, _ = strings.Cut(section, "\n#")
-	for _, block := range regexp.MustCompile("(?s)```(.*?)```").FindAllStringSubmatch(section, -1) {
-		r.steps = append(r.steps, block[1])
+	for _, heading := range []string{"Move the data away", "A log entry stops the nodes"} { // the first one is step 1
+		_, section, _ := strings.Cut(fixture.RepositoryFile(t, "docs/operations.md"), "\n### "+heading+"\n")
+		section, _, _ = strings.Cut(section, "\n#")
+		for _, block := range regexp.MustCompile("(?s)```(.*?)```").FindAllStringSubmatch(section, -1) {
+			r.steps = append(r.steps, block[1])
+		}
 	}
 	if len(r.steps) != 4 {
 		t.Fatalf("the runbook has the steps %q", r.steps)

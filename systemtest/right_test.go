@@ -57,13 +57,13 @@ func TestRightsOnTheCommandLine(t *testing.T) {
 	s.refused(exitNotFound, "user_not_found", "auth", "delete", "ada")
 }
 
-// TestRightsInOperations runs the commands in the section "Users, keys and rights" of docs/operations.md.
-func TestRightsInOperations(t *testing.T) {
+// TestRightsOfTheSecurityPage runs the commands in the section "Users, keys and rights" of docs/security.md.
+func TestRightsOfTheSecurityPage(t *testing.T) {
 	c := startCluster(t, 1)
 	s := newShell(t, c.nodes[0])
 	s.ok("auth", "login", "admin", "--password-file", s.file("password", testPassword+"\n"))
-	_, text, _ := strings.Cut(fixture.RepositoryFile(t, "docs/operations.md"), "\n### Users, keys and rights\n")
-	text, _, _ = strings.Cut(text, "\n### ")
+	_, text, _ := strings.Cut(fixture.RepositoryFile(t, "docs/security.md"), "\n## Users, keys and rights\n")
+	text, _, _ = strings.Cut(text, "\n## ")
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1)
 	if len(blocks) < 5 {
 		t.Fatalf("%d blocks", len(blocks))
