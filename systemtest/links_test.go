@@ -1,6 +1,7 @@
 package systemtest
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,7 +13,8 @@ import (
 var (
 	linkPattern    = regexp.MustCompile(`\]\(([^)\s#]*)#?([^)\s]*)\)`)
 	pathPattern    = regexp.MustCompile("`((?:auth|client|cluster|cmd|deploy|docs|fsm|httpd|scripts)/[^` *]*)`")
-	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$|<a id="([^"]+)">`)
+	mentionPattern = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+))?`)
 )
 
 // TestDocumentsNameExistingFiles follows the links in all documents, and looks for the files and folders that they name.
@@ -49,6 +51,39 @@ func TestDocumentsNameExistingFiles(t *testing.T) {
 	}
 }
 
+// TestCodeNamesExistingPages looks for each page and anchor of the manual that the program, the libraries and deploy name.
+func TestCodeNamesExistingPages(t *testing.T) {
+	// Only an alert of version 0.1 has this link.
+	texts := map[string]string{"version 0.1": "docs/operations.md#fastqueuecertexpiry"}
+	for _, folder := range []string{"auth", "client", "cluster", "cmd", "deploy", "fsm", "httpd", "internal", "sdk/go", "sdk/python/src", "sdk/typescript/src"} {
+		must(t, filepath.WalkDir(filepath.Join("..", folder), func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Type().IsRegular() && !strings.HasSuffix(path, ".pyc") && !strings.Contains(path, "testdata") {
+				texts[path] = readText(t, path)
+			}
+			return err
+		}))
+	}
+	found := 0
+	for path, text := range texts {
+		for line := range strings.Lines(text) {
+			if !strings.Contains(line, "docs/") { // much faster than the pattern
+				continue
+			}
+			for _, mention := range mentionPattern.FindAllStringSubmatch(line, -1) {
+				found++
+				if page, err := os.ReadFile(filepath.Join("..", mention[1])); err != nil {
+					t.Errorf("%s: %v", path, err)
+				} else if mention[2] != "" && !slices.Contains(anchors(string(page)), mention[2]) {
+					t.Errorf("%s: %s has no heading for #%s", path, mention[1], mention[2])
+				}
+			}
+		}
+	}
+	if found < 30 {
+		t.Errorf("found %d mentions, but the alerts alone have more", found)
+	}
+}
+
 func readText(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -62,7 +97,7 @@ func readText(t *testing.T, path string) string {
 func anchors(document string) []string {
 	var names []string
 	for _, heading := range headingPattern.FindAllStringSubmatch(document, -1) {
-		name := regexp.MustCompile(`[^\w\- ]`).ReplaceAllString(strings.ToLower(heading[1]), "")
+		name := regexp.MustCompile(`[^\w\- ]`).ReplaceAllString(strings.ToLower(heading[1]+heading[2]), "")
 		names = append(names, strings.ReplaceAll(name, " ", "-"))
 	}
 	return names
