@@ -16,13 +16,7 @@ import (
 
 func TestSystemDevRunsThreeNodesUntilInterrupted(t *testing.T) {
 	port, dir := fixture.FreeDevPort(t), t.TempDir()
-	dev := startDev(t, port, dir)
-	// Ctrl-C, as a supervisor would send it: to the process alone, which must stop its children
-	// itself.
-	dev.signal(syscall.SIGINT)
-	if code := dev.wait(); code != 0 {
-		t.Errorf("dev ended with code %d, want 0", code)
-	}
+	stopDev(t, startDev(t, port, dir, devEnv(t)))
 	waitStopped(t, port, dir)
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) < fixture.DevNodes {
@@ -32,14 +26,14 @@ func TestSystemDevRunsThreeNodesUntilInterrupted(t *testing.T) {
 
 func TestSystemDevNodesStopWithTheirParent(t *testing.T) {
 	port, dir := fixture.FreeDevPort(t), t.TempDir()
-	dev := startDev(t, port, dir)
+	dev := startDev(t, port, dir, devEnv(t))
 	dev.signal(syscall.SIGKILL)
 	dev.wait()
 	waitStopped(t, port, dir)
 }
 
 func TestSystemDevChaosLosesNoJob(t *testing.T) {
-	dev := startProcess(t, "dev", plainBinary(t), testEnv(), []string{"dev", "--chaos", "--duration", "9s", "--port", strconv.Itoa(fixture.FreeDevPort(t))})
+	dev := startProcess(t, "dev", plainBinary(t), devEnv(t), []string{"dev", "--chaos", "--duration", "9s", "--port", strconv.Itoa(fixture.FreeDevPort(t))})
 	dev.says("the leader is killed")
 	dev.says("lost            0\n")
 	if code := dev.wait(); code != 0 || !strings.Contains(dev.Output(), "leaders killed  1\n") {
@@ -50,7 +44,7 @@ func TestSystemDevChaosLosesNoJob(t *testing.T) {
 func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 	port, dir := fixture.FreeDevPort(t), t.TempDir()
 	t.Cleanup(func() { waitStopped(t, port, dir) })
-	env := append(testEnv(), adminVariable+"=a password")
+	env := append(devEnv(t), adminVariable+"=a password")
 	dev := startProcess(t, "dev", plainBinary(t), env, []string{"dev", "--demo", "--data-dir", dir, "--port", strconv.Itoa(port)})
 	dev.says("/console")
 	api, err := client.New(client.Config{URLs: []string{"http://127.0.0.1:" + strconv.Itoa(port)}, Username: adminName, Password: "a password"})
@@ -62,8 +56,5 @@ func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 		}
 		return nil
 	})
-	dev.signal(syscall.SIGINT)
-	if code := dev.wait(); code != 0 {
-		t.Errorf("dev ended with code %d, want 0", code)
-	}
+	stopDev(t, dev)
 }

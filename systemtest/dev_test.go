@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -17,32 +18,75 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-// TestDevQuickStart pastes what dev prints into a shell.
+// TestDevQuickStart pastes what dev prints into a shell, also after a restart with the same data.
 func TestDevQuickStart(t *testing.T) {
-	dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
-	_, text, found := strings.Cut(dev.Output(), "in the same directory:")
-	commands, _, _ := strings.Cut(text, "The same with curl")
-	if !found || strings.Count(commands, "\n") < 5 {
-		t.Fatalf("dev prints no quick start:\n%s", dev.Output())
+	port, dir := fixture.FreeDevPort(t), t.TempDir()
+	dev := startDev(t, port, dir, devEnv(t))
+	export := exportOf(t, dev)
+	_, text, _ := strings.Cut(dev.Output(), "Then try:")
+	commands, _, _ := strings.Cut(text, "To be the admin")
+	got := paste(t, export, commands)
+	if !strings.HasPrefix(got, "Healthy.") || !strings.Contains(got, "\nhello\n") || !strings.Contains(got, `"name":"jobs"`) {
+		t.Errorf("%s\nprints\n%s", commands, got)
 	}
-	stdout, stderr, code := runProgram(t, "/bin/sh", []string{"XDG_CONFIG_HOME=" + t.TempDir()}, "set -e\n"+commands)
-	if code != 0 || !strings.HasPrefix(stdout, "Healthy.") || !strings.Contains(stdout, "hello") {
-		t.Errorf("code %d from\n%s\n%s%s", code, commands, stdout, stderr)
+	stopDev(t, dev)
+
+	// The data directory decides, also for a user with another home directory.
+	if again := exportOf(t, startDev(t, port, dir, devEnv(t))); again != export {
+		t.Errorf("dev has printed\n%s\nand after a restart\n%s", export, again)
+	}
+	if keys := paste(t, export, "FASTQUEUE_API_KEY= "+plainBinary(t)+" auth api-key list"); strings.Count(keys, "fqk_") != 1 {
+		t.Errorf("after two starts, the keys are\n%s", keys)
 	}
 }
 
+// devEnv returns the variables of a user with a new home directory, in which dev saves its credentials.
+func devEnv(t *testing.T) []string {
+	home := t.TempDir()
+	return []string{"HOME=" + home, "XDG_CONFIG_HOME=" + home}
+}
+
+// exportOf returns the export line that dev has printed.
+func exportOf(t *testing.T, dev *process) string {
+	t.Helper()
+	lines := regexp.MustCompile(`(?m)^ *export .*`).FindAllString(dev.Output(), -1)
+	if len(lines) != 1 {
+		t.Fatalf("dev has printed %d export lines, want one:\n%s", len(lines), dev.Output())
+	}
+	return lines[0]
+}
+
+// paste runs commands that must succeed after an export line, and returns their output.
+func paste(t *testing.T, export, commands string) string {
+	t.Helper()
+	stdout, stderr, code := runProgram(t, "/bin/sh", devEnv(t), "set -e\n"+export+"\n"+commands)
+	if code != 0 {
+		t.Fatalf("code %d from\n%s\n%s%s", code, commands, stdout, stderr)
+	}
+	return stdout
+}
+
 // startDev runs dev and returns when all its nodes are ready and it has said how to reach them.
-func startDev(t *testing.T, port int, dir string) *process {
+func startDev(t *testing.T, port int, dir string, env []string) *process {
 	t.Helper()
 	t.Cleanup(func() { waitStopped(t, port, dir) }) // its nodes end a moment after it, and write until then
-	dev := startProcess(t, "dev", plainBinary(t), testEnv(), []string{"dev", "--data-dir", dir, "--port", strconv.Itoa(port)})
-	dev.says("curl")
+	dev := startProcess(t, "dev", plainBinary(t), env, []string{"dev", "--data-dir", dir, "--port", strconv.Itoa(port)})
+	dev.says("TOKEN=")
 	for i := range fixture.DevNodes {
 		if err := readyAt(t, port+i*fixture.DevPortStep); err != nil {
 			t.Errorf("node %d, of which dev says that it is ready: %v", i, err)
 		}
 	}
 	return dev
+}
+
+// stopDev sends Ctrl-C as a supervisor would: to the process alone, which must stop its children itself.
+func stopDev(t *testing.T, dev *process) {
+	t.Helper()
+	dev.signal(syscall.SIGINT)
+	if code := dev.wait(); code != 0 {
+		t.Errorf("dev ended with code %d, want 0", code)
+	}
 }
 
 // waitStopped waits until all ports of dev are free and no node has a lock on its data directory.

@@ -40,6 +40,7 @@ type devCluster struct {
 	duration  time.Duration // of the chaos
 	token     string
 	password  string
+	key       string // for the libraries, which take no password
 	out       *lineWriter
 	processes sync.WaitGroup
 	pids      [maxDevNodes]atomic.Int64
@@ -55,7 +56,10 @@ func NewCommand() *cobra.Command {
 		Short: "Run a cluster on this machine for development",
 		Long: `Run a cluster on this machine for development. Each node is a process that listens on loopback addresses.
 
-To see what happens when a node fails, kill one: it restarts after a second. Ctrl-C stops all nodes.`,
+To see what happens when a node fails, kill one: it restarts after a second. Ctrl-C stops all nodes.
+
+It prints one export line for the libraries, curl and the other commands. The line stays valid after a restart, because
+its API key and password are saved in your configuration directory, such as ~/.config/fastqueue.`,
 		Example: `  fastqueue dev
   fastqueue dev --demo                   # with a small shop to look at in the console
   fastqueue dev --chaos                  # see that killed leaders lose no job
@@ -90,10 +94,9 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	if d.token, err = node.Secret(cli.JoinTokenVariable, filepath.Join(d.dataDir, node.JoinTokenFile), transport.NewJoinToken); err != nil {
 		return err
 	}
-	if d.password, err = node.Secret(cli.AdminVariable, filepath.Join(d.dataDir, cli.AdminPasswordFile), node.NewPassword); err != nil {
+	if err := d.loadCredentials(); err != nil {
 		return err
 	}
-	d.password = cli.ForLogin(d.password, os.Getenv(cli.AdminVariable))
 	d.out = &lineWriter{w: os.Stderr}
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the nodes outlive the workers of a demo
 	defer d.processes.Wait()

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/cmd/fastqueue/node"
 )
 
 // keepRunning runs one node until ctx ends, and restarts it if it fails.
@@ -96,43 +95,4 @@ func (l *lineWriter) line(name, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	fmt.Fprintf(l.w, "%s | %s\n", name, text)
-}
-
-// greet prints how to use the cluster.
-func (d *devCluster) greet(ctx context.Context) error {
-	api, err := (&cli.Connection{URLs: []string{"http://" + d.http(0)}}).OpenAs(cli.AdminName, d.password)
-	if err != nil {
-		return err
-	}
-	defer api.Close()
-	token, err := api.Token(ctx)
-	if err != nil {
-		return fmt.Errorf("log in as %s: %w; if the data directory has another password, set it in %s", cli.AdminName, err, cli.AdminVariable)
-	}
-	fmt.Printf("FastQueue is running on %d nodes, with the data in %s. Press Ctrl-C to stop it.\n\n", d.nodes, d.dataDir)
-	for i := range d.nodes {
-		fmt.Printf("  %s  http://%s/v1  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
-	}
-	fmt.Printf("  user   %s, password %s\n\n", cli.AdminName, d.password)
-	fmt.Printf("Open the console at http://%s/console and log in with this user.\n\n", d.http(0))
-	if d.demo {
-		fmt.Println("A small shop is running. Can you find out why payments.capture fails, and retry its jobs?")
-		return nil
-	}
-	fmt.Print("In another terminal, in the same directory:\n\n")
-	fmt.Print(d.quickStart(node.Program()))
-	fmt.Printf("\nThe same with curl (the token expires after 15 minutes):\n\n")
-	fmt.Printf("  TOKEN=%s\n", token)
-	fmt.Printf("  curl -s http://%s/v1/queues -H \"Authorization: Bearer $TOKEN\" -d '{\"name\": \"jobs\"}'\n\n", d.http(0))
-	return nil
-}
-
-// quickStart returns the commands that send and receive a first message.
-func (d *devCluster) quickStart(program string) string {
-	return fmt.Sprintf(`  export %s=%s
-  export %s=%s FASTQUEUE_PASSWORD=%s
-  %[6]s cluster status
-  %[6]s send jobs hello --create
-  %[6]s receive jobs --delete
-`, cli.VariableName("url"), strings.Join(d.urls(), ","), cli.VariableName("username"), cli.AdminName, cli.ShellWord(d.password), program)
 }
