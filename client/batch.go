@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/internal/quickjson"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // MaxBatch is the largest number of messages in a batch.
@@ -79,17 +80,15 @@ func (e entry) withText(name, text string) (entry, error) {
 	return append(append(e, ','), field...), err
 }
 
-// readyAtField begins the entry of a message with ReadyAt.
-const readyAtField = `"ReadyAt":"`
-
-func (e entry) hasReadyAt() bool { return bytes.HasPrefix(e, []byte(readyAtField)) }
-
-// hasKeepOrSet reports whether an entry without ReadyAt is that of a message with Keep or Set.
-func (e entry) hasKeepOrSet() bool {
-	return bytes.HasPrefix(e, []byte(`"KeepSeconds":`)) || bytes.HasPrefix(e, []byte(`"Set":`))
+// needsBatch reports whether a message must travel in a batch, where older nodes reject a new field instead of ignoring it. A caller's own
+// key must stand for the same request on the stream, so with a field of level 2, such a send can only report ignored fields afterwards.
+func (e entry) needsBatch(key string) bool {
+	first, _, _ := bytes.Cut(bytes.TrimPrefix(e, []byte(`"`)), []byte(`"`))
+	level := since.Message[string(first)]
+	return string(first) == "ReadyAt" || level > 2 || level == 2 && key == ""
 }
 
-// newSendEntry puts the fields first that older nodes do not know.
+// newSendEntry begins with the newest field, which decides in needsBatch.
 func newSendEntry(m Message) (entry, error) {
 	e, err := newEntry("MessageBody", m.Body)
 	if err != nil {
@@ -106,7 +105,7 @@ func newSendEntry(m Message) (entry, error) {
 		e = append(entry(`"KeepSeconds":`+strconv.FormatInt(max(0, seconds(m.Keep)), 10)+","), e...)
 	}
 	if !m.ReadyAt.IsZero() {
-		e = append(entry(readyAtField+m.ReadyAt.UTC().Format(time.RFC3339Nano)+`",`), e...)
+		e = append(entry(`"ReadyAt":"`+m.ReadyAt.UTC().Format(time.RFC3339Nano)+`",`), e...)
 	}
 	if m.Delay != 0 {
 		e = e.withNumber("DelaySeconds", max(0, seconds(m.Delay)))

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // maxResponseBytes limits the size of a response. The largest are lists of all queues.
@@ -273,11 +275,8 @@ func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte)
 	return response.Close, c.decode(r, request.URL, response, received.Bytes())
 }
 
-// neededFields are the fields without which a caller would wait in vain for a result or a set.
-var neededFields = []string{"KeepSeconds", "Set", "keep_finished", "max_finished"}
-
-// reportIgnored calls OnIgnoredFields with the fields that a node has ignored. It returns an error if a request has succeeded without one
-// of neededFields.
+// reportIgnored calls OnIgnoredFields with the fields that a node has ignored. It returns an error if a request has succeeded without
+// a new setting or option, because the caller relies on it.
 func (c *Client) reportIgnored(response *http.Response) error {
 	var fields []string
 	if list := response.Header.Get("Ignored-Fields"); list == "" || json.Unmarshal([]byte(list), &fields) != nil {
@@ -286,7 +285,8 @@ func (c *Client) reportIgnored(response *http.Response) error {
 	if c.onIgnoredFields != nil {
 		c.onIgnoredFields(fields)
 	}
-	if i := slices.IndexFunc(fields, func(f string) bool { return slices.Contains(neededFields, f) }); i >= 0 && response.StatusCode < 300 {
+	isNew := func(f string) bool { return since.Setting[f] > 0 || since.Message[f] > 0 }
+	if i := slices.IndexFunc(fields, isNew); i >= 0 && response.StatusCode < 300 {
 		return &Error{Status: http.StatusConflict, Code: CodeUpgradeUnfinished, Outcome: Unknown, applied: true, RequestID: response.Header.Get("X-Request-Id"),
 			Detail: fmt.Sprintf("the cluster has applied the request without %s, which it does not know yet. Upgrade all nodes", fields[i])}
 	}

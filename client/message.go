@@ -177,9 +177,7 @@ func (c *Client) changeLease(ctx context.Context, o operation, receiptHandle str
 
 // single carries out an operation for one message with a request of its own.
 func (c *Client) single(ctx context.Context, o operation, key string, e entry) EntryResult {
-	// Older nodes reject new fields in a batch, but would otherwise ignore them. A caller's own key must stand for the same request on
-	// the stream, so such a send can only report ignored fields afterwards.
-	if e.hasReadyAt() || key == "" && e.hasKeepOrSet() {
+	if e.needsBatch(key) {
 		results, err := c.batch(ctx, o, key, []entry{e})
 		if err != nil {
 			return EntryResult{Err: err}

@@ -15,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 const (
@@ -41,40 +42,48 @@ func (r *request) decode(into any) error {
 	return decodeError(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
 }
 
-// ignoring returns a handler for a request of the original API that has got new fields. Until the level of the cluster has risen, they have
-// no effect, as on the older nodes.
-func ignoring(h handler, fields ...string) handler {
+// ignoring returns a handler for a request of the original API that has got new fields. Until the cluster has their level, they have
+// no effect, as on the older nodes. It removes the newest ones first, because only the leader is sure of the level.
+func ignoring(h handler, fields since.Fields) handler {
 	return func(s *Server, ctx context.Context, r *request) (any, error) {
 		value, err := h(s, ctx, r)
-		if !s.mayBeTooNew(err) {
-			return value, err
-		}
-		var members map[string]jsontext.Value
-		if json.Unmarshal(r.body, &members) != nil {
-			return value, err
-		}
-		for _, name := range slices.Sorted(maps.Keys(members)) {
-			if slices.ContainsFunc(fields, func(f string) bool { return folded(f) == folded(name) }) {
-				r.tooNew = appendName(r.tooNew, clip(name))
-				delete(members, name)
+		for level := uint32(fsm.MaxLevel); s.mayBeTooNew(err, level) && level > fsm.MinLevel; level-- {
+			if r.removeFields(fields, level) {
+				value, err = h(s, ctx, r)
 			}
 		}
-		if r.tooNew == nil {
-			return value, err
-		}
-		r.body, r.ignored, r.warning = encoded(members), asciiList(r.tooNew), ""
-		return h(s, ctx, r)
+		return value, err
 	}
 }
 
-// mayBeTooNew reports whether a request had no effect, and older nodes might have accepted it. They also ignore a new field with an invalid
-// value. A node that is catching up does not know the level.
-func (s *Server) mayBeTooNew(err error) bool {
+// removeFields removes the fields of one level from the body, and reports whether it had any.
+func (r *request) removeFields(fields since.Fields, level uint32) (removed bool) {
+	var members map[string]jsontext.Value
+	if json.Unmarshal(r.body, &members) != nil {
+		return false
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		for field, from := range fields {
+			if from == level && folded(field) == folded(name) {
+				r.tooNew, removed = appendName(r.tooNew, clip(name)), true
+				delete(members, name)
+			}
+		}
+	}
+	if removed {
+		r.body, r.ignored, r.warning = encoded(members), asciiList(r.tooNew), ""
+	}
+	return removed
+}
+
+// mayBeTooNew reports whether a request had no effect, and nodes below a level might have accepted it. They also ignore a new field with
+// an invalid value. A node that is catching up does not know the level.
+func (s *Server) mayBeTooNew(err error, level uint32) bool {
 	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok || e.Unknown {
 		return false
 	}
-	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.node.Level() < fsm.ResultsLevel && len(s.node.Ready()) == 0
+	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.node.Level() < level && len(s.node.Ready()) == 0
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

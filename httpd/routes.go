@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // access is who may use a route.
@@ -76,10 +77,10 @@ func routes() []route {
 		{http.MethodGet, "/v1/auth/me", user, read, http.StatusOK, (*Server).showCaller},
 		{http.MethodPost, "/v1/auth/reset-password", adminOrLocal, write, http.StatusOK, (*Server).resetPassword},
 
-		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, ignoring((*Server).createQueue, "keep_finished", "max_finished")},
+		{http.MethodPost, "/v1/queues", user, write, http.StatusCreated, ignoring((*Server).createQueue, since.Setting)},
 		{http.MethodGet, "/v1/queues", user, read, http.StatusOK, (*Server).listQueues},
 		{http.MethodGet, "/v1/queues/:name", user, read, http.StatusOK, (*Server).getQueue},
-		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, ignoring((*Server).updateQueue, "keep_finished", "max_finished")},
+		{http.MethodPatch, "/v1/queues/:name", user, write, http.StatusOK, ignoring((*Server).updateQueue, since.Setting)},
 		{http.MethodDelete, "/v1/queues/:name", user, write, http.StatusNoContent, (*Server).deleteQueue},
 		{http.MethodDelete, "/v1/queues/:name/if-empty", user, write, http.StatusNoContent, (*Server).deleteEmptyQueue},
 		{http.MethodDelete, "/v1/queues/:name/if-unused", user, write, http.StatusNoContent, (*Server).deleteUnusedQueue},
@@ -191,9 +192,9 @@ type action struct {
 // unknown fields.
 func actions() []action {
 	return []action{
-		{"SendMessage", ignoring((*Server).sendMessage, "KeepSeconds", "Set")},
+		{"SendMessage", ignoring((*Server).sendMessage, since.Message)},
 		{"ReceiveMessage", (*Server).receiveMessage},
-		{"DeleteMessage", ignoring((*Server).deleteMessage, "Result")},
+		{"DeleteMessage", ignoring((*Server).deleteMessage, since.Delete)},
 		{"SendMessageBatch", (*Server).sendMessageBatch},
 		{"DeleteMessageBatch", (*Server).deleteMessageBatch},
 		{"ChangeMessageVisibility", (*Server).changeMessageVisibility},

@@ -140,5 +140,5 @@ func (frameCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	}
 	b := data.MaterializeToBuffer(mem.DefaultBufferPool())
 	defer b.Free()
-	return m.UnmarshalVT(b.ReadOnlyData()) // copies what it keeps // copies what it keeps
+	return m.UnmarshalVT(b.ReadOnlyData()) // copies what it keeps
 }

@@ -119,7 +119,7 @@ func planNewAPIKey(p *planner, e *entry, key string, at position) {
 			len(old), e.name)
 		return
 	}
-	p.requireUpgrade(at, "an API key with a given secret")
+	p.requireLevel(2, at, "an API key with a given secret")
 	action, details := "create", []string(nil)
 	if len(old) == 1 {
 		_, details = differences(apiKeys.fields, old[0], e.object)
@@ -153,7 +153,7 @@ func planAPIKeyUpdate(p *planner, e *entry, have object) {
 	case sqs && !have.on("sqs"):
 		p.problems.add(e.at("sqs"), "the API key %s exists without an SQS credential, and cannot get one: give it a new secret", e.name)
 	case given && !sqs && have.on("sqs"): // it cannot be undone, so a missing field does not mean it
-		p.requireUpgrade(e.at("sqs"), "sqs: false")
+		p.requireLevel(2, e.at("sqs"), "sqs: false")
 		changes["sqs"], lines = false, append(lines, "sqs: true -> false")
 	}
 	if len(changes) == 0 {

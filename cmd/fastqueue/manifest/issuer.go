@@ -81,7 +81,7 @@ func planIssuer(p *planner, e *entry) {
 	switch lines = append(lines, change...); {
 	case have == nil:
 		action, lines = "create", nil
-		p.requireUpgrade(e.start, "a trusted issuer")
+		p.requireLevel(2, e.start, "a trusted issuer")
 		if count := p.issuersBeforePruning(); count > fsm.MaxIssuers {
 			p.problems.add(p.starts[issuers], "the cluster would have %d issuers, and the limit is %d: delete others first", count, fsm.MaxIssuers)
 		}

@@ -207,9 +207,9 @@ func (p *planner) require(at position, verb fsmpb.Verb, queue string) bool {
 	return p.may(verb, queue)
 }
 
-// requireUpgrade reports a change that a cluster of level 1 rejects or ignores.
-func (p *planner) requireUpgrade(at position, what string) {
-	if p.level < 2 {
+// requireLevel reports a change that a cluster below a level rejects or ignores.
+func (p *planner) requireLevel(level uint32, at position, what string) {
+	if p.level < level {
 		p.problems.TooOld = true
 		p.problems.add(at, "%s needs an upgrade of the cluster: install this version on all nodes", what)
 	}

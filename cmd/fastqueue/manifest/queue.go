@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func queueKind() *kind {
@@ -45,8 +46,10 @@ func queueFields() []field {
 func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
 	all, err := objects(api.EachQueue(ctx, client.QueueFilter{}))
 	for _, q := range all {
-		if q.number("max_finished") == 0 { // older nodes do not have it
-			delete(q, "max_finished")
+		for _, s := range fsm.QueueSettings {
+			if s.Implied && q.number(s.Name) == 0 { // older nodes do not have it
+				delete(q, s.Name)
+			}
 		}
 	}
 	return all, err
@@ -93,10 +96,8 @@ func planQueue(p *planner, e *entry) {
 	if target := changes.text("dead_letter_queue"); target != "" {
 		p.checkDeadLetterQueue(e, target)
 	}
-	for _, name := range []string{"keep_finished", "max_finished"} {
-		if changes[name] != nil {
-			p.requireUpgrade(e.at(name), name)
-		}
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		p.requireLevel(since.Setting[name], e.at(name), name)
 	}
 	if have == nil {
 		p.add("create", e.name, nil, wave, func(ctx context.Context) error { return createQueue(ctx, p.api, e) })

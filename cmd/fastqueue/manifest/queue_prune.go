@@ -107,7 +107,7 @@ func pruneQueue(p *planner, q object) {
 		if p.level < fsm.NeedsLevel {
 			p.noteOnce("Until the cluster is upgraded, --prune may miss that a task needs a queue, or that a queue which the caller cannot see does.")
 		}
-		p.requireUpgrade(p.starts[queues], "--prune for queues")
+		p.requireLevel(2, p.starts[queues], "--prune for queues")
 		wave := 0 // before its dead-letter queue, which must stay if a message arrives
 		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(next.text("dead_letter_queue")) {
 			wave--

@@ -3,12 +3,15 @@ package manifest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 func scheduleKind() *kind {
@@ -61,11 +64,11 @@ func planSchedule(p *planner, e *entry) {
 		return
 	}
 	p.checkMessage(e)
-	if _, ok := e.inner("message")["KeepSeconds"]; ok {
-		p.requireUpgrade(e.at("message.KeepSeconds"), "KeepSeconds")
+	for _, name := range slices.Sorted(maps.Keys(e.inner("message"))) {
+		p.requireLevel(since.Message[name], e.at("message."+name), name)
 	}
 	if cron.IsExtended(e.text("cron")) {
-		p.requireUpgrade(e.at("cron"), "this form of cron")
+		p.requireLevel(2, e.at("cron"), "this form of cron")
 	}
 	if have == nil {
 		p.add("create", e.name, nil, 0, func(ctx context.Context) (err error) {

@@ -1,0 +1,15 @@
+// Package since lists the fields that older nodes ignore, each with the level from which a cluster knows it. Nodes ignore
+// them as well until the level has risen. The Go client and the commands report that the cluster is too old.
+package since
+
+// Fields are levels by the names in the API.
+type Fields map[string]uint32
+
+var (
+	// Setting has the settings of a queue.
+	Setting = Fields{"keep_finished": 2, "max_finished": 2}
+	// Message has the options of a message.
+	Message = Fields{"KeepSeconds": 2, "Set": 2}
+	// Delete has the fields of DeleteMessage.
+	Delete = Fields{"Result": 2}
+)
