@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,12 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"time"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/fastqueue/fastqueue/internal/quickjson"
-	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // MaxBatch is the largest number of messages in a batch.
@@ -78,55 +73,6 @@ func (e entry) withText(name, text string) (entry, error) {
 	}
 	field, err := newEntry(name, text)
 	return append(append(e, ','), field...), err
-}
-
-// needsBatch reports whether a message must travel in a batch, where older nodes reject a new field instead of ignoring it. A caller's own
-// key must stand for the same request on the stream, so with a field of level 2, such a send can only report ignored fields afterwards.
-func (e entry) needsBatch(key string) bool {
-	first, _, _ := bytes.Cut(bytes.TrimPrefix(e, []byte(`"`)), []byte(`"`))
-	level := since.Message[string(first)]
-	return string(first) == "ReadyAt" || level > 2 || level == 2 && key == ""
-}
-
-// newSendEntry begins with the newest field, which decides in needsBatch.
-func newSendEntry(m Message) (entry, error) {
-	e, err := newEntry("MessageBody", m.Body)
-	if err != nil {
-		return nil, err
-	}
-	if m.Set != "" {
-		set, err := newEntry("Set", m.Set)
-		if err != nil {
-			return nil, err
-		}
-		e = append(append(set, ','), e...)
-	}
-	if m.Keep != 0 {
-		e = append(entry(`"KeepSeconds":`+strconv.FormatInt(max(0, seconds(m.Keep)), 10)+","), e...)
-	}
-	if !m.ReadyAt.IsZero() {
-		e = append(entry(`"ReadyAt":"`+m.ReadyAt.UTC().Format(time.RFC3339Nano)+`",`), e...)
-	}
-	if m.Delay != 0 {
-		e = e.withNumber("DelaySeconds", max(0, seconds(m.Delay)))
-	}
-	if m.Priority != 0 {
-		e = e.withNumber("Priority", int64(m.Priority))
-	}
-	if e, err = e.withText("MessageGroupId", m.Group); err != nil {
-		return nil, err
-	}
-	if e, err = e.withText("MessageDeduplicationId", m.Key); err != nil {
-		return nil, err
-	}
-	if len(m.Attributes) == 0 {
-		return e, nil
-	}
-	attributes, err := json.Marshal(m.Attributes)
-	if err != nil {
-		return nil, fmt.Errorf("request: %w", err)
-	}
-	return append(append(e, `,"MessageAttributes":`...), attributes...), nil
 }
 
 // withFollowUps adds the messages that a delete sends.

@@ -2,13 +2,10 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"net/http"
 	"net/url"
 	"time"
-
-	"github.com/go-json-experiment/json"
 )
 
 // ScheduleSettings say when a schedule sends its message, and where.
@@ -103,47 +100,3 @@ func (c *Client) CheckScheduleName(ctx context.Context, name string) error {
 }
 
 func schedulePath(name string) string { return "/schedules/" + url.PathEscape(name) }
-
-// messageFields is the JSON of a message in a schedule, as in SendMessage.
-type messageFields struct {
-	Body       string               `json:"MessageBody"`
-	Attributes map[string]Attribute `json:"MessageAttributes"`
-	Delay      *int64               `json:"DelaySeconds"`
-	ReadyAt    time.Time            `json:"ReadyAt"`
-	Priority   int                  `json:"Priority"`
-	Group      string               `json:"MessageGroupId"`
-	Key        string               `json:"MessageDeduplicationId"`
-	Keep       *int64               `json:"KeepSeconds"`
-	Set        string               `json:"Set"`
-}
-
-// MarshalJSON writes the fields of SendMessage.
-func (m Message) MarshalJSON() ([]byte, error) {
-	e, err := newSendEntry(m)
-	if err != nil {
-		return nil, err
-	}
-	return append(append([]byte("{"), e...), '}'), nil
-}
-
-// UnmarshalJSON reads the fields of SendMessage.
-func (m *Message) UnmarshalJSON(b []byte) error {
-	var f messageFields
-	if err := json.Unmarshal(b, &f); err != nil {
-		return fmt.Errorf("message: %w", err)
-	}
-	*m = Message{Body: f.Body, Attributes: f.Attributes, ReadyAt: f.ReadyAt, Priority: f.Priority, Group: f.Group, Key: f.Key, Set: f.Set}
-	m.Delay, m.Keep = ownDuration(f.Delay), ownDuration(f.Keep)
-	return nil
-}
-
-// ownDuration converts the seconds of a message. 0 becomes negative, because it does not mean the setting of the queue.
-func ownDuration(seconds *int64) time.Duration {
-	switch {
-	case seconds == nil:
-		return 0
-	case *seconds == 0:
-		return -1
-	}
-	return time.Duration(*seconds) * time.Second
-}
