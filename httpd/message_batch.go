@@ -88,6 +88,25 @@ func (s *Server) reserveEntries(r *request, ids []string) error {
 	return s.responses.reserve(r.ctx, r.caller.ID, &r.held, int64(n))
 }
 
+// batchOf is the JSON of a batch.
+type batchOf[E any] struct {
+	Action  string         `json:"Action"`
+	Entries boundedList[E] `json:"Entries"`
+}
+
+// readBatch returns the IDs and the entries of a batch, and reserves memory for its response.
+func readBatch[E interface{ id() string }](s *Server, r *request) ([]string, []E, error) {
+	var in batchOf[E]
+	if err := decodeStrict(r.body, &in); err != nil {
+		return nil, nil, err
+	}
+	ids, err := entryIDs(in.Entries)
+	if err != nil {
+		return nil, nil, err
+	}
+	return ids, in.Entries, s.reserveEntries(r, ids)
+}
+
 // entryField returns the name of a field for error messages.
 func entryField(i int, field string) string { return fmt.Sprintf("Entries[%d].%s", i, field) }
 
@@ -97,10 +116,7 @@ type sendEntry struct {
 	sendFields
 }
 
-type sendBatch struct {
-	Action  string                 `json:"Action"`
-	Entries boundedList[sendEntry] `json:"Entries"`
-}
+type sendBatch batchOf[sendEntry]
 
 // encode validates the batch. One invalid entry rejects all of them.
 func (b *sendBatch) encode(clock Node) (*outgoing, error) {
@@ -149,10 +165,7 @@ type deleteEntry struct {
 	jobResult
 }
 
-type deleteBatch struct {
-	Action  string                   `json:"Action"`
-	Entries boundedList[deleteEntry] `json:"Entries"`
-}
+type deleteBatch batchOf[deleteEntry]
 
 // names validates the batch. One invalid entry rejects all of them.
 func (b *deleteBatch) names() (ids []string, names []messageName, err error) {

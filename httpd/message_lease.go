@@ -54,26 +54,13 @@ type visibilityEntry struct {
 	visibilityChange
 }
 
-// visibilityBatch is the JSON of ChangeMessageVisibilityBatch.
-type visibilityBatch struct {
-	Action  string                       `json:"Action"`
-	Entries boundedList[visibilityEntry] `json:"Entries"`
-}
-
 func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (any, error) {
-	var in visibilityBatch
-	if err := decodeStrict(r.body, &in); err != nil {
-		return nil, err
-	}
-	ids, err := entryIDs(in.Entries)
+	ids, entries, err := readBatch[visibilityEntry](s, r)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.reserveEntries(r, ids); err != nil {
-		return nil, err
-	}
-	changes := make([]visibilityChange, len(in.Entries))
-	for i, e := range in.Entries {
+	changes := make([]visibilityChange, len(entries))
+	for i, e := range entries {
 		changes[i] = e.visibilityChange
 	}
 	rejected, err := s.changeVisibility(ctx, r, changes, entryField)

@@ -63,26 +63,13 @@ type returnEntry struct {
 	messageReturn
 }
 
-// returnBatch is the JSON of ReturnMessageBatch.
-type returnBatch struct {
-	Action  string                   `json:"Action"`
-	Entries boundedList[returnEntry] `json:"Entries"`
-}
-
 func (s *Server) returnMessageBatch(ctx context.Context, r *request) (any, error) {
-	var in returnBatch
-	if err := decodeStrict(r.body, &in); err != nil {
-		return nil, err
-	}
-	ids, err := entryIDs(in.Entries)
+	ids, entries, err := readBatch[returnEntry](s, r)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.reserveEntries(r, ids); err != nil {
-		return nil, err
-	}
-	returns := make([]messageReturn, len(in.Entries))
-	for i, e := range in.Entries {
+	returns := make([]messageReturn, len(entries))
+	for i, e := range entries {
 		returns[i] = e.messageReturn
 	}
 	returned, err := s.returnNamed(ctx, r, returns, entryField)

@@ -17,10 +17,10 @@ var requestTypes = map[string]any{
 	"NewQueue": new(newQueue).object().target(), "QueueChange": new(queueChange).object().target(), "SendMessage": newMessage{}, "TypedAttribute": typedAttribute{},
 	"ReceiveMessage": receiveRequest{}, "DeleteMessage": deletion{}, "ChangeMessageVisibility": visibilityRequest{},
 	"SendMessageBatch": sendBatch{}, "SendEntry": sendEntry{}, "DeleteMessageBatch": deleteBatch{}, "DeleteEntry": deleteEntry{},
-	"ChangeMessageVisibilityBatch": visibilityBatch{}, "VisibilityEntry": visibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
+	"ChangeMessageVisibilityBatch": batchOf[visibilityEntry]{}, "VisibilityEntry": visibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
 	"TaskChange": taskChange{}, "PeekMessage": peekRequest{}, "MessageFilter": messageFilter{},
 	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": messageFields{}, "FollowUp": followUp{},
-	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": returnBatch{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
+	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": batchOf[returnEntry]{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
 	"NewIssuer": newIssuer{},
 }
 

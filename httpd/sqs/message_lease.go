@@ -47,14 +47,20 @@ func deleteMessageBatch(ctx context.Context, c *call, in *deleteBatchInput) (any
 		return nil, err
 	}
 	out := &deleteBatchOutput{}
+	out.Successful, out.Failed = c.sortEntries(ids, errs)
+	return out, nil
+}
+
+// sortEntries divides the entries of a batch by their errors.
+func (c *call) sortEntries(ids []string, errs []error) (successful []entryResult, rejected []failedEntry) {
 	for i, e := range errs {
 		if e != nil {
-			out.Failed = append(out.Failed, failed(ids[i], errorOf(e, c)))
+			rejected = append(rejected, failed(ids[i], errorOf(e, c)))
 		} else {
-			out.Successful = append(out.Successful, entryResult{ids[i]})
+			successful = append(successful, entryResult{ids[i]})
 		}
 	}
-	return out, nil
+	return successful, rejected
 }
 
 // delete deletes messages by their receipt handles and returns an error or nil for each.
@@ -159,13 +165,7 @@ func changeMessageVisibilityBatch(ctx context.Context, c *call, in *visibilityBa
 		return nil, err
 	}
 	out := &visibilityBatchOutput{}
-	for i, e := range errs {
-		if e != nil {
-			out.Failed = append(out.Failed, failed(ids[i], errorOf(e, c)))
-		} else {
-			out.Successful = append(out.Successful, entryResult{ids[i]})
-		}
-	}
+	out.Successful, out.Failed = c.sortEntries(ids, errs)
 	return out, nil
 }
 
