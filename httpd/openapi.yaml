@@ -2403,27 +2403,28 @@ components:
           type: string
           pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
           description: 1 to 80 letters, digits, `-`, `_` and `.`. The first one cannot be a dot.
-        max_length: {$ref: '#/components/schemas/MaxLength'}
-        visibility_timeout: {$ref: '#/components/schemas/QueueVisibilityTimeout'}
-        max_attempts: {$ref: '#/components/schemas/MaxAttempts'}
-        retry_delay: {$ref: '#/components/schemas/RetryDelay'}
-        max_retry_delay: {$ref: '#/components/schemas/MaxRetryDelay'}
-        dead_letter_queue: {$ref: '#/components/schemas/DeadLetterQueue'}
-        delay: {$ref: '#/components/schemas/QueueDelay'}
-        retention: {$ref: '#/components/schemas/Retention'}
-        wait_time: {$ref: '#/components/schemas/WaitTime'}
-        max_message_bytes: {$ref: '#/components/schemas/MaxMessageBytes'}
-        paused: {$ref: '#/components/schemas/Paused'}
-        max_leased: {$ref: '#/components/schemas/MaxLeased'}
-        max_leased_per_group: {$ref: '#/components/schemas/MaxLeasedPerGroup'}
-        max_per_second: {$ref: '#/components/schemas/MaxPerSecond'}
-        deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
-        deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
-        deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
-        keep_finished: {$ref: '#/components/schemas/KeepFinished'}
-        max_finished: {$ref: '#/components/schemas/MaxFinished'}
-        tags: {$ref: '#/components/schemas/Tags'}
-        sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
+        <<: &settings
+          max_length: {$ref: '#/components/schemas/MaxLength'}
+          visibility_timeout: {$ref: '#/components/schemas/QueueVisibilityTimeout'}
+          max_attempts: {$ref: '#/components/schemas/MaxAttempts'}
+          retry_delay: {$ref: '#/components/schemas/RetryDelay'}
+          max_retry_delay: {$ref: '#/components/schemas/MaxRetryDelay'}
+          dead_letter_queue: {$ref: '#/components/schemas/DeadLetterQueue'}
+          delay: {$ref: '#/components/schemas/QueueDelay'}
+          retention: {$ref: '#/components/schemas/Retention'}
+          wait_time: {$ref: '#/components/schemas/WaitTime'}
+          max_message_bytes: {$ref: '#/components/schemas/MaxMessageBytes'}
+          paused: {$ref: '#/components/schemas/Paused'}
+          max_leased: {$ref: '#/components/schemas/MaxLeased'}
+          max_leased_per_group: {$ref: '#/components/schemas/MaxLeasedPerGroup'}
+          max_per_second: {$ref: '#/components/schemas/MaxPerSecond'}
+          deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
+          deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
+          deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
+          keep_finished: {$ref: '#/components/schemas/KeepFinished'}
+          max_finished: {$ref: '#/components/schemas/MaxFinished'}
+          tags: {$ref: '#/components/schemas/Tags'}
+          sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         fifo:
           type: boolean
           description: |
@@ -2432,27 +2433,7 @@ components:
     QueueChange:
       type: object
       properties:
-        max_length: {$ref: '#/components/schemas/MaxLength'}
-        visibility_timeout: {$ref: '#/components/schemas/QueueVisibilityTimeout'}
-        max_attempts: {$ref: '#/components/schemas/MaxAttempts'}
-        retry_delay: {$ref: '#/components/schemas/RetryDelay'}
-        max_retry_delay: {$ref: '#/components/schemas/MaxRetryDelay'}
-        dead_letter_queue: {$ref: '#/components/schemas/DeadLetterQueue'}
-        delay: {$ref: '#/components/schemas/QueueDelay'}
-        retention: {$ref: '#/components/schemas/Retention'}
-        wait_time: {$ref: '#/components/schemas/WaitTime'}
-        max_message_bytes: {$ref: '#/components/schemas/MaxMessageBytes'}
-        paused: {$ref: '#/components/schemas/Paused'}
-        max_leased: {$ref: '#/components/schemas/MaxLeased'}
-        max_leased_per_group: {$ref: '#/components/schemas/MaxLeasedPerGroup'}
-        max_per_second: {$ref: '#/components/schemas/MaxPerSecond'}
-        deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
-        deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
-        deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
-        keep_finished: {$ref: '#/components/schemas/KeepFinished'}
-        max_finished: {$ref: '#/components/schemas/MaxFinished'}
-        tags: {$ref: '#/components/schemas/Tags'}
-        sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
+        <<: *settings
         remove_tags:
           type: array
           maxItems: 1000
@@ -2705,15 +2686,16 @@ components:
       required: [Action, MessageBody]
       properties:
         Action: {type: string, enum: [SendMessage]}
-        MessageBody: {$ref: '#/components/schemas/MessageBody'}
-        MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
-        DelaySeconds: {$ref: '#/components/schemas/DelaySeconds'}
-        ReadyAt: {$ref: '#/components/schemas/ReadyAt'}
-        Priority: {$ref: '#/components/schemas/Priority'}
-        MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
-        MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
-        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
-        Set: {$ref: '#/components/schemas/SetName'}
+        <<: &messageFields
+          MessageBody: {$ref: '#/components/schemas/MessageBody'}
+          MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
+          DelaySeconds: {$ref: '#/components/schemas/DelaySeconds'}
+          ReadyAt: {$ref: '#/components/schemas/ReadyAt'}
+          Priority: {$ref: '#/components/schemas/Priority'}
+          MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
+          MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
+          KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+          Set: {$ref: '#/components/schemas/SetName'}
     MessageBody:
       type: string
       minLength: 1
@@ -2899,15 +2881,7 @@ components:
       required: [Queue, MessageBody]
       properties:
         Queue: {$ref: '#/components/schemas/QueueName'}
-        MessageBody: {$ref: '#/components/schemas/MessageBody'}
-        MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
-        DelaySeconds: {$ref: '#/components/schemas/DelaySeconds'}
-        ReadyAt: {$ref: '#/components/schemas/ReadyAt'}
-        Priority: {$ref: '#/components/schemas/Priority'}
-        MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
-        MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
-        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
-        Set: {$ref: '#/components/schemas/SetName'}
+        <<: *messageFields
     DeletedMessage:
       type: object
       required: [message]
@@ -3036,15 +3010,7 @@ components:
       required: [Id, MessageBody]
       properties:
         Id: {$ref: '#/components/schemas/EntryID'}
-        MessageBody: {$ref: '#/components/schemas/MessageBody'}
-        MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
-        DelaySeconds: {$ref: '#/components/schemas/DelaySeconds'}
-        ReadyAt: {$ref: '#/components/schemas/ReadyAt'}
-        Priority: {$ref: '#/components/schemas/Priority'}
-        MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
-        MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
-        KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
-        Set: {$ref: '#/components/schemas/SetName'}
+        <<: *messageFields
     EntryID:
       type: string
       minLength: 1
