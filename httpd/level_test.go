@@ -2,6 +2,8 @@ package httpd
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // level1Node rejects the commands that older nodes do not know, as a leader does during an upgrade.
@@ -112,4 +115,62 @@ func TestNewRequestsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	a.node.notReady = []string{"it is catching up"} // so its level may be old
 	a.expectError(a.action("q", "PeekMessage", `"Filter":{"State":"done"}`), 503, cluster.CodeNoLeader)
 	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":-1`), 400, fsm.CodeInvalid, "KeepSeconds must")
+}
+
+func TestSettingsHaveTheirLevels(t *testing.T) {
+	levels := since.Fields{}
+	fields := (&fsmpb.QueueSettings{}).ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		if level, _ := proto.GetExtension(fields.Get(i).Options(), fsmpb.E_Level).(uint32); level > 1 {
+			levels[strings.TrimSuffix(string(fields.Get(i).Name()), "_s")] = level
+		}
+	}
+	if !reflect.DeepEqual(levels, since.Setting) {
+		t.Errorf("since.Setting is %v, but fsmpb.QueueSettings has %v", since.Setting, levels)
+	}
+}
+
+func TestOptionsHaveTheirLevels(t *testing.T) {
+	original := []string{"MessageBody", "MessageAttributes", "DelaySeconds", "Priority", "MessageGroupId", "MessageDeduplicationId"}
+	samples := map[reflect.Type]string{
+		reflect.TypeFor[integer](): "1", reflect.TypeFor[*string](): `"s"`, reflect.TypeFor[bool](): "true",
+	}
+	a := newAPI(t)
+	a.undocumented = true // a sample need not fit the schema
+	a.must("POST", "/v1/queues", `{"name":"q"}`)
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[sendFields]()) {
+		name := jsonName(f)
+		if f.Anonymous || slices.Contains(original, name) {
+			continue
+		}
+		if !strings.Contains(f.Tag.Get("json"), "case:strict") {
+			t.Errorf("%s lacks the tag case:strict", name)
+		}
+		if name == "ReadyAt" { // the node turns it into a delay
+			continue
+		}
+		if r := a.action("q", "SendMessage", `"MessageBody":"x",%q:%s`, name, samples[f.Type]); r.status != 200 {
+			t.Fatalf("this test needs a valid value for %s: %s", name, r.body)
+		}
+		command, err := proto.Marshal(a.node.commands[len(a.node.commands)-1])
+		if level := since.Message[name]; err != nil || level < 2 || !fsm.Known(command, level) || fsm.Known(command, level-1) {
+			t.Errorf("since.Message has the level %d for %s, which is not that of its command (%v)", level, name, err)
+		}
+	}
+}
+
+// A cluster that knows the fields of level 2 must not lose them because a request also has one of level 3.
+func TestOnlyFieldsAboveTheLevelAreIgnored(t *testing.T) {
+	for level, want := range map[int]string{1: `["C","B"]`, 2: `["C"]`, 3: ""} {
+		leader := func(_ *Server, _ context.Context, r *request) (any, error) {
+			if strings.Contains(string(r.body), "C") && level < 3 || strings.Contains(string(r.body), "B") && level < 2 {
+				return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
+			}
+			return nil, nil
+		}
+		r := &request{body: []byte(`{"A":1,"B":2,"C":3}`)}
+		if _, err := ignoring(leader, since.Fields{"B": 2, "C": 3})(nil, t.Context(), r); err != nil || r.ignored != want {
+			t.Errorf("level %d: ignored %s, %v; want %s", level, r.ignored, err, want)
+		}
+	}
 }
