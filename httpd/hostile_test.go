@@ -280,10 +280,10 @@ func TestForgedRefreshTokens(t *testing.T) {
 	access := a.token
 	a.token = ""
 	for name, text := range map[string]string{
-		"an access token": access, "alg none": base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","kid":"k2"}`)) + ".e30.", "line breaks": "\n\r\n.\n.", "NUL": `\u0000`,
+		"an access token": access, "alg none": base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","kid":"k2"}`)) + ".e30.", "line breaks": "\n\r\n.\n.", "NUL": "\x00",
 	} {
 		for _, path := range []string{"/v1/auth/refresh", "/v1/auth/logout"} {
-			if r := a.do("POST", path, fmt.Sprintf(`{"refresh_token":%q}`, text)); r.status != 401 && r.status != 400 {
+			if r := a.do("POST", path, string(encoded(map[string]string{"refresh_token": text}))); r.status != 401 {
 				t.Errorf("%s at %s: %d %s", name, path, r.status, r.body)
 			}
 		}

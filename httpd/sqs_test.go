@@ -26,8 +26,8 @@ func TestSQSClientsSeeErrorsOfTheNode(t *testing.T) {
 	r := httptest.NewRequest("POST", "/", strings.NewReader("Action=ListQueues"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Sec-Fetch-Site", "cross-site")
-	if got := a.send(r); got.status != 403 {
-		t.Errorf("%d %s, want 403", got.status, got.body)
+	if got := a.send(r); got.status != 403 || !strings.Contains(got.body, "<Type>Sender</Type>") || !strings.Contains(got.body, "another origin") {
+		t.Errorf("%d %s, want 403 with the sender's fault and the reason", got.status, got.body)
 	}
 }
 

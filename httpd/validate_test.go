@@ -92,10 +92,16 @@ func TestLimitsAreInclusive(t *testing.T) {
 	a.must("PATCH", "/v1/queues/a", `{}`)
 	a.must("PATCH", "/v1/queues/a", `{"max_length":1,"visibility_timeout":0}`)
 	a.must("PATCH", "/v1/queues/a", `{"max_length":null}`)
-	a.must("POST", "/v1/queue/a", `{"Action":"SendMessage","MessageBody":"x","DelaySeconds":900}`)
-	a.must("POST", "/v1/queue/a", `{"Action":"ReceiveMessage","MaxNumberOfMessages":10,"VisibilityTimeout":43200,"WaitTimeSeconds":20}`)
-	if d := a.node.commands[len(a.node.commands)-2].GetSendMessage().Messages[0].DelayS; *d != 900 {
-		t.Errorf("delay is %d", d)
+	for _, ends := range [][5]int{
+		{0, -fsm.MaxPriority, 1, 0, 0},
+		{int(fsm.MaxDelay.Seconds()), fsm.MaxPriority, fsm.MaxReceive, int(fsm.MaxVisibilityTimeout.Seconds()), int(fsm.MaxWait.Seconds())},
+	} {
+		a.must("POST", "/v1/queue/A-z_9", fmt.Sprintf(`{"Action":"SendMessage","MessageBody":"x","DelaySeconds":%d,"Priority":%d}`, ends[0], ends[1]))
+		if m := a.node.commands[len(a.node.commands)-1].GetSendMessage().Messages[0]; int(*m.DelayS) != ends[0] || int(m.Priority) != ends[1] {
+			t.Errorf("the message is %v, want the delay %d and the priority %d", m, ends[0], ends[1])
+		}
+		a.must("POST", "/v1/queue/A-z_9", fmt.Sprintf(
+			`{"Action":"ReceiveMessage","MaxNumberOfMessages":%d,"VisibilityTimeout":%d,"WaitTimeSeconds":%d}`, ends[2], ends[3], ends[4]))
 	}
 }
 
