@@ -291,8 +291,8 @@ func TestRequestsOfMessages(t *testing.T) {
 	if p := got.MessageAttributes["plain"]; p.DataType != "" || p.StringValue != "x" {
 		t.Errorf("plain attribute became %+v", p)
 	}
-	if _, err := c.Send(t.Context(), "q", Message{Body: "\xff"}); err == nil {
-		t.Error("a body that is not UTF-8 was sent; it would arrive changed")
+	if _, err := c.Send(t.Context(), "q", Message{Body: "\xff"}); err == nil || !strings.Contains(err.Error(), "UTF-8") {
+		t.Errorf("a body that is not UTF-8 would arrive changed: %v", err)
 	}
 }
 
@@ -338,8 +338,8 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 			t.Errorf("URLs %q were accepted", urls)
 		}
 	}
-	if _, err := newTestClientWithout(t).Queues(t.Context()); err == nil {
-		t.Error("a call without credentials succeeded")
+	if _, err := newTestClientWithout(t).Queues(t.Context()); err == nil || !strings.Contains(err.Error(), "credentials") {
+		t.Errorf("a call without credentials: %v", err)
 	}
 	for in, want := range map[string]string{"http://a:1": "http://a:1/v1", "http://a:1/": "http://a:1/v1", "https://a/v1/": "https://a/v1", "http://a/fq": "http://a/fq/v1"} {
 		if got, err := baseURL(in); got != want || err != nil {

@@ -61,8 +61,8 @@ func TestCreateAndRevokeJoinTokens(t *testing.T) {
 	n := c.open(1)
 	ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
 	defer cancel()
-	if err := n.Join(ctx, []string{address(0)}, c.token); err == nil {
-		t.Fatal("a node joined with a revoked token")
+	if err := n.Join(ctx, []string{address(0)}, c.token); err == nil || !strings.Contains(err.Error(), "does not accept the join token") {
+		t.Fatalf("joining with a revoked token: %v", err)
 	}
 	expired, key, err := NewJoinToken()
 	if err != nil {
@@ -70,8 +70,8 @@ func TestCreateAndRevokeJoinTokens(t *testing.T) {
 	}
 	c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{JoinKey: key, ExpiresInS: 1}}})
 	eventually(t, "the token to expire", func() bool { return len(c.nodes[0].currentJoinKeys()) == 1 })
-	if err := n.Join(ctx, []string{address(0)}, expired); err == nil {
-		t.Fatal("a node joined with an expired token")
+	if err := n.Join(ctx, []string{address(0)}, expired); err == nil || !strings.Contains(err.Error(), "does not accept the join token") {
+		t.Fatalf("joining with an expired token: %v", err)
 	}
 	if err := n.Join(ctx, []string{address(0)}, token); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"strings"
 	"testing"
 	"time"
 
@@ -146,8 +147,8 @@ func TestLogWithoutNodeJSONIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := New(Config{DataDir: c.nodes[0].dir, NodeName: "n0", LogStore: "bolt", ClusterAddr: "127.0.0.1:0"})
-	if _, err := n.Open(); err == nil {
-		t.Error("the directory was opened as that of a new node")
+	if _, err := n.Open(); err == nil || !strings.Contains(err.Error(), "of a member but no node.json") {
+		t.Errorf("opening the directory: %v", err)
 	}
 	if err := n.Close(); err != nil {
 		t.Error(err)

@@ -112,8 +112,8 @@ func TestJoinThroughWrongAddresses(t *testing.T) {
 	if _, err := listen(t, Options{}).Join(contextFor(t), web.Addr().String(), key, &clusterpb.JoinRequest{}); !errors.Is(err, ErrNotFastQueue) {
 		t.Errorf("joining through a web server: %v", err)
 	}
-	if _, err := listen(t, Options{}).Join(contextFor(t), listen(t, Options{}).Addr().String(), key, &clusterpb.JoinRequest{}); err == nil {
-		t.Error("joined through a node that does not serve join")
+	if _, err := listen(t, Options{}).Join(contextFor(t), listen(t, Options{}).Addr().String(), key, &clusterpb.JoinRequest{}); err == nil || !strings.Contains(err.Error(), "does not accept joining nodes") {
+		t.Errorf("joining through a node that does not serve join: %v", err)
 	}
 }
 
@@ -244,8 +244,8 @@ func TestJoinLimits(t *testing.T) {
 		t.Errorf("a message of 4097 bytes was answered: %v", err)
 	}
 	long := &clusterpb.JoinRequest{Member: &fsmpb.Member{Version: strings.Repeat("v", maxJoinRequest)}}
-	if _, err := listen(t, Options{}).Join(contextFor(t), p.Addr().String(), tokenKey(t, token), long); err == nil {
-		t.Error("a request of more than 4 KiB was sent")
+	if _, err := listen(t, Options{}).Join(contextFor(t), p.Addr().String(), tokenKey(t, token), long); err == nil || !strings.Contains(err.Error(), "at most 4096 are allowed") {
+		t.Errorf("a request of more than 4 KiB: %v", err)
 	}
 }
 
@@ -321,8 +321,8 @@ func TestTokenIsNeverSent(t *testing.T) {
 		}
 	}()
 	req := &clusterpb.JoinRequest{Member: &fsmpb.Member{Id: "n2-visible"}}
-	if _, err := listen(t, Options{}).Join(contextFor(t), l.Addr().String(), key, req); err == nil {
-		t.Error("joined through an impostor")
+	if _, err := listen(t, Options{}).Join(contextFor(t), l.Addr().String(), key, req); !errors.Is(err, ErrWrongToken) {
+		t.Errorf("joining through an impostor: %v", err)
 	}
 	receive(t, "the joiner has sent everything", served)
 	if !seen.contains("n2-visible") {

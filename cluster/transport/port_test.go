@@ -108,8 +108,8 @@ func TestNodeWithoutClusterRejectsMembers(t *testing.T) {
 	a := memberPort(t, d, "a", Options{})
 	empty := listen(t, Options{})
 	d.set(idOf("b"), empty.Addr().String())
-	if _, err := a.dialMember(contextFor(t), idOf("b"), serviceRaft, openTimeout); err == nil {
-		t.Error("a member connected to a node of no cluster")
+	if _, err := a.dialMember(contextFor(t), idOf("b"), serviceRaft, openTimeout); err == nil || !strings.Contains(err.Error(), "does not have the key of b-") {
+		t.Errorf("dialing a node of no cluster: %v", err)
 	}
 	if _, err := empty.RaftLayer().Dial(raft.ServerAddress(idOf("a")), openTimeout); err == nil || !strings.Contains(err.Error(), "no cluster yet") {
 		t.Errorf("a node of no cluster dialed: %v", err)

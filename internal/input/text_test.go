@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 	"path/filepath"
 	"strings"
@@ -76,12 +77,11 @@ func TestLinesDropsTheLineAtWhichAStreamFails(t *testing.T) {
 func TestLinesDoesNotWaitWithALine(t *testing.T) {
 	for _, first := range []string{"a\n", asUTF16("\ufeffa\n", binary.LittleEndian)} {
 		rest := strings.NewReader("more")
-		for line, err := range Lines(io.MultiReader(strings.NewReader(first), rest), 16) {
-			if line.Text != "a" || err != nil || rest.Len() != len("more") {
-				t.Errorf("%q: %v, %v, with %d bytes left", first, line, err, rest.Len())
-			}
-			break
+		next, stop := iter.Pull2(Lines(io.MultiReader(strings.NewReader(first), rest), 16))
+		if line, err, _ := next(); line.Text != "a" || err != nil || rest.Len() != len("more") {
+			t.Errorf("%q: %v, %v, with %d bytes left", first, line, err, rest.Len())
 		}
+		stop()
 	}
 }
 
