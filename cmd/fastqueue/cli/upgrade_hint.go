@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -10,10 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
-// unknownToOlderNodes finds the errors with which nodes without results and sets reject the fields for them.
-var unknownToOlderNodes = regexp.MustCompile(`\b(KeepSeconds|Set|WaitTimeSeconds) is not a field of this request`)
+// unknownToOlderNodes finds the errors with which older nodes reject the new options of a message, and waiting.
+var unknownToOlderNodes = regexp.MustCompile(
+	`\b(` + strings.Join(slices.Sorted(maps.Keys(since.Message)), "|") + `|WaitTimeSeconds) is not a field of this request`)
 
 // FinishedStates are the values of --state that select finished jobs.
 var FinishedStates = []string{string(client.Done), string(client.Cancelled), string(client.Expired), string(client.Finished)}
