@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 // pauseAfterFailure keeps a caller from sending requests in a busy loop while a node is down.
@@ -43,7 +44,7 @@ func (c *caller) load(ctx context.Context) {
 			}
 			c.b.failed.Add(1)
 			c.b.rememberError(err)
-			pause(ctx, pauseAfterFailure)
+			_ = cli.PauseFor(ctx, pauseAfterFailure)
 			continue
 		}
 		c.b.operations.record(time.Since(scheduled))
@@ -145,7 +146,7 @@ func (c *caller) drain(ctx context.Context) (got int64) {
 		}
 		if err != nil {
 			c.b.rememberError(err)
-			pause(ctx, pauseAfterFailure)
+			_ = cli.PauseFor(ctx, pauseAfterFailure)
 			return got
 		}
 	}
@@ -163,14 +164,4 @@ func (c *caller) deleteAll(ctx context.Context, deliveries []client.Delivery) er
 		return fmt.Errorf("delete: %w", err)
 	}
 	return nil
-}
-
-// pause waits for d, or less when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 // fakeQueue is a server with one queue in memory. Tests can make it lose or duplicate messages.
@@ -109,7 +111,7 @@ func (q *fakeQueue) act(w http.ResponseWriter, r *http.Request) {
 
 // wait waits until a message is ready, or for d.
 func (q *fakeQueue) wait(ctx context.Context, d time.Duration) {
-	for end := time.Now().Add(d); ctx.Err() == nil && time.Now().Before(end); pause(ctx, time.Millisecond) {
+	for end := time.Now().Add(d); ctx.Err() == nil && time.Now().Before(end); _ = cli.PauseFor(ctx, time.Millisecond) {
 		q.mu.Lock()
 		ready := len(q.ready)
 		q.mu.Unlock()

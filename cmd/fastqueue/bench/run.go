@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 const (
@@ -247,7 +248,7 @@ func (s *schedule) next(ctx context.Context) (time.Time, bool) {
 		return due, false
 	}
 	if wait := due.Sub(now); wait > 0 {
-		pause(ctx, wait)
+		_ = cli.PauseFor(ctx, wait)
 	}
 	return due, ctx.Err() == nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
 const (
@@ -75,12 +76,12 @@ func (r *Relay) Run(ctx context.Context) error {
 		case err != nil:
 			r.report.databaseFailed(withAdvice(err))
 			r.disconnect()
-			pause(ctx, retryDelay)
+			_ = cli.PauseFor(ctx, retryDelay)
 		case progress:
 		case r.Once:
 			return r.finish(ctx)
 		default:
-			pause(ctx, pollInterval)
+			_ = cli.PauseFor(ctx, pollInterval)
 		}
 	}
 	r.Log.Info("stopped")
@@ -248,18 +249,11 @@ func (r *Relay) visit(stop context.Context, q *queue) (finished int, err error) 
 func outlasting(stop context.Context, after, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(stop), limit)
 	release := context.AfterFunc(stop, func() {
-		pause(ctx, after)
+		_ = cli.PauseFor(ctx, after)
 		cancel()
 	})
 	return ctx, func() {
 		release()
 		cancel()
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
