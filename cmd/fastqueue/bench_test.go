@@ -9,16 +9,15 @@ import (
 
 func TestBenchRejectsWrongFlags(t *testing.T) {
 	t.Setenv("FASTQUEUE_ADMIN_PASSWORD", "password")
+	nowhere := fixture.FreeAddress(t)
 	for _, args := range [][]string{
-		{"--mode", "dance"}, {"--callers", "0"}, {"--size", "1"}, {"--duration", "0s"}, {"--rate", "-1"}, {"--password-file", "/nowhere/at/all"}, {"stray"},
-		{"--stream", "often"},
+		{"--mode", "dance"}, {"--callers", "0"}, {"--size", "1"}, {"--duration", "0s"}, {"--rate", "-1"},
+		{"--password-file", "/nowhere/at/all"}, {"stray"}, {"--stream", "often"},
 	} {
-		if err := run(t.Context(), append([]string{"bench"}, args...)); err == nil {
-			t.Errorf("bench %v was accepted", args)
-		}
+		wantError(t, run(t.Context(), append([]string{"bench", "--url", nowhere}, args...)), cli.ExitUsage, args[0])
 	}
 	t.Setenv("FASTQUEUE_ADMIN_PASSWORD", "")
-	if err := run(t.Context(), []string{"bench", "--url", fixture.FreeAddress(t)}); cli.ExitCode(err) != cli.ExitUnavailable {
+	if err := run(t.Context(), []string{"bench", "--url", nowhere}); cli.ExitCode(err) != cli.ExitUnavailable {
 		t.Errorf("without a password: %v", err)
 	}
 }
