@@ -258,3 +258,14 @@ func (f fieldTest) scheduleCommand() {
 		f.wantScheduled(m)
 	}
 }
+
+// applySchedule changes one field at a time, so that apply must notice each.
+func (f fieldTest) applySchedule() {
+	f.createQueue()
+	m := f.withoutSet(1)
+	for _, field := range fieldsOfMessage {
+		m = changed(m, field, f.withoutSet(2))
+		f.apply(map[string][]any{"schedules": {map[string]any{"name": f.name, "queue": f.name, "cron": rarely, "message": m}}})
+		f.wantScheduled(m)
+	}
+}

@@ -121,6 +121,20 @@ func (f fieldTest) queueCommand() {
 	}
 }
 
+// applyQueue creates a queue from a file, and changes it with another.
+func (f fieldTest) applyQueue() {
+	want := settingValues{}
+	for _, update := range []bool{false, true} {
+		maps.Copy(want, allSettings(update))
+		want["paused"] = true // only an operator resumes
+		want["dead_letter_queue"] = fmt.Sprint(f.name, "-", update)
+		entry := maps.Clone(want)
+		entry["name"] = f.name
+		f.apply(map[string][]any{"queues": {entry, settingValues{"name": want["dead_letter_queue"], "fifo": true}}})
+		f.wantSettings(want)
+	}
+}
+
 // queueShow wants each setting to make a difference to the table of "queue show".
 func (f fieldTest) queueShow() {
 	shown := func(values settingValues) string {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-json-experiment/json"
 	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -36,6 +37,8 @@ func TestEveryFieldArrives(t *testing.T) {
 		"queue":            fieldTest.queueSettings,
 		"queue command":    fieldTest.queueCommand,
 		"queue show":       fieldTest.queueShow,
+		"apply queue":      fieldTest.applyQueue,
+		"apply schedule":   fieldTest.applySchedule,
 	} {
 		t.Run(name, func(t *testing.T) { follow(fieldTest{t, n, strings.ReplaceAll(name, " ", "-")}) })
 	}
@@ -115,6 +118,14 @@ func (f fieldTest) command(stdin string, args ...string) {
 	if err := root.ExecuteContext(f.Context()); err != nil {
 		f.Fatalf("%q: %v\n%s", args, err, &output)
 	}
+}
+
+// apply applies a file with these sections.
+func (f fieldTest) apply(sections map[string][]any) {
+	f.Helper()
+	file, err := json.Marshal(sections)
+	f.check(err)
+	f.command(string(file), "apply", "-f", "-")
 }
 
 // stored reads the state of the node, without the API.

@@ -10,10 +10,11 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// The form has no switches: a queue is paused with a button, and the others belong to FIFO queues.
-func TestEveryNumberOfAQueueHasARow(t *testing.T) {
+// The form lacks four switches: a queue is paused with a button, and the others belong to FIFO queues.
+func TestEverySettingHasARow(t *testing.T) {
+	switches := []string{"paused", "fifo", "deduplicate_content", "deduplicate_per_group"}
 	for _, s := range fsm.QueueSettings {
-		if !s.Switch && !s.Fixed && !slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name }) {
+		if !slices.Contains(switches, s.Name) && !slices.ContainsFunc(settingRows, func(row setting) bool { return row.Name == s.Name }) {
 			t.Errorf("settingRows lacks %s", s.Name)
 		}
 	}

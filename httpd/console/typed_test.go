@@ -2,10 +2,16 @@ package console
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
+	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -25,6 +31,39 @@ func TestDeliveryIsADelayOrATime(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q gives %s, want %s", text, got, want)
 		}
+	}
+}
+
+// TestSendFormHasEveryOption fills each input of the form, and compares the message with the API document.
+func TestSendFormHasEveryOption(t *testing.T) {
+	read := func(path string) []byte {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	var api struct {
+		Components struct {
+			Schemas map[string]struct{ Properties map[string]any }
+		}
+	}
+	if err := yaml.Unmarshal(read("../openapi.yaml"), &api); err != nil {
+		t.Fatal(err)
+	}
+	a := &action{page: &page{}, in: url.Values{}}
+	for _, input := range regexp.MustCompile(`<(?:input|textarea|select) [^>]*?name="(\w+)"`).FindAllSubmatch(read("templates/send.html"), -1) {
+		a.in.Set(string(input[1]), "1")
+	}
+	if err := sendMessages(a); err != nil {
+		t.Fatal(err)
+	}
+	want := api.Components.Schemas["SendEntry"].Properties
+	delete(want, "ReadyAt") // shares its input with DelaySeconds
+	delete(want, "Set")     // only programs add members
+	got := a.calls[0].body["Entries"].([]object)[0]
+	if got, want := slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)); !slices.Equal(got, want) {
+		t.Errorf("the form sends %v, want %v", got, want)
 	}
 }
 

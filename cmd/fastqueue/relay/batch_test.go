@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -81,6 +82,20 @@ func TestResultsOfRows(t *testing.T) {
 		}
 		if got != tc.want || (err != nil) != tc.temporary || !slices.Equal(confirmed, cluster.stored) {
 			t.Errorf("%+v: got %s and %v, and the queue has %q", tc, got, err, cluster.stored)
+		}
+	}
+}
+
+// A new option of a message needs a column, or a place among those that a row cannot have.
+func TestEveryOptionHasAColumn(t *testing.T) {
+	withoutColumn := []string{"ReadyAt", "Keep", "Set"}
+	r := row{id: "1", body: "b", attributes: []byte(`{"a":"b"}`), group: "g", priority: 1, delaySeconds: new(int32(1))}
+	if err := r.parse(); err != nil {
+		t.Fatal(err)
+	}
+	for field, value := range reflect.ValueOf(r.message).Fields() {
+		if value.IsZero() != slices.Contains(withoutColumn, field.Name) {
+			t.Errorf("a row with all columns has %v for %s", value, field.Name)
 		}
 	}
 }
