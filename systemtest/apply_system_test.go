@@ -83,8 +83,8 @@ func TestSystemApplyAtLevel1(t *testing.T) {
 		}
 	}
 	check()
-	if _, err := a.api.CreateAPIKeyWith(t.Context(), "given", client.APIKeySettings{Can: []string{"backup"}, SQS: true, Key: firstKey}); err == nil {
-		t.Error("the old node has accepted a given key")
+	if _, err := a.api.CreateAPIKeyWith(t.Context(), "given", client.APIKeySettings{Can: []string{"backup"}, SQS: true, Key: firstKey}); err == nil || !strings.Contains(err.Error(), "is not a field") {
+		t.Errorf("a given key at the old node: %v", err)
 	}
 	n := c.nodes[0]
 	n.kill()

@@ -56,8 +56,8 @@ func TestSystemClusterRemove(t *testing.T) {
 	last := c.others(gone)
 	last[1].kill()
 	c.waitDown(last[0], last[1])
-	if _, stderr, code := c.run("", "cluster", "remove", last[0].Name, "--yes"); code == 0 {
-		t.Errorf("removing one of two while the other is down succeeded: %s", stderr)
+	if _, stderr, code := c.run("", "cluster", "remove", last[0].Name, "--yes"); code == 0 || !strings.Contains(stderr, "majority") {
+		t.Errorf("removing one of two while the other is down: code %d, %s", code, stderr)
 	}
 }
 
@@ -164,8 +164,8 @@ func TestSystemAuthResetPassword(t *testing.T) {
 			t.Errorf("login with the new password: %v", err)
 		}
 	}
-	if _, err := c.client(0).Queues(t.Context()); err == nil {
-		t.Error("the token of before is still good")
+	if _, err := c.client(0).Queues(t.Context()); err == nil || !strings.Contains(err.Error(), "unauthenticated") {
+		t.Errorf("the token of before: %v", err)
 	}
 	if stderr, code := reset("whatever it may be", t.TempDir()); code == 0 || !strings.Contains(stderr, "--data-dir") {
 		t.Errorf("with another directory: code %d, %s", code, stderr)
