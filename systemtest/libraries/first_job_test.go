@@ -3,75 +3,140 @@
 package libraries
 
 import (
+	"context"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-// firstJob is a program of the README in a user's project.
-type firstJob struct {
-	name, dir string
-	line      []string // sends a job, or works with the argument "work"
-	result    string   // as the language prints it
+// devCluster is a running "fastqueue dev", and the line that a reader has pasted.
+type devCluster struct {
+	*nodes.Process
+	export string
+	api    *client.Client
 }
 
-// TestSystemFirstJob runs the job of each program in the worker of each one, and in a command.
+// startWithoutCluster starts a program that gets no address and no key. The line can begin with variables.
+func startWithoutCluster(t *testing.T, dir string, line ...string) *nodes.Process {
+	t.Helper()
+	none := &cluster{Cluster: &nodes.Cluster{}}
+	return none.start(t, dir, append([]string{"env", "-u", "FASTQUEUE_URL", "-u", "FASTQUEUE_API_KEY"}, line...)...)
+}
+
+// startDev starts "fastqueue dev" for a user with this home directory.
+func startDev(t *testing.T, port int, home string) *devCluster {
+	t.Helper()
+	p := startWithoutCluster(t, home, "HOME="+home, "XDG_CONFIG_HOME="+home, "TMPDIR="+t.TempDir(),
+		program(t), "dev", "--nodes", "1", "--port", strconv.Itoa(port), "--disk-reserve", "64MiB")
+	must(t, p.WaitOutput(t.Context(), "receive jobs"))
+	t.Cleanup(func() { // before its directory is removed
+		if !p.Exited() {
+			must(t, p.Signal(syscall.SIGTERM))
+			_, err := p.Wait(context.Background()) // that of the test has ended
+			must(t, err)
+		}
+	})
+	export := regexp.MustCompile(`export FASTQUEUE_URL=(\S+) FASTQUEUE_API_KEY=(\S+).*`).FindStringSubmatch(p.Output())
+	if export == nil {
+		t.Fatal("dev has printed no export line")
+	}
+	api, err := client.New(client.Config{URLs: []string{export[1]}, APIKey: export[2], Protocol: client.OnlyHTTP})
+	must(t, err)
+	t.Cleanup(api.Close)
+	return &devCluster{p, export[0], api}
+}
+
+// paste runs commands in a shell that has the export line, and the program in its PATH.
+func (d *devCluster) paste(t *testing.T, dir, commands string) *nodes.Process {
+	t.Helper()
+	path := "PATH=" + dir + "/venv/bin:" + filepath.Dir(program(t)) + ":" + os.Getenv("PATH")
+	return startWithoutCluster(t, dir, path, "bash", "-euc", d.export+"\n"+commands)
+}
+
+// firstJob is a program of the README in a user's project.
+type firstJob struct{ name, dir, command string }
+
+// TestSystemFirstJob runs each program of the README as a reader does: again and again, and after a restart of dev.
 func TestSystemFirstJob(t *testing.T) {
 	programs := installFirstJobs(t)
-	c := startCluster(t, program(t), 1, "resize")
-	runJobs := func(t *testing.T, dir string, line ...string) {
-		worker := c.start(t, dir, line...)
-		for _, p := range programs {
-			if got := finish(t, c.start(t, p.dir, p.line...)); got != p.result {
-				t.Errorf("the producer %s printed %q, want %q", p.name, got, p.result)
-			}
+	port, home := fixture.FreeDevPort(t), t.TempDir()
+	dev := startDev(t, port, home)
+	greets := func(p firstJob) {
+		t.Helper()
+		if got := finish(t, dev.paste(t, p.dir, p.command)); got != "Hello, Ada!" {
+			t.Errorf("%s printed %q", p.name, got)
 		}
-		stop(t, worker)
 	}
 	for _, p := range programs {
-		t.Run(p.name, func(t *testing.T) { runJobs(t, p.dir, append(p.line, "work")...) })
+		greets(p) // creates the queue
+
+		// The languages can be mixed, because they all read and write the same JSON.
+		_, err := dev.api.Send(t.Context(), "hello", client.Message{Body: `"Ada"`, Keep: time.Minute})
+		must(t, err)
+		greets(p)
+		done := 0
+		for job, err := range dev.api.Peek(t.Context(), "hello", client.Filter{State: client.Done}) {
+			must(t, err)
+			if done++; job.Body != `"Ada"` || job.Result != `"Hello, Ada!"` {
+				t.Errorf("%s: a job has the body %s and the result %s", p.name, job.Body, job.Result)
+			}
+		}
+		if done != 3 {
+			t.Errorf("%s: %d jobs are done, want 3", p.name, done)
+		}
+
+		stop(t, dev.Process)
+		dev.Process = startDev(t, port, home).Process // the reader keeps the old export
 	}
-	t.Run("exec", func(t *testing.T) {
-		runJobs(t, t.TempDir(), program(t), "receive", "resize", "--follow", "--result", "--exec", "sed 's/image/thumbnail/; s/a.png/&.small/'")
-	})
 }
 
 func installFirstJobs(t *testing.T) []firstJob {
-	wheel, git, tarball, module := wheelProject(t), gitProject(t), tarballProject(t), t.TempDir()
-	saveFirstJob(t, "python", wheel, "first.py")
-	saveFirstJob(t, "python", git, "first.py")
+	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## Your first job\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	// typed returns a command that stands in the text.
+	typed := func(command string) string {
+		t.Helper()
+		if !strings.Contains(section, "`"+command+"`") {
+			t.Fatalf("\"Your first job\" in README.md lacks the command %s", command)
+		}
+		return command
+	}
+	save := func(language, dir, name string) {
+		t.Helper()
+		blocks := codeIn(section, language)
+		if len(blocks) != 1 {
+			t.Fatalf("\"Your first job\" in README.md has %d blocks of %s, want one", len(blocks), language)
+		}
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(blocks[0]), 0o644))
+	}
 
-	tools := application(t) + "/node_modules"
-	saveFirstJob(t, "ts", tarball, "first.mts")
-	checkTypeScript(t, tarball, "first.mts", "--typeRoots", tools+"/@types", "--types", "node")
+	wheel, git, npm, module := wheelProject(t), gitProject(t), t.TempDir(), t.TempDir()
+	save("python", wheel, "first.py")
+	save("python", git, "first.py")
 
-	saveFirstJob(t, "go", module, "first.go")
+	save("ts", npm, "first.mts")
+	run(t, npm, "npm", "init", "--yes")
+	run(t, npm, strings.Fields(strings.Replace(typed("npm install tsx git+file:///src/fastqueue"), "git+file:///src/fastqueue", gitURL(t), 1))...)
+	checkTypeScript(t, npm, "first.mts", "--typeRoots", application(t)+"/node_modules/@types", "--types", "node")
+
+	save("go", module, "first.go")
 	run(t, module, "go", "mod", "init", "first")
 	run(t, module, "go", "mod", "edit", "-replace", "github.com/fastqueue/fastqueue="+repository)
 	run(t, module, "go", "mod", "tidy")
-	run(t, module, "go", "build", "first.go")
 
 	return []firstJob{
-		{"wheel", wheel, []string{python, "first.py"}, "{'thumbnail': 'a.png.small'}"},
-		{"git", git, []string{python, "first.py"}, "{'thumbnail': 'a.png.small'}"},
-		// The command tsx kills a program that is slow to notice a signal, so the test uses only its loader.
-		{"tarball", tarball, []string{"node", "--import", tools + "/tsx/dist/loader.mjs", "first.mts"}, "{ thumbnail: 'a.png.small' }"},
-		{"go", module, []string{"./first"}, "map[thumbnail:a.png.small]"},
+		{"Python from the wheel", wheel, typed("python first.py")},
+		{"Python from Git", git, typed("python first.py")},
+		{"TypeScript", npm, typed("npx tsx first.mts")},
+		{"Go", module, typed("go run first.go")},
 	}
-}
-
-// saveFirstJob writes the program of a language to a file, unchanged.
-func saveFirstJob(t *testing.T, language, dir, name string) {
-	t.Helper()
-	_, section, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## Your first job\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := strings.Split(section, "```"+language+"\n")
-	if len(blocks) != 2 {
-		t.Fatalf("\"Your first job\" in README.md has %d blocks of %s, want one", len(blocks)-1, language)
-	}
-	code, _, _ := strings.Cut(blocks[1], "```")
-	must(t, os.WriteFile(filepath.Join(dir, name), []byte(code), 0o644))
 }

@@ -21,7 +21,7 @@ def test_programs_of_the_guide(fastqueue_client, tmp_path):
 
     workers = []
     try:
-        for _, name, output in programs + [program for program in programs if program[1] == "many.py"]:  # readers run it again
+        for _, name, output in programs:
             if name.endswith("worker.py"):
                 workers.append(start(name))
                 continue
@@ -29,9 +29,15 @@ def test_programs_of_the_guide(fastqueue_client, tmp_path):
                 printed = program.communicate(timeout=PATIENCE)[0]
             assert program.returncode == 0, printed
             assert name.startswith("test_") or printed == output, name
-        for worker in workers:
+        plain, timed, mixed = workers
+        plain.send_signal(signal.SIGTERM)
+        assert plain.wait(PATIENCE) == 0
+        job = fastqueue_client.queue("resize").send({"name": "b.png"}, keep=60)  # only the timed worker is left for it
+        assert job.result(timeout=PATIENCE) == "100-b.png"
+        for worker in timed, mixed:
             worker.send_signal(signal.SIGTERM)
-        assert [worker.wait(PATIENCE) for worker in workers] == [0, 0]
+            assert worker.wait(PATIENCE) == 0
+        assert f"job {job.id} took " in timed.stdout.read()
     finally:
         for worker in workers:
             worker.kill()

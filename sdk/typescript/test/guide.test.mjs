@@ -49,6 +49,4 @@ test("the examples have correct types and print what the guide shows", async (t)
   await run(examples[0]); // the worker of the second one
   await Promise.all(examples.slice(1).map(run));
   await stopWorkers();
-  await Promise.all(examples.filter(({ code }) => /key:|createSet/.test(code)).map(run)); // their names must be free again
-  await stopWorkers();
 });

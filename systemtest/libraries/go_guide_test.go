@@ -1,0 +1,62 @@
+//go:build system
+
+package libraries
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+// codeIn returns the code blocks of a text that have this language.
+func codeIn(text, language string) (blocks []string) {
+	for _, b := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		blocks = append(blocks, b[1])
+	}
+	return blocks
+}
+
+// TestSystemGoGuide runs the commands, the programs and the test of docs/go.md in a module of their own.
+func TestSystemGoGuide(t *testing.T) {
+	guide, dir := fixture.RepositoryFile(t, "docs/go.md"), t.TempDir()
+	names, programs := []string{"main.go", "send/main.go", "main_test.go"}, codeIn(guide, "go")
+	if len(programs) != len(names) {
+		t.Fatalf("docs/go.md has %d programs, want %q", len(programs), names)
+	}
+	must(t, os.Mkdir(filepath.Join(dir, "send"), 0o755))
+	for i, name := range names {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(programs[i]), 0o644))
+	}
+	dev := startDev(t, fixture.FreeDevPort(t), t.TempDir())
+
+	// "go run" would not pass the signal on.
+	commands := strings.NewReplacer("/src/fastqueue", repository, "go run .", "go build && exec ./worker").Replace(codeIn(guide, "sh")[0])
+	worker := dev.paste(t, dir, commands)
+	must(t, nodes.Until(t.Context(), nodes.CatchUpTimeout, "the queue exists", func() error {
+		_, err := dev.api.Send(t.Context(), "emails", client.Message{Body: "nobody"})
+		return err
+	}))
+	if got := finish(t, dev.paste(t, dir, "go run ./send")); got != "the job is done" {
+		t.Errorf("the producer printed %q", got)
+	}
+	must(t, nodes.Until(t.Context(), nodes.Timeout, "the other job is dead", func() error {
+		if q, err := dev.api.Queue(t.Context(), "emails"); err != nil || q.Dead != 1 {
+			return fmt.Errorf("%d dead jobs, error %v", q.Dead, err)
+		}
+		return nil
+	}))
+	stop(t, worker)
+	if got := worker.Output(); !strings.Contains(got, "email to grace@example.com") || !strings.Contains(got, "invalid address: nobody") {
+		t.Errorf("the worker printed %q", got)
+	}
+	if got := finish(t, dev.paste(t, dir, "go test -v")); !strings.Contains(got, "--- PASS: TestSendEmail") {
+		t.Errorf("the test printed %q", got)
+	}
+}
