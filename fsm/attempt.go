@@ -23,7 +23,7 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	if r.GetError() != "" && r.DelayS == nil {
 		delay = backOff(q.rec.Settings, m)
 	}
-	next, at := s.stateAfter(died, to != q, delay)
+	next, at := s.stateAfter(m, died, to != q, delay)
 	if reason == "" {
 		s.uncount(q, m)
 	} else {
@@ -44,7 +44,7 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 	s.leave(q, m)
 	s.restart(q, to, m, r)
 	if key != "" {
-		s.takeKey(to, m, key)
+		s.takeKey(to, m, key, 0)
 		s.batch.Set(store.StateKey(to.rec.Id, m.number), m.encode())
 	}
 	return nil
@@ -54,19 +54,22 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 // lease becomes invalid, and the message no longer expires.
 func (s *state) restart(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	died := dies(q, m, r)
-	next, at := s.stateAfter(died, to != q, int64(r.GetDelayS())*1000)
+	next, at := s.stateAfter(m, died, to != q, int64(r.GetDelayS())*1000)
 	if m.state == dead || m.source != "" || m.state == delayed || next == delayed {
 		s.startAge(m, max(s.now, at))
 	}
 	m.deliveries++
 	m.attempts, m.first, m.received, m.kept = 0, 0, 0, true
+	m.waitsFor, m.dueMS = 0, 0
 	s.place(q, to, m, died, next, at)
 }
 
 // stateAfter returns the state of a returned message, and the time for message.at. In a dead-letter
 // queue, dead messages are ready.
-func (s *state) stateAfter(died, moves bool, delay int64) (next fsmpb.MessageState, at int64) {
+func (s *state) stateAfter(m *message, died, moves bool, delay int64) (next fsmpb.MessageState, at int64) {
 	switch {
+	case m.replacedBy != 0:
+		return cancelled, 0
 	case died && !moves:
 		return dead, s.now
 	case !died && delay > 0:
@@ -77,26 +80,44 @@ func (s *state) stateAfter(died, moves bool, delay int64) (next fsmpb.MessageSta
 
 // place adds a returned message to the list of its new state, in the queue where it continues.
 func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageState, at int64) {
+	m.output = ""
+	if next == cancelled {
+		s.end(q, m, cancelled, "")
+		m.state = cancelled
+		return
+	}
 	if died {
 		q.countDeath()
 	}
-	m.output = ""
 	s.memberReturns(q, to, m, died)
-	if to != q || next == dead {
-		s.freeUnique(q, m)
+	switch {
+	case to != q:
+		s.placeElsewhere(q, to, m, died)
+	case next == dead:
+		s.keyEnds(q, m)
+	case m.state == dead:
+		s.markInIndex(q, m.number, false)
 	}
-	if to != q {
-		before := *m
-		if m.source = ""; died {
-			m.source = q.rec.Name
-			s.startAge(m, s.now)
-		}
-		s.move(q, to, m)
-		s.leaveNote(q, to, m, before, died)
-	} else if died && keepOf(q.rec, m) > 0 {
+	if to == q && died && keepOf(q.rec, m) > 0 {
 		s.changes.Subjects = append(s.changes.Subjects, Subject{Number: m.number})
 	}
 	s.enter(to, m, next, at)
+}
+
+// placeElsewhere is the part of place for a message that continues in another queue.
+func (s *state) placeElsewhere(q, to *queue, m *message, died bool) {
+	s.freeUnique(q, m)
+	m.position = 0
+	before := *m
+	if m.source = ""; died {
+		m.source = q.rec.Name
+		s.startAge(m, s.now)
+	}
+	if died && to.rec.Settings.GetFreshAttempts() != 0 {
+		m.attempts, m.first = 0, 0
+	}
+	s.move(q, to, m)
+	s.keyMoves(q, to, m, s.leaveNote(q, to, m, before, died))
 }
 
 // uncount takes back an attempt that was returned without an error.

@@ -23,7 +23,8 @@
 // message that becomes ready again returns to its position. The function next picks the message that a
 // receive delivers (order.go).
 //
-// Each queue decides how long it keeps messages (retention.go), and how many of them it delivers (order.go, rate.go).
+// Each queue decides how long it keeps messages (retention.go), and how many of them it delivers (order.go, rate.go,
+// rate_group.go).
 //
 // A message can move to another queue. If its queue has a dead-letter queue, it does so instead of being dead (move.go).
 //
@@ -35,7 +36,8 @@
 // Operators name a message by its ID. They can return it from every state, also from dead, and the
 // function restart then gives it new attempts. To look at messages, they need no log entry (peek.go).
 //
-// A deduplication key prevents a job from being sent twice, and names the message for its producer (key.go).
+// A deduplication key prevents a job from being sent twice, and names the job until its end (key.go, key_index.go). A newer
+// job with the same key can replace it (if_exists.go).
 //
 // The function finish ends a message. A job that is kept stays as a finished job with its result (finished.go), and callers can
 // wait for that (wait.go). A set counts its members on every way out, and sends a message after the last one (set.go).

@@ -43,8 +43,11 @@ const (
 	CodeFIFOWaitTooLong   = "invalid.fifo_wait_too_long"
 	CodeKeyHasOwner       = "invalid.owned_api_key"
 	CodeKeyMissing        = "invalid.key_missing"
-	CodeDelayTooLong      = "invalid.delay"    // of a message, likewise
-	CodeMessageTooLong    = "message_too_long" // for the setting max_message_bytes
+	CodeIfExistsNeedsKey  = "invalid.if_exists_key"
+	CodeReplaceInFIFO     = "invalid.if_exists_fifo"
+	CodeNeverFits         = "invalid.follow_ups" // they would not even fit into their queue if it were empty
+	CodeDelayTooLong      = "invalid.delay"      // of a message, likewise
+	CodeMessageTooLong    = "message_too_long"   // for the setting max_message_bytes
 	CodeMessageNotFound   = "message_not_found"
 	CodeKeyNotTaken       = "message_not_found.key"
 	CodeKeyTaken          = "key_taken"                 // another message has the deduplication key of a returned one

@@ -134,6 +134,7 @@ func (s *state) keepFinished(q *queue, m message, how fsmpb.MessageState, output
 	all, keep := q.rec.Finished, keepOf(q.rec, &m)
 	m.state, m.since, m.at = how, s.now, (s.now+999)/1000*1000+int64(keep)*1000
 	m.keep, m.set, m.readyMS, m.output = keep+1, 0, 0, output
+	m.replacement = replacement{replacedBy: m.replacedBy}
 	if m.flags |= finishedFlags(how); m.failed {
 		m.flags |= hasFailures
 	}
@@ -191,6 +192,7 @@ func (s *state) removeFinished(q *queue, j finishedJob) {
 	if j.flags&largeResult != 0 {
 		s.batch.Delete(store.OutputKey(q.rec.Id, j.number))
 	}
+	s.removeFromIndex(q, j.number)
 	s.countFinished(q, j, -1)
 	q.rec.Finished.ToTrim = min(q.rec.Finished.ToTrim, q.rec.Finished.Count)
 }

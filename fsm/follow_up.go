@@ -33,7 +33,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 		return &fsmpb.Result{Error: err}
 	}
 	s.clearReusedSetName(q, &m, c.Send)
-	if i, err := s.checkFollowUps(by, q, &m, c.Send); err != nil {
+	if i, err := s.checkFollowUps(by, q, &m, c); err != nil {
 		return followUpRejected(i, err)
 	}
 	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
@@ -46,13 +46,10 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 }
 
 // checkFollowUps returns the first follow-up job that cannot be sent after the message m of q is deleted, and the reason.
-func (s *state) checkFollowUps(by *caller, q *queue, m *message, jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
-	type name struct {
-		queue *queue
-		key   string
-	}
-	length, taken := map[*queue]uint64{q: q.length() - 1}, map[name]bool{}
-	for i, f := range jobs {
+func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
+	added, keys := map[*queue]uint64{}, map[keyInQueue]bool{}
+	fullAt, full := 0, (*fsmpb.Error)(nil)
+	for i, f := range c.Send {
 		to := s.queues[f.Queue]
 		if to == nil {
 			return i, queueNotFound()
@@ -60,26 +57,60 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, jobs []*fsmpb.Q
 		if err := s.unsendable(to, f.Message); err != nil {
 			return i, err
 		}
-		if key := to.keyOf(f.Message); key != "" {
-			one := name{to, keyText(to.rec.Settings, f.Message.Group, key)}
-			isFreed := to == q && one.key == m.uniqueKey
-			if taken[one] || s.takenBy(to, one.key) != 0 && !isFreed {
-				continue // a duplicate needs no room
-			}
-			taken[one] = true
+		exists := s.followUpExists(to, f.Message, m, keys)
+		if exists && !replaces(f.Message) {
+			continue
 		}
 		if _, err := s.setToJoin(by, f.Message.Set, m); err != nil {
 			return i, err
 		}
-		if _, known := length[to]; !known {
-			length[to] = to.length()
+		if exists {
+			continue
 		}
-		if length[to] >= to.maxLength() {
-			return i, &fsmpb.Error{Code: CodeQueueFull, Count: length[to], Limit: to.maxLength()}
+		length, limit := to.length()+added[to], to.maxLength()
+		if added[to]++; to == q {
+			length--
 		}
-		length[to]++
+		if c.Overflow {
+			limit *= 2
+		}
+		if c.Overflow && added[to] > limit {
+			return i, &fsmpb.Error{Code: CodeNeverFits, Count: added[to], Limit: limit, Queue: to.rec.Name}
+		}
+		if length >= limit && full == nil {
+			fullAt, full = i, &fsmpb.Error{Code: CodeQueueFull, Count: length, Limit: limit}
+		}
+		if full != nil && !c.Overflow { // otherwise the worker would wait for room, although a later job can never be sent
+			break
+		}
 	}
-	return 0, nil
+	return fullAt, full
+}
+
+type keyInQueue struct {
+	queue *queue
+	text  string
+}
+
+// followUpExists reports whether a follow-up job is a duplicate or replaces a job, so that it needs no room. parent is about to
+// end. stored has the keys of the earlier follow-up jobs.
+func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, stored map[keyInQueue]bool) (exists bool) {
+	key := q.keyOf(n)
+	if key == "" {
+		return false
+	}
+	one := keyInQueue{q, keyText(q.rec.Settings, n.Group, key)}
+	switch {
+	case stored[one]:
+		return true
+	case n.IfExists == byWindow:
+		k := s.takenKey(q, one.text)
+		exists = k.number != 0 && (k.number != parent.number || k.until != 0)
+	default:
+		exists = s.openJob(q, one.text, parent.number) != nil
+	}
+	stored[one] = !exists || replaces(n)
+	return exists
 }
 
 // followUpRejected rejects a command because of one of its follow-up jobs.

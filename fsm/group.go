@@ -85,14 +85,14 @@ func (s *state) enterGroup(q *queue, m *message) {
 	}
 	g := s.group(q, hashOfGroup(m.group))
 	if g.rec.Ready == 0 && g.rec.Held == 0 && m.left != g {
-		g.rec.Name = m.group
+		g.rec.Name, g.rec.Limited = m.group, s.groupRate(q, g.hash).GetLimited()
 		q.takeTurn(g) // as if it had just been served
 	}
 	if holds {
 		g.hold(m, 1)
 	} else {
 		item := m.ready()
-		s.batch.Add(store.ReadyKey(q.rec.Id, g.hash, m.priority, m.number), item.encode())
+		s.batch.Add(store.ReadyKey(q.rec.Id, g.hash, m.priority, item.number), item.encode(m.number))
 		if g.hash == 0 {
 			q.insertPlain(item)
 		} else {
@@ -114,8 +114,8 @@ func (s *state) leaveGroup(q *queue, m *message) {
 	if holds {
 		g.hold(m, -1)
 	} else {
-		item := readyMessage{number: m.number, priority: m.priority}
-		s.batch.Delete(store.ReadyKey(q.rec.Id, g.hash, m.priority, m.number))
+		item := m.ready()
+		s.batch.Delete(store.ReadyKey(q.rec.Id, g.hash, m.priority, item.number))
 		g.rec.Ready--
 		if g.hash == 0 {
 			q.ready.remove(item)
@@ -160,16 +160,22 @@ func (q *queue) insertPlain(item readyMessage) {
 	q.ready.insert(item)
 }
 
+// inheritedBit follows the 32 bits of the size in Group.details.
+const inheritedBit = 1 << 41
+
 // at returns one of the messages in the record.
 func (g *group) at(i int) readyMessage {
 	d := g.rec.Details[i]
-	return readyMessage{number: g.rec.First[i], size: uint32(d >> 9), stored: d>>8&1 == 1, priority: int8(d)}
+	return readyMessage{number: g.rec.First[i], size: uint32(d >> 9), stored: d>>8&1 == 1, priority: int8(d), inherited: d&inheritedBit != 0}
 }
 
 func (r readyMessage) details() uint64 {
 	d := uint64(r.size)<<9 | uint64(uint8(r.priority))
 	if r.stored {
 		d |= 1 << 8
+	}
+	if r.inherited {
+		d |= inheritedBit
 	}
 	return d
 }

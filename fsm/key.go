@@ -13,7 +13,7 @@ import (
 // A deduplication key names a message in its queue. While the key is taken, another send with it stores nothing and returns
 // the first message. With a deduplication_window, the key stays taken until the window ends, even if the message was deleted
 // before. Without a window, the key is free when the message is deleted, moved or dead. message.uniqueKey has such a key.
-// A return by ID takes it again.
+// A return by ID takes it again. A job that outlasts its hold on the key is still found by it (key_index.go).
 
 // takenKey is the value under store.KeyKey.
 type takenKey struct {
@@ -64,20 +64,23 @@ func keyText(settings *fsmpb.QueueSettings, group, key string) string {
 }
 
 // takenBy returns the number of the message that has taken a key, or 0. It deletes the record of an expired key.
-func (s *state) takenBy(q *queue, text string) uint64 {
+func (s *state) takenBy(q *queue, text string) uint64 { return s.takenKey(q, text).number }
+
+// takenKey is takenBy with the whole record.
+func (s *state) takenKey(q *queue, text string) takenKey {
 	value, ok := s.batch.Get(store.KeyKey(q.rec.Id, text))
 	if !ok {
-		return 0
+		return takenKey{}
 	}
 	k, ok := decodeKey(value)
 	if !ok {
 		s.corrupt(fmt.Errorf("the deduplication key %q of queue %s is damaged", text, q.rec.Name))
 	}
 	if k.expired(s.now) {
-		s.freeTimed(q, k.moment(), text)
-		return 0
+		s.endWindow(q, k.moment(), text)
+		return takenKey{}
 	}
-	return k.number
+	return k
 }
 
 // returnedKeyLevel is the level from which a message that is returned by its ID takes its key again.
@@ -104,11 +107,11 @@ func (s *state) keyToTake(q, to *queue, m *message, r *fsmpb.MessageReturn) (str
 	}
 }
 
-// takeKey takes a free key for a message.
-func (s *state) takeKey(q *queue, m *message, key string) {
+// takeKey takes a free key for some seconds. With 0, it takes the key until the message ends.
+func (s *state) takeKey(q *queue, m *message, key string, window uint32) {
 	s.touch(q)
 	k, text := takenKey{number: m.number}, keyText(q.rec.Settings, m.group, key)
-	if window := q.rec.Settings.GetDeduplicationWindowS(); window == 0 {
+	if window == 0 {
 		m.uniqueKey = text
 	} else {
 		k.until = s.now + int64(window)*1000
@@ -131,23 +134,24 @@ func (s *state) freeUnique(q *queue, m *message) {
 	}
 }
 
-// freeTimed frees a key that is in the timeline.
-func (s *state) freeTimed(q *queue, at moment, text string) {
+// endWindow frees a key that is in the timeline. It returns the size of the content that it has read.
+func (s *state) endWindow(q *queue, at moment, text string) (read uint32) {
 	s.touch(q)
 	s.batch.Delete(store.KeyKey(q.rec.Id, text))
 	s.batch.Delete(store.TimelineKey(q.rec.Id, byte(taken), at.at, at.number))
 	q.keys.remove(at)
 	q.rec.Keys--
+	return s.indexIfExists(q, at.number, text)
 }
 
-// freeFirst frees a key by its position in the timeline.
-func (s *state) freeFirst(q *queue, at moment) {
+// freeFirst is endWindow for a position in the timeline.
+func (s *state) freeFirst(q *queue, at moment) (read uint32) {
 	key := store.TimelineKey(q.rec.Id, byte(taken), at.at, at.number)
 	text, ok := s.batch.Get(key)
 	if !ok {
 		s.corrupt(fmt.Errorf("queue %s has no deduplication key under %q", q.rec.Name, string(key)))
 	}
-	s.freeTimed(q, at, string(text))
+	return s.endWindow(q, at, string(text))
 }
 
 // isKey reports whether a receipt is only the deduplication key of a message.
@@ -155,7 +159,7 @@ func isKey(r *fsmpb.Receipt) bool {
 	return r.GetKey() != "" && r.GetQueue() == 0 && r.GetNumber() == 0 && r.GetDelivery() == 0
 }
 
-// withoutKey replaces a receipt that is a deduplication key by the ID of the message that has taken the key.
+// withoutKey replaces a receipt that is a deduplication key by the ID of the job that the key names.
 func (s *state) withoutKey(q *queue, r *fsmpb.Receipt) (*fsmpb.Receipt, *fsmpb.Error) {
 	if !isKey(r) {
 		return r, nil
@@ -163,32 +167,9 @@ func (s *state) withoutKey(q *queue, r *fsmpb.Receipt) (*fsmpb.Receipt, *fsmpb.E
 	if q.rec.Settings.GetDeduplicatePerGroup() != 0 && r.Group == "" {
 		return nil, reject(CodeKeyWithoutGroup)
 	}
-	number := s.takenBy(q, keyText(q.rec.Settings, r.Group, r.Key))
+	number := s.namedByKey(q, keyText(q.rec.Settings, r.Group, r.Key), r.Ended)
 	if number == 0 {
 		return nil, reject(CodeKeyNotTaken)
 	}
 	return &fsmpb.Receipt{Number: number}, nil
-}
-
-// numberOf returns the number of the message that a query names by its ID or key. 0 means that it names none.
-func (v *View) numberOf(q *fsmpb.Queue, c *fsmpb.PeekMessages) (uint64, *fsmpb.Error) {
-	if c.Key == "" {
-		return c.Number, nil
-	}
-	if q.Settings.GetDeduplicatePerGroup() != 0 && c.Group == "" {
-		return 0, reject(CodeKeyWithoutGroup)
-	}
-	key := store.KeyKey(q.Id, keyText(q.Settings, c.Group, c.Key))
-	value, ok := v.get(key)
-	if !ok {
-		return 0, reject(CodeKeyNotTaken)
-	}
-	k, ok := decodeKey(value)
-	if !ok {
-		v.f.fatal(fmt.Errorf("the deduplication key under %q is damaged", key))
-	}
-	if k.expired(v.now()) {
-		return 0, reject(CodeKeyNotTaken)
-	}
-	return k.number, nil
 }

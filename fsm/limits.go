@@ -67,7 +67,7 @@ const (
 	MaxSchedules     = 10_000
 	MaxScheduleBytes = 16 << 10 // body and attributes of the message of a schedule
 
-	MaxFollowUps = 10 // messages that a delete sends
+	MaxFollowUps = 500 // messages that a delete sends
 
 	MaxResultBytes     = 256 << 10
 	MaxProgressBytes   = 1 << 10
@@ -138,4 +138,6 @@ const (
 	// more than maxOlderErrorBytes of its error.
 	maxFailures        = 10
 	maxOlderErrorBytes = 256
+	// maxFailuresBytes is what the failures of a delivery count for MaxReceiveBytes.
+	maxFailuresBytes = MaxErrorBytes + maxFailures*(maxOlderErrorBytes+MaxWorkerBytes)
 )

@@ -49,19 +49,26 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	bytes, room := 0, q.room(s.now)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) {
 		from, m, ok := s.next(q, g)
-		if !ok || (bytes > 0 && bytes+int(m.size) > s.budget.receiveBytes) {
+		size := int(m.size)
+		if c.History && m.failed {
+			size += maxFailuresBytes
+		}
+		if !ok || (bytes > 0 && bytes+size > s.budget.receiveBytes) {
 			break
 		}
 		if !c.Pushed {
 			g = from
 		}
-		bytes += int(m.size)
+		bytes += size
 		s.countWait(q, &m)
 		s.serve(q, from)
 		s.leave(q, &m)
 		until := s.now + visibility*1000
 		d := s.deliver(&m, c.Worker, until)
 		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
+		if c.History {
+			d.Last, d.Failed = isLastAttempt(q, &m), m.failed
+		}
 		if c.Pushed {
 			s.pushed(q, &m, d)
 		}
@@ -127,13 +134,18 @@ func endBy(r *fsmpb.Receipt) fsmpb.MessageState {
 }
 
 // deleteMessage deletes a message by its latest receipt, its ID or its key. The lease may have expired,
-// and the message may be dead.
+// and the message may be dead. A key for ended jobs also removes a kept one.
 func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string) *fsmpb.Error {
+	ended := r.GetEnded() && isKey(r)
 	r, err := s.withoutKey(q, r)
 	if err != nil {
 		return err
 	}
 	m, err := s.named(q, r)
+	if ended && m.state > dead {
+		s.removeFinished(q, m.finishedJob())
+		return noError
+	}
 	if err != nil {
 		return s.deleteEarlier(q, r, result, err)
 	}
@@ -169,11 +181,11 @@ func verbToReturn(r *fsmpb.Receipt) fsmpb.Verb {
 }
 
 // queueToFinish is queueFor for a command that also deletes messages. To delete one by its key, a caller
-// only needs the right to send it.
+// only needs the right to send it, unless the key also finds ended jobs.
 func (s *state) queueToFinish(by *caller, verb fsmpb.Verb, name string, receipts []*fsmpb.Receipt) (*queue, *fsmpb.Error) {
 	hasKeys := false
 	for _, r := range receipts {
-		if isKey(r) {
+		if isKey(r) && !r.Ended {
 			hasKeys = true
 		} else {
 			verb = max(verb, verbToReturn(r))
@@ -323,7 +335,7 @@ func (s *state) returnMessage(q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedM
 		to = s.queues[r.Queue]
 		m, err = s.named(to, r.Receipt)
 	case err == nil && (byID || m.received != 0):
-		if to, err = s.destination(q, &m, r); err == nil && !byID && !dies(q, &m, r) {
+		if to, err = s.destination(q, &m, r); err == nil && !byID && !dies(q, &m, r) && m.replacedBy == 0 {
 			err = tooLateFor(to.rec.Settings, r.GetDelayS())
 		}
 		if err != nil {

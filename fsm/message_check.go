@@ -23,6 +23,12 @@ func (q *queue) invalid(m *fsmpb.NewMessage) *fsmpb.Error {
 		return reject(CodeGroupMissing)
 	case q.isFIFO() && (m.Priority != 0 || m.DelayS != nil):
 		return reject(CodeNotInFIFO)
+	case m.IfExists < 0 || m.IfExists > fsmpb.IfExists_UPDATE:
+		return reject(CodeInvalid)
+	case m.IfExists != byWindow && m.Key == "" && q.rec.Settings.GetDeduplicateContent() == 0:
+		return reject(CodeIfExistsNeedsKey)
+	case q.isFIFO() && replaces(m):
+		return reject(CodeReplaceInFIFO)
 	}
 	if err := tooLong(m.Content, q.rec.Settings.GetMaxMessageBytes()); err != nil {
 		return err

@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"math"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // send stores messages until the queue reaches max_length. The remaining ones get an error, except for
@@ -16,21 +18,25 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 	}{}
 	r.value.Send, r.result.Value = &r.send, &r.value
 	r.send.Queue, r.send.First = q.rec.Id, s.nextNumber
-	limit := q.rec.Settings.GetMaxLength()
+	limit := q.maxLength()
+	if parent != nil && s.hasLevel(JobsLevel) {
+		limit = math.MaxUint64 // checkFollowUps has decided
+	}
+	anyOrder := len(messages) > 1 && slices.ContainsFunc(messages, replaces) // a later one may be stored in a full queue
 	for i, m := range messages {
-		key := q.keyOf(m)
-		joined, e := s.admitMessage(by, q, m, key, parent)
-		if e != nil {
+		a, e := s.admitMessage(by, q, m, parent)
+		switch {
+		case e != nil:
 			e.Index = uint32(i)
 			r.send.Exceptions = append(r.send.Exceptions, e)
-			continue
-		}
-		if q.length() >= limit {
+		case a.older != nil || q.length() < limit:
+			s.push(by.id, q, m, a)
+			r.send.Stored++
+		case anyOrder:
+			r.send.Exceptions = append(r.send.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: queueFull(q)})
+		default:
 			r.send.Error = queueFull(q)
-			continue
 		}
-		s.push(by.id, q, m, key, joined)
-		r.send.Stored++
 	}
 	return &r.result
 }
@@ -39,23 +45,83 @@ func queueFull(q *queue) *fsmpb.Error {
 	return &fsmpb.Error{Code: CodeQueueFull, Count: q.length(), Limit: q.maxLength()}
 }
 
-// admitMessage returns the set that a message joins, or why the message is not stored even if the queue has room. Both can be nil.
-func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, key string, parent *message) (*set, *fsmpb.SendException) {
-	if err := s.unsendable(q, n); err != nil {
-		return nil, &fsmpb.SendException{Error: err}
+// admission is what the checks of a new message have found.
+type admission struct {
+	key   string   // its deduplication key; empty: none
+	set   *set     // that it joins; nil: none
+	older *message // that it replaces; nil: none
+}
+
+// admitMessage checks a new message. With an exception, it is not stored even if the queue has room.
+func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *message) (a admission, e *fsmpb.SendException) {
+	err := s.unsendable(q, n)
+	if err != nil {
+		return a, &fsmpb.SendException{Error: err}
 	}
-	if key != "" {
-		if first := s.takenBy(q, keyText(q.rec.Settings, n.Group, key)); first != 0 {
-			return nil, &fsmpb.SendException{Duplicate: first}
+	if a.key = q.keyOf(n); a.key != "" {
+		var first uint64
+		if text := keyText(q.rec.Settings, n.Group, a.key); n.IfExists == byWindow {
+			first = s.takenBy(q, text)
+		} else if a.older = s.openJob(q, text, 0); a.older != nil && !replaces(n) {
+			first = a.older.number
+		}
+		if first != 0 {
+			return a, &fsmpb.SendException{Duplicate: first}
 		}
 	}
-	joined, err := s.setToJoin(by, n.Set, parent)
-	if err != nil {
-		return nil, &fsmpb.SendException{Error: err}
+	if a.set, err = s.setToJoin(by, n.Set, parent); err != nil {
+		return a, &fsmpb.SendException{Error: err}
 	}
-	return joined, nil
+	return a, nil
+}
+
+// push stores a new message, which is ready at once or after a delay. sender is the ID of a user or an API key.
+func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) {
+	content := &fsmpb.Message{SentMs: s.now, Content: n.Content, Group: n.Group, Key: a.key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS}
+	if a.set != nil {
+		content.Set, content.SetId = a.set.rec.Name, a.set.rec.Id
+		s.join(a.set, q)
+	}
+	m := readySinceSent(s.nextNumber, content)
+	s.nextNumber++
+	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
+	delay := int64(q.rec.Settings.GetDelayS())
+	if n.DelayS != nil {
+		delay = int64(*n.DelayS)
+	}
+	readyAt := s.now + delay*1000
+	if a.key != "" && n.IfExists != byWindow {
+		readyAt = s.takeOver(q, &m, n.IfExists, a, readyAt)
+	} else if a.key != "" {
+		s.takeKey(q, &m, a.key, q.rec.Settings.GetDeduplicationWindowS())
+	}
+	if q.isFIFO() { // a changed delay must not change the order
+		readyAt = max(readyAt, s.now+s.fifoWait(q))
+		q.rec.FifoReadyMs = readyAt
+	}
+	if readyAt > s.now || q.isFIFO() && s.isLate(q) {
+		s.enter(q, &m, delayed, readyAt)
+	} else {
+		s.enter(q, &m, ready, 0)
+	}
+	s.expect(q, m.number, s.now)
+	s.countSend(q, &m)
 }
 
 func hasDuplicate(r *fsmpb.SendResult) bool {
 	return slices.ContainsFunc(r.Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate != 0 })
+}
+
+// fifoWait returns how many milliseconds a new message has to wait for older, delayed ones. It is 0 unless q is a FIFO queue.
+func (s *state) fifoWait(q *queue) int64 {
+	if q.rec.Delayed == 0 {
+		return 0
+	}
+	return max(0, q.rec.FifoReadyMs-s.now)
+}
+
+// isLate reports whether the delay of a message has expired, but the message has to wait for the next entry (see advance).
+func (s *state) isLate(q *queue) bool {
+	first, ok := s.firstMoment(q, delayed)
+	return ok && first.at <= s.now
 }

@@ -61,10 +61,15 @@ type extras struct {
 	flags  finishedFlags
 
 	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send. From level 3
+
+	replacement
 }
 
-// readyTimeBit is stored with the flags of the extras if readyMS follows their numbers.
-const readyTimeBit = 1 << 8
+// These bits are stored with the flags of the extras. Each says that more numbers follow.
+const (
+	readyTimeBit   = 1 << 8
+	replacementBit = 1 << 9
+)
 
 // extrasOf returns the extras of a new message.
 func extrasOf(content *fsmpb.Message) extras {
@@ -127,11 +132,19 @@ func (m *message) encode() []byte {
 		if m.readyMS != 0 {
 			flags |= readyTimeBit
 		}
+		if m.replacement != (replacement{}) {
+			flags |= replacementBit
+		}
 		for _, v := range [...]uint64{uint64(m.state), flags, uint64(m.keep), m.set, m.sender} {
 			b = binary.AppendUvarint(b, v)
 		}
 		if m.readyMS != 0 {
 			b = binary.AppendUvarint(b, uint64(m.readyMS))
+		}
+		if flags&replacementBit != 0 {
+			for _, v := range [...]uint64{m.position, m.replacedBy, m.waitsFor, uint64(m.dueMS)} {
+				b = binary.AppendUvarint(b, v)
+			}
 		}
 		b = appendText(b, m.output)
 	}
@@ -190,20 +203,10 @@ func decodeMessage(number uint64, b []byte) (m message, ok bool) {
 	}
 	highest := dead
 	if bits&stateBits == stateBits {
-		if b, ok = cutNumbers(b, fields[:5]); !ok {
+		if b, ok = m.cutExtras(b); !ok {
 			return m, false
 		}
-		m.state, highest = fsmpb.MessageState(min(fields[0], 0xff)), moved
-		m.extras = extras{flags: finishedFlags(fields[1]), keep: uint32(fields[2]), set: fields[3], sender: fields[4]}
-		if fields[1]&readyTimeBit != 0 {
-			if b, ok = cutNumbers(b, fields[:1]); !ok {
-				return m, false
-			}
-			m.readyMS = int64(fields[0])
-		}
-		if m.output, b, ok = cutText(b); !ok {
-			return m, false
-		}
+		highest = moved
 	}
 	if bits&orderBit != 0 {
 		if len(b) == 0 {
@@ -224,6 +227,31 @@ func decodeMessage(number uint64, b []byte) (m message, ok bool) {
 	}
 	m.worker = string(b)
 	return m, m.state <= highest
+}
+
+// cutExtras reads the state and the extras from the beginning of b, and returns the rest.
+func (m *message) cutExtras(b []byte) (rest []byte, ok bool) {
+	var v [5]uint64
+	if b, ok = cutNumbers(b, v[:]); !ok {
+		return nil, false
+	}
+	flags := v[1]
+	m.state = fsmpb.MessageState(min(v[0], 0xff))
+	m.extras = extras{flags: finishedFlags(flags), keep: uint32(v[2]), set: v[3], sender: v[4]}
+	if flags&readyTimeBit != 0 {
+		if b, ok = cutNumbers(b, v[:1]); !ok {
+			return nil, false
+		}
+		m.readyMS = int64(v[0])
+	}
+	if flags&replacementBit != 0 {
+		if b, ok = cutNumbers(b, v[:4]); !ok {
+			return nil, false
+		}
+		m.replacement = replacement{position: v[0], replacedBy: v[1], waitsFor: v[2], dueMS: int64(v[3])}
+	}
+	m.output, rest, ok = cutText(b)
+	return rest, ok
 }
 
 // stored reads the state of a message. It returns false if the message does not exist, if it is finished, or if it is
@@ -254,60 +282,6 @@ func (s *state) listed(q *queue, number uint64) message {
 		s.corrupt(fmt.Errorf("queue %s lists message %d, which has no state", q.rec.Name, number))
 	}
 	return m
-}
-
-// readyMessage is an item of the ready messages of a group.
-type readyMessage struct {
-	number   uint64
-	set      uint64 // as in extras, unless it is stored
-	size     uint32
-	keep     uint32 // likewise
-	priority int8
-	stored   bool // as in message
-}
-
-func (m *message) ready() readyMessage {
-	r := readyMessage{number: m.number, size: m.size, priority: m.priority, stored: m.stored}
-	if !m.stored {
-		r.set, r.keep = m.set, m.keep
-	}
-	return r
-}
-
-func readyBefore(a, b readyMessage) bool {
-	return a.priority > b.priority || a.priority == b.priority && a.number < b.number
-}
-
-func (r readyMessage) encode() []byte {
-	v := uint64(r.size) << 1
-	if r.stored {
-		v |= 1
-	}
-	if r.set == 0 && r.keep == 0 {
-		return binary.AppendUvarint(make([]byte, 0, 4), v)
-	}
-	return binary.AppendUvarint(binary.AppendUvarint(binary.AppendUvarint(make([]byte, 0, 12), v), r.set), uint64(r.keep))
-}
-
-// readyMessage reads an item under store.ReadyKey.
-func (s *state) readyMessage(key, value []byte) readyMessage {
-	r, ok := decodeReady(key, value)
-	if !ok {
-		s.corrupt(fmt.Errorf("ready message under %q is damaged", string(key)))
-	}
-	return r
-}
-
-// decodeReady returns false if the value is damaged.
-func decodeReady(key, value []byte) (readyMessage, bool) {
-	var v [3]uint64
-	rest, ok := cutNumbers(value, v[:1])
-	if len(rest) > 0 {
-		_, ok = cutNumbers(rest, v[1:])
-	}
-	return readyMessage{
-		number: store.Number(key), size: uint32(v[0] >> 1), priority: store.ReadyPriority(key), stored: v[0]&1 == 1, set: v[1], keep: uint32(v[2]),
-	}, ok
 }
 
 // moment is an item of the delayed or of the leased messages of a queue.

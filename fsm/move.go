@@ -14,6 +14,7 @@ import (
 func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queue, *fsmpb.Error) {
 	died, to := dies(q, m, r), q
 	switch {
+	case m.replacedBy != 0: // it is cancelled
 	case r.GetQueue() != "":
 		to = s.queues[r.Queue]
 	case died:
@@ -58,7 +59,7 @@ func otherOrder(to *queue) *fsmpb.Error {
 // dies reports whether a return ends the attempts of a message. r is nil if the lease has expired.
 func dies(q *queue, m *message, r *fsmpb.MessageReturn) bool {
 	switch {
-	case r.GetQueue() != "":
+	case r.GetQueue() != "", m.replacedBy != 0:
 		return false
 	case r.GetDead():
 		return true
@@ -91,11 +92,11 @@ func (s *state) move(from, to *queue, m *message) {
 }
 
 // leaveNote records where a kept job has moved, so that callers can go on waiting for it. note is the job before its move. From now on,
-// it is kept for the same time in every queue.
-func (s *state) leaveNote(from, to *queue, m *message, note message, died bool) {
+// it is kept for the same time in every queue. It returns false if the job is not kept.
+func (s *state) leaveNote(from, to *queue, m *message, note message, died bool) bool {
 	keep := keepOf(from.rec, m)
 	if keep == 0 {
-		return
+		return false
 	}
 	m.keep, note.sender = keep+1, s.content(to, m.number).Sender
 	if note.failed = note.failed && died; note.failed { // the dead-letter queue may delete it
@@ -106,6 +107,7 @@ func (s *state) leaveNote(from, to *queue, m *message, note message, died bool) 
 		note.flags = diedHere
 	}
 	s.keepFinished(from, note, moved, to.rec.Name)
+	return true
 }
 
 // isDeadLetter reports whether a message that was in q is in its dead-letter queue now. Without this, a

@@ -97,15 +97,16 @@ func (o *oldestSearch) take() int64 {
 }
 
 // add examines a message, and reports whether to go on with later ones. The first of a group and priority is never skipped.
-func (o *oldestSearch) add(r readyMessage, isFirst bool) (more bool) {
+func (o *oldestSearch) add(group uint64, r readyMessage, isFirst bool) (more bool) {
 	if r.number > o.number || !r.stored {
 		o.number = min(o.number, r.number)
 		return false
 	}
 	if o.passed++; isFirst || o.passed <= oldestSample || o.passed%oldestSample == 0 {
-		key := store.StateKey(o.q.Id, r.number)
+		number := r.numberAt(o.v.get, o.q.Id, group)
+		key := store.StateKey(o.q.Id, number)
 		value, _ := o.v.get(key)
-		switch m, ok := decodeMessage(r.number, value); {
+		switch m, ok := decodeMessage(number, value); {
 		case !ok:
 			o.v.f.fatal(fmt.Errorf("message state under %q is damaged", key))
 		case m.readyMS != 0:
@@ -113,7 +114,7 @@ func (o *oldestSearch) add(r readyMessage, isFirst bool) (more bool) {
 		case m.deliveries == 0: // its delay may have expired below readyTimeLevel
 			o.readyMS = min(o.readyMS, m.since)
 		default:
-			o.number = r.number
+			o.number = min(o.number, number)
 		}
 	}
 	return o.passed < maxOldestPassed
@@ -123,7 +124,7 @@ func (o *oldestSearch) add(r readyMessage, isFirst bool) (more bool) {
 func (o *oldestSearch) addGroup(hash uint64, rec *fsmpb.Group) (cost int) {
 	if g := (group{rec: rec}); rec.Ready == uint64(len(rec.First)) {
 		for i := range rec.First {
-			o.add(g.at(i), i == 0 || g.at(i).priority != g.at(i-1).priority)
+			o.add(hash, g.at(i), i == 0 || g.at(i).priority != g.at(i-1).priority)
 		}
 		return 1
 	}
@@ -141,7 +142,7 @@ func (o *oldestSearch) addGroup(hash uint64, rec *fsmpb.Group) (cost int) {
 			}
 			isFirst := !found || r.priority != priority
 			found, priority = true, r.priority
-			return o.add(r, isFirst)
+			return o.add(hash, r, isFirst)
 		})
 	}
 	return 1 + oldestScanCost

@@ -15,7 +15,7 @@ import (
 func (s *state) next(q *queue, last *group) (*group, message, bool) {
 	s.touch(q) // also counts the memory of the windows
 	g := last
-	if g == nil || !q.isFIFO() || g.rec.Ready == 0 {
+	if g == nil || !q.isFIFO() || g.rec.Ready == 0 || g.rec.Limited {
 		turn, ok := s.nextTurn(q)
 		if !ok {
 			return nil, message{}, false
@@ -36,6 +36,7 @@ func (s *state) serve(q *queue, g *group) {
 	q.takeTurn(g)
 	q.change(g)
 	s.countRate(q)
+	s.countGroupRate(q, g)
 }
 
 // takeTurn puts a group behind all others.
@@ -81,10 +82,10 @@ func turnBefore(a, b store.Turn) bool {
 	return a.Group < b.Group
 }
 
-// turnOf returns the place of a group among those that can deliver, or false if it cannot. Limits for
-// groups do not count here, so that a new limit needs no new places.
+// turnOf returns the place of a group among those that can deliver, or false if it cannot. A limit of
+// leases does not count here, so that a new limit needs no new places.
 func (q *queue) turnOf(g *group) (store.Turn, bool) {
-	if g.rec.Ready == 0 || g.rec.Held > 0 && q.isFIFO() {
+	if g.rec.Ready == 0 || g.rec.Limited || g.rec.Held > 0 && q.isFIFO() {
 		return store.Turn{}, false
 	}
 	return store.Turn{Priority: g.at(0).priority, Held: g.rec.Held, Served: g.rec.Turn, Group: g.hash}, true
@@ -173,12 +174,8 @@ func (q *queue) room(now int64) uint64 {
 	if limit == 0 {
 		limit = MaxLeasesPerQueue
 	}
-	room := limit - min(limit, q.rec.Leased)
-	if rate := settings.GetMaxPerSecond(); rate > 0 {
-		events, _ := allowance(q.rec, rate, now)
-		room = min(room, events)
-	}
-	return room
+	deliveries, _ := q.allowed(now)
+	return min(limit-min(limit, q.rec.Leased), deliveries)
 }
 
 // deliverable returns how many ready messages can be leased. It is 0 exactly if a receive would return

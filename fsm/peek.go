@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -95,7 +96,7 @@ func (p *page) scan(state fsmpb.MessageState, after *fsmpb.PeekPosition) {
 		if state == finishedLine {
 			at.UntilMs = store.SecondTime(key)
 		}
-		return p.examine(at, p.isListed(state, value))
+		return p.examine(at, numberIn(state, key, value), p.isListed(state, value))
 	}
 	lower, upper := p.bounds(state)
 	switch {
@@ -129,7 +130,7 @@ func (p *page) bounds(state fsmpb.MessageState) (lower, upper []byte) {
 }
 
 // examine adds a message to the page if it matches. It returns false if the page is full.
-func (p *page) examine(at *fsmpb.PeekPosition, hasState bool) bool {
+func (p *page) examine(at *fsmpb.PeekPosition, number uint64, hasState bool) bool {
 	if len(p.result.Messages) >= int(p.query.Limit) || p.examined == MaxPeekExamined || p.read >= maxPeekBytes {
 		p.result.Next = p.last
 		return false
@@ -138,7 +139,7 @@ func (p *page) examine(at *fsmpb.PeekPosition, hasState bool) bool {
 		p.last = at
 		return true
 	}
-	if m := p.find(at.Number); m != nil {
+	if m := p.find(number); m != nil {
 		size := proto.Size(m)
 		if p.size > 0 && p.size+size > MaxReceiveBytes {
 			p.result.Next = p.last
@@ -184,7 +185,7 @@ func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, o
 // matches reports whether the part of a message that never changes matches the filter.
 func (p *page) matches(m *fsmpb.Message) bool {
 	f := p.query.Filter
-	if f.GetSentBeforeMs() != 0 && m.SentMs >= f.GetSentBeforeMs() {
+	if f.GetSentBeforeMs() != 0 && m.SentMs >= f.GetSentBeforeMs() || m.SentMs < f.GetSentAfterMs() {
 		return false
 	}
 	if f.GetSet() != "" && f.GetSet() != m.Set || p.set != 0 && p.set != m.SetId || f.GetOpenIn() != 0 && f.GetOpenIn() != m.SetId {
@@ -218,11 +219,11 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 	}
 	p := &fsmpb.PeekedMessage{
 		Number: m.number, Message: content, State: m.state, SinceMs: m.since, Attempts: m.attempts, Failures: failures, Source: m.source,
-		KeepS: keepOf(q, m),
+		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy,
 	}
 	switch m.state {
 	case delayed:
-		p.UntilMs = m.at
+		p.UntilMs = cmp.Or(m.dueMS, m.at)
 	case leased:
 		p.UntilMs, p.Worker, p.Progress = m.at, m.worker, m.output
 		if p.SinceMs = m.received; m.since > m.received {

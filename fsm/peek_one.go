@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"fmt"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -19,19 +21,58 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	number, err := v.numberOf(q, c)
-	if err != nil {
-		return &fsmpb.QueryResult{Error: err}
-	}
-	m, err := v.follow(by, q, number)
-	if err.GetCode() == CodeMessageNotFound && v.r == nil {
-		v.freeze() // it may have moved between two reads
-		m, err = v.follow(by, q, number)
-	}
+	m, err := v.named(by, q, c)
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}}}
+}
+
+// named finds the job with the ID or the key of a query. For a key, it follows the same order as state.namedByKey.
+func (v *View) named(by *caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (*fsmpb.PeekedMessage, *fsmpb.Error) {
+	if c.Key == "" {
+		return v.numbered(by, q, c.Number)
+	}
+	if q.Settings.GetDeduplicatePerGroup() != 0 && c.Group == "" {
+		return nil, reject(CodeKeyWithoutGroup)
+	}
+	text := keyText(q.Settings, c.Group, c.Key)
+	k, notFound := v.takenKey(q, text), reject(CodeKeyNotTaken)
+	if k.number != 0 && !k.expired(v.now()) {
+		m, err := v.numbered(by, q, k.number)
+		if err.GetCode() != CodeMessageNotFound {
+			return m, err
+		}
+		k, notFound = takenKey{}, err
+	}
+	if number := v.newestInIndex(q, text, k.number, c.Ended); number != 0 {
+		return v.numbered(by, q, number)
+	}
+	return nil, notFound
+}
+
+// takenKey returns the record of a key, even if it has expired.
+func (v *View) takenKey(q *fsmpb.Queue, text string) takenKey {
+	key := store.KeyKey(q.Id, text)
+	value, ok := v.get(key)
+	if !ok {
+		return takenKey{}
+	}
+	k, ok := decodeKey(value)
+	if !ok {
+		v.f.fatal(fmt.Errorf("the deduplication key under %q is damaged", key))
+	}
+	return k
+}
+
+// numbered finds the job with a number.
+func (v *View) numbered(by *caller, q *fsmpb.Queue, number uint64) (*fsmpb.PeekedMessage, *fsmpb.Error) {
+	m, err := v.follow(by, q, number)
+	if err.GetCode() == CodeMessageNotFound && v.r == nil {
+		v.freeze() // it may have moved between two reads
+		return v.follow(by, q, number)
+	}
+	return m, err
 }
 
 // follow finds a job that may have moved to other queues. It reports a job that has moved to a dead-letter queue as dead.

@@ -10,52 +10,6 @@ import (
 // A message is in the list of its state: the ready messages of its queue, or one of the timelines of
 // delayed, leased and dead messages. Only enter, leave and deleteMessages change these lists.
 
-// push stores a new message, which is ready at once or after a delay. Its key is free, or empty. sender is the ID of a user or an
-// API key. joined is its set, or nil.
-func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, key string, joined *set) {
-	content := &fsmpb.Message{SentMs: s.now, Content: n.Content, Group: n.Group, Key: key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS}
-	if joined != nil {
-		content.Set, content.SetId = joined.rec.Name, joined.rec.Id
-		s.join(joined, q)
-	}
-	m := readySinceSent(s.nextNumber, content)
-	s.nextNumber++
-	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
-	if key != "" {
-		s.takeKey(q, &m, key)
-	}
-	delay := int64(q.rec.Settings.GetDelayS())
-	if n.DelayS != nil {
-		delay = int64(*n.DelayS)
-	}
-	readyAt := s.now + delay*1000
-	if q.isFIFO() { // a changed delay must not change the order
-		readyAt = max(readyAt, s.now+s.fifoWait(q))
-		q.rec.FifoReadyMs = readyAt
-	}
-	if readyAt > s.now || q.isFIFO() && s.isLate(q) {
-		s.enter(q, &m, delayed, readyAt)
-	} else {
-		s.enter(q, &m, ready, 0)
-	}
-	s.expect(q, m.number, s.now)
-	s.countSend(q, &m)
-}
-
-// fifoWait returns how many milliseconds a new message has to wait for older, delayed ones. It is 0 unless q is a FIFO queue.
-func (s *state) fifoWait(q *queue) int64 {
-	if q.rec.Delayed == 0 {
-		return 0
-	}
-	return max(0, q.rec.FifoReadyMs-s.now)
-}
-
-// isLate reports whether the delay of a message has expired, but the message has to wait for the next entry (see advance).
-func (s *state) isLate(q *queue) bool {
-	first, ok := s.firstMoment(q, delayed)
-	return ok && first.at <= s.now
-}
-
 // enter adds a message to the list of its new state. at is the time for message.at.
 func (s *state) enter(q *queue, m *message, state fsmpb.MessageState, at int64) {
 	s.touch(q)
@@ -97,27 +51,30 @@ func (s *state) leave(q *queue, m *message) {
 
 // finish ends a message as done, cancelled or expired. If it is kept, it becomes a finished job with this result.
 func (s *state) finish(q *queue, m *message, how fsmpb.MessageState, result string) {
+	s.leave(q, m)
+	s.end(q, m, how, result)
+}
+
+// end is finish for a message that has left its state.
+func (s *state) end(q *queue, m *message, how fsmpb.MessageState, result string) {
 	s.memberEnds(q, m, how)
+	if m.state == leased && m.replacedBy != 0 {
+		s.endWait(q, m)
+	}
 	if keepOf(q.rec, m) == 0 {
 		s.delete(q, m)
 		return
 	}
-	s.unlist(q, m)
+	s.leaveRetention(q, m)
+	s.keyEnds(q, m)
 	s.keepFinished(q, *m, how, result)
 }
 
-// unlist removes a message from all lists, and frees its unique key.
-func (s *state) unlist(q *queue, m *message) {
-	s.leave(q, m)
-	if m.source != "" && q.isFIFO() {
-		s.forgetRestart(q, m.number, s.content(q, m.number))
-	}
-	s.freeUnique(q, m)
-}
-
-// delete deletes a message with everything that is stored about it. The caller counts it for its set.
+// delete deletes a message that has left its state, with everything that is stored about it. The caller counts it for its set.
 func (s *state) delete(q *queue, m *message) {
-	s.unlist(q, m)
+	s.leaveRetention(q, m)
+	s.freeUnique(q, m)
+	s.removeFromIndex(q, m.number)
 	s.batch.Delete(store.MessageKey(q.rec.Id, m.number))
 	if m.stored {
 		s.batch.Delete(store.StateKey(q.rec.Id, m.number))
@@ -141,6 +98,7 @@ func (s *state) deleteMessages(q *queue) {
 	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= uint64(s.budget.singleDeletes)
 	if s.deleteFinished(q, few); few {
 		for _, m := range s.messages(q) {
+			s.leave(q, &m)
 			s.delete(q, &m)
 		}
 		for _, at := range s.allMoments(q, taken) {
@@ -151,7 +109,7 @@ func (s *state) deleteMessages(q *queue) {
 	s.batch.DeleteRange(store.Messages(q.rec.Id))
 	s.batch.DeleteRange(store.Ready(q.rec.Id))
 	s.batch.DeleteRange(store.States(q.rec.Id))
-	s.batch.DeleteRange(store.Timelines(q.rec.Id))
+	s.batch.DeleteRange(store.TimelinesOfMessages(q.rec.Id))
 	s.batch.DeleteRange(store.Failures(q.rec.Id))
 	if len(q.rec.Turns) > 0 { // it had groups
 		s.batch.DeleteRange(store.Groups(q.rec.Id))
@@ -161,6 +119,7 @@ func (s *state) deleteMessages(q *queue) {
 		s.batch.DeleteRange(store.Keys(q.rec.Id))
 		q.rec.Keys = 0
 	}
+	s.deleteIndex(q)
 	q.rec.Ready, q.rec.Delayed, q.rec.Leased, q.rec.Dead = 0, 0, 0, 0
 	q.rec.Plain, q.rec.Grouped, q.rec.Turns = &fsmpb.Group{}, 0, nil
 	q.forgetGroups()
@@ -211,7 +170,7 @@ func (s *state) scanTimeline(q *queue, state fsmpb.MessageState, from moment, ma
 // messageOf returns a ready message of a group.
 func (s *state) messageOf(q *queue, g *group, r readyMessage) message {
 	if r.stored {
-		return s.listed(q, r.number)
+		return s.listed(q, r.numberAt(s.batch.Get, q.rec.Id, g.hash))
 	}
 	return message{number: r.number, size: r.size, priority: r.priority, group: g.rec.Name, extras: extras{set: r.set, keep: r.keep}}
 }
@@ -222,7 +181,7 @@ func (s *state) find(q *queue, number uint64) (message, bool) {
 		return m, m.state <= dead
 	}
 	key := store.ReadyKey(q.rec.Id, 0, 0, number)
-	if value, ok := s.batch.Get(key); ok {
+	if value, ok := s.batch.Get(key); ok && numberIn(ready, key, value) == number {
 		return s.messageOf(q, &q.plain, s.readyMessage(key, value)), true
 	}
 	key = store.MessageKey(q.rec.Id, number)

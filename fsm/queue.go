@@ -16,6 +16,7 @@ type queue struct {
 	delayed window[moment]
 	leased  window[moment]
 	keys    window[moment] // deduplication keys that are taken for a time
+	rates   window[moment] // groups with recent deliveries (see rate_group.go)
 	dirty   bool           // the record must be written at the end of the batch
 	counted int            // capacity of the windows that state.windowItems includes
 
@@ -60,6 +61,7 @@ func (s *state) cacheQueue(rec *fsmpb.Queue) *queue {
 	q.delayed = newWindow(s.windowMax, momentBefore, false)
 	q.leased = newWindow(s.windowMax, momentBefore, false)
 	q.keys = newWindow(s.windowMax, momentBefore, false)
+	q.rates = newWindow(s.windowMax, momentBefore, false)
 	q.finished = newWindow(s.windowMax, finishedBefore, false)
 	q.early = newWindow(s.windowMax, expiresBefore, false)
 	q.dropWindows(s.now)
@@ -74,6 +76,8 @@ func (q *queue) dropWindows(now int64) {
 	q.ready.complete = q.rec.Plain.Ready == 0
 	q.forgetGroups()
 	q.dropFinishedWindows()
+	q.rates.drop(moment{})
+	q.rates.complete = q.rec.GroupRates.GetCount() == 0
 	for _, state := range [...]fsmpb.MessageState{delayed, leased, taken} {
 		start := *q.due(store.DueKind(state))
 		if start <= now { // the queue has more to do than one turn
@@ -87,7 +91,7 @@ func (q *queue) dropWindows(now int64) {
 // windowItems returns the capacity of all windows.
 func (q *queue) windowItems() int {
 	n := q.ready.capacity() + q.delayed.capacity() + q.leased.capacity() + q.keys.capacity() + len(q.groups)*groupCost + len(q.records)*recordCost
-	n += q.finished.capacity() + q.early.capacity()
+	n += q.finished.capacity() + q.early.capacity() + q.rates.capacity()
 	for _, w := range q.turns {
 		n += w.capacity()
 	}
@@ -97,18 +101,20 @@ func (q *queue) windowItems() int {
 // timed lists the states that end at a certain time.
 var timed = [...]fsmpb.MessageState{delayed, leased}
 
-// timeline returns the window over the delayed or leased messages, or over the keys that are taken.
+// timeline returns the window over the delayed or leased messages, the keys that are taken, or the groups with a rate.
 func (q *queue) timeline(state fsmpb.MessageState) *window[moment] {
 	switch state {
 	case leased:
 		return &q.leased
 	case taken:
 		return &q.keys
+	case rated:
+		return &q.rates
 	}
 	return &q.delayed
 }
 
-// counter returns the number of messages in a state, or of the keys that are taken.
+// counter returns the number of messages in a state, or of the items in another timeline.
 func (q *queue) counter(state fsmpb.MessageState) *uint64 {
 	switch state {
 	case ready:
@@ -119,6 +125,8 @@ func (q *queue) counter(state fsmpb.MessageState) *uint64 {
 		return &q.rec.Leased
 	case taken:
 		return &q.rec.Keys
+	case rated:
+		return &q.rec.GroupRates.Count
 	}
 	return &q.rec.Dead
 }
@@ -196,6 +204,7 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 		s.retentionChanged(q)
 	}
 	s.awaitRate(q)
+	s.groupRatesChanged(q, before)
 	if q.hasTooManyFinished() {
 		s.schedule(q, store.DueFinished, s.now)
 	}
@@ -221,6 +230,7 @@ func (s *state) applyDeleteQueue(by *caller, c *fsmpb.DeleteQueue) *fsmpb.Result
 	s.deleteMessages(q) // also publishes the deletion. The record itself is not written
 	s.flushGroups(q)
 	s.unschedule(q, store.DueRate)
+	s.deleteGroupRates(q)
 	delete(s.queues, q.rec.Name)
 	delete(s.byID, q.rec.Id)
 	s.batch.Delete(store.QueueKey(q.rec.Name))

@@ -1,22 +1,64 @@
 package fsm
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-// A rate limits the deliveries of a queue, or the messages of a task, in every period of one second. Each event counts against
-// the limit for a second. Events in the same burstMS share a record and count from the last of them, so there are few records at
-// any rate, and at most 2 % of the rate is lost.
+// A rate limits the deliveries of a queue or a group, or the messages of a task, in every stretch of time as long as its period.
+// Each event counts against the limit for one period. Events in the same burst share a record and count from the last of them, so
+// there are few records at any rate, and at most 2 % of the rate is lost.
 
 const (
-	burstMS = 20
+	burstsPerPeriod = 50
 
 	// burstLevel is the level of Burst. Below it, all events of a second of the clock count until that second ends.
 	burstLevel = 2
 )
+
+// rate allows limit events in each period.
+type rate struct {
+	limit    uint32
+	periodMS int64
+}
+
+func perSecond(limit uint32) rate { return rate{limit, 1000} }
+
+// perPeriod returns a rate with the rate_period of a queue.
+func perPeriod(settings *fsmpb.QueueSettings, limit uint32) rate {
+	return rate{limit, int64(cmp.Or(settings.GetRatePeriodS(), defaultRatePeriod)) * 1000}
+}
+
+// allows returns how many more events a limit above 0 allows now. If there are none, until is when the next one is allowed.
+func (r rate) allows(recent []*fsmpb.Burst, now int64) (events uint64, until int64) {
+	left := r.limit
+	for _, b := range slices.Backward(recent) {
+		if b.LastMs+r.periodMS <= now {
+			break
+		}
+		if b.Count >= left {
+			return 0, b.LastMs + r.periodMS
+		}
+		left -= b.Count
+	}
+	return uint64(left), 0
+}
+
+// withEvent adds an event to the recent ones, and drops those that no longer count.
+func (r rate) withEvent(recent []*fsmpb.Burst, now int64) []*fsmpb.Burst {
+	burstMS := r.periodMS / burstsPerPeriod
+	if n := len(recent); n > 0 && recent[n-1].LastMs/burstMS == now/burstMS {
+		recent[n-1].LastMs = now
+		recent[n-1].Count++
+		return recent
+	}
+	recent = slices.DeleteFunc(recent, func(b *fsmpb.Burst) bool { return b.LastMs+r.periodMS <= now })
+	return append(recent, &fsmpb.Burst{LastMs: now, Count: 1})
+}
 
 // meter is the record of a queue or a task.
 type meter interface {
@@ -25,44 +67,44 @@ type meter interface {
 	GetInSecond() uint32
 }
 
-// allowance returns how many more events a rate above 0 allows now. If there are none, until is when the next one is allowed.
-func allowance(m meter, rate uint32, now int64) (events uint64, until int64) {
-	for _, b := range slices.Backward(m.GetRecent()) {
-		if b.LastMs+1000 <= now {
-			break
-		}
-		if b.Count >= rate {
-			return 0, b.LastMs + 1000
-		}
-		rate -= b.Count
+// allowance is rate.allows for a limit per second. It also counts the events of level 1.
+func allowance(m meter, limit uint32, now int64) (events uint64, until int64) {
+	events, until = perSecond(limit).allows(m.GetRecent(), now)
+	if events == 0 || m.GetSecond() != now/1000 {
+		return events, until
 	}
-	if m.GetSecond() != now/1000 {
-		return uint64(rate), 0
-	}
-	if m.GetInSecond() >= rate {
+	if uint64(m.GetInSecond()) >= events {
 		return 0, (m.GetSecond() + 1) * 1000
 	}
-	return uint64(rate - m.GetInSecond()), 0
+	return events - uint64(m.GetInSecond()), 0
 }
 
-// withEvent adds an event to the recent ones, and drops those that no longer count.
-func withEvent(recent []*fsmpb.Burst, now int64) []*fsmpb.Burst {
-	if n := len(recent); n > 0 && recent[n-1].LastMs/burstMS == now/burstMS {
-		recent[n-1].LastMs = now
-		recent[n-1].Count++
-		return recent
+// allowed returns how many deliveries max_per_second and max_per_period allow now. If there are none, until is when the next one is.
+func (q *queue) allowed(now int64) (deliveries uint64, until int64) {
+	settings := q.rec.Settings
+	deliveries = math.MaxUint64
+	if limit := settings.GetMaxPerSecond(); limit > 0 {
+		deliveries, until = allowance(q.rec, limit, now)
 	}
-	recent = slices.DeleteFunc(recent, func(b *fsmpb.Burst) bool { return b.LastMs+1000 <= now })
-	return append(recent, &fsmpb.Burst{LastMs: now, Count: 1})
+	if limit := settings.GetMaxPerPeriod(); limit > 0 {
+		events, at := perPeriod(settings, limit).allows(q.rec.InPeriod, now)
+		deliveries, until = min(deliveries, events), max(until, at)
+	}
+	return deliveries, until
 }
 
-// countRate counts a delivery for max_per_second.
+// countRate counts a delivery for the rates of a queue.
 func (s *state) countRate(q *queue) {
-	switch second := s.now / 1000; {
-	case q.rec.Settings.GetMaxPerSecond() == 0:
+	settings := q.rec.Settings
+	if limit := settings.GetMaxPerPeriod(); limit > 0 {
+		q.rec.InPeriod = perPeriod(settings, limit).withEvent(q.rec.InPeriod, s.now)
+	} else if settings.GetMaxPerSecond() == 0 {
 		return
+	}
+	switch limit, second := settings.GetMaxPerSecond(), s.now/1000; {
+	case limit == 0:
 	case s.hasLevel(burstLevel):
-		q.rec.Recent = withEvent(q.rec.Recent, s.now)
+		q.rec.Recent = perSecond(limit).withEvent(q.rec.Recent, s.now)
 	case second != q.rec.Second:
 		q.rec.Second, q.rec.InSecond = second, 1
 	default:
@@ -71,12 +113,15 @@ func (s *state) countRate(q *queue) {
 	s.awaitRate(q)
 }
 
-// awaitRate sets a timer if the queue has reached max_per_second. Long polls wait for it.
+// awaitRate sets a timer if the queue has reached a rate. Long polls wait for it.
 func (s *state) awaitRate(q *queue) {
-	rate := q.rec.Settings.GetMaxPerSecond()
-	if rate == 0 {
+	if q.rec.Settings.GetMaxPerSecond() == 0 {
 		q.rec.Recent = nil
-	} else if events, until := allowance(q.rec, rate, s.now); events == 0 {
+	}
+	if q.rec.Settings.GetMaxPerPeriod() == 0 {
+		q.rec.InPeriod = nil
+	}
+	if deliveries, until := q.allowed(s.now); deliveries == 0 {
 		s.schedule(q, store.DueRate, until)
 	}
 }
@@ -94,7 +139,7 @@ func (s *state) countTaskRate(t *fsmpb.Task) {
 	if !s.hasLevel(burstLevel) {
 		t.InSecond++
 	} else if t.Create.PerSecond > 0 {
-		t.Recent = withEvent(t.Recent, s.now)
+		t.Recent = perSecond(t.Create.PerSecond).withEvent(t.Recent, s.now)
 	}
 }
 

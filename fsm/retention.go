@@ -76,6 +76,9 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 
 // expireMessage deletes a message at the end of its retention, unless it never expires.
 func (s *state) expireMessage(q *queue, m message) {
+	if m.waitsFor != 0 { // the job for which it waits may have just expired
+		m = s.listed(q, m.number)
+	}
 	if m.state < dead && !m.kept {
 		s.finish(q, &m, expired, "")
 		q.rec.Expired++
@@ -127,5 +130,12 @@ func (s *state) retentionChanged(q *queue) {
 	s.unschedule(q, store.DueRetention)
 	if q.rec.Settings.GetRetentionS() > 0 && q.length() > 0 {
 		s.schedule(q, store.DueRetention, s.now)
+	}
+}
+
+// leaveRetention removes a message that ends from the timeline restarted.
+func (s *state) leaveRetention(q *queue, m *message) {
+	if m.source != "" && q.isFIFO() {
+		s.forgetRestart(q, m.number, s.content(q, m.number))
 	}
 }

@@ -53,6 +53,8 @@ func (f *FSM) Rewind(nowMS int64, next func(*fsmpb.Schedule) int64) {
 	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
 		r.messages(s.byID[id])
 		r.keys(id)
+		r.records(&fsmpb.GroupRate{})(store.GroupRates(id))
+		r.timeline(id, rated)
 	}
 	s.now = r.time(s.now)
 	s.due.drop(store.Due{})
@@ -142,12 +144,12 @@ func (r *rewind) schedules(next func(*fsmpb.Schedule) int64) {
 	})
 }
 
-// queues forgets the deliveries that count for max_per_second. Those of long ago would count again, without a timer for their end.
+// queues forgets the deliveries that count for the rates of a queue. Those of long ago would count again, without a timer for their end.
 func (r *rewind) queues() {
 	q := &fsmpb.Queue{}
 	lower, upper := store.Queues()
 	r.change(lower, upper, q, func() {
-		q.Recent, q.Second, q.InSecond = nil, 0, 0
+		q.Recent, q.InPeriod, q.Second, q.InSecond = nil, nil, 0, 0
 		r.fields(q.ProtoReflect())
 	})
 }
@@ -157,12 +159,8 @@ func (r *rewind) messages(q *queue) {
 	id := q.rec.Id
 	r.records(&fsmpb.Message{})(store.Messages(id))
 	r.records(&fsmpb.Failures{})(store.Failures(id))
-	lower, upper := store.Timeline(id, byte(restarted))
-	r.old.Scan(lower, upper, func(key, _ []byte) bool {
-		r.move(key, store.TimelineKey(id, byte(restarted), r.time(store.TimelineTime(key)), store.Number(key)), nil)
-		return true
-	})
-	lower, upper = store.States(id)
+	r.timeline(id, restarted)
+	lower, upper := store.States(id)
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
 		m, ok := decodeMessage(store.Number(key), value)
 		if !ok {
@@ -178,13 +176,22 @@ func (r *rewind) messages(q *queue) {
 		} else {
 			m.readyMS = r.time(m.readyMS)
 		}
-		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
+		m.first, m.received, m.since, m.dueMS = r.time(m.first), r.time(m.received), r.time(m.since), r.time(m.dueMS)
 		r.set(key, m.encode())
 		if m.state > dead {
 			r.finished(id, before, m.finishedJob())
 		} else if m.state != ready {
 			r.move(store.TimelineKey(id, byte(m.state), at, m.number), store.TimelineKey(id, byte(m.state), m.at, m.number), nil)
 		}
+		return true
+	})
+}
+
+// timeline rewinds a timeline whose times are those of records.
+func (r *rewind) timeline(queue uint64, line fsmpb.MessageState) {
+	lower, upper := store.Timeline(queue, byte(line))
+	r.old.Scan(lower, upper, func(key, _ []byte) bool {
+		r.move(key, store.TimelineKey(queue, byte(line), r.time(store.TimelineTime(key)), store.Number(key)), nil)
 		return true
 	})
 }

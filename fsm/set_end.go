@@ -76,7 +76,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 		return err
 	}
 	t.rec.Message = s.nextNumber
-	s.push(t.rec.Creator, q, m, "", nil)
+	s.push(t.rec.Creator, q, m, admission{})
 	return nil
 }
 

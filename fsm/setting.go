@@ -39,15 +39,23 @@ var QueueSettings = []QueueSetting{
 	{Name: "max_leased", Min: 1, Max: MaxLeasesPerQueue, Default: MaxLeasesPerQueue},
 	{Name: "max_leased_per_group", Max: MaxLeasesPerQueue}, // 0: no limit
 	{Name: "max_per_second", Max: 1_000_000},               // 0: no limit
+	{Name: "max_per_period", Max: maxPerPeriod},            // 0: no limit
+	{Name: "max_per_period_per_group", Max: maxPerPeriod},  // 0: no limit
+	{Name: "rate_period", Seconds: true, Implied: true, Min: 1, Max: 24 * 3_600, Default: defaultRatePeriod},
 	{Name: "fifo", Switch: true, Fixed: true, Max: 1},
 	{Name: "deduplication_window", Seconds: true, Max: 7 * 24 * 3_600, Default: 300}, // 0: while the message exists
 	{Name: "deduplicate_content", Switch: true, Max: 1},
 	{Name: "deduplicate_per_group", Switch: true, Max: 1},
 	{Name: "keep_finished", Seconds: true, Max: maxKeepSeconds}, // 0: finished jobs are deleted at once
 	{Name: "max_finished", Implied: true, Min: 1, Max: 100_000_000, Default: defaultMaxFinished},
+	{Name: "fresh_attempts", Switch: true, Max: 1},
 }
 
-const maxRetryDelay = 24 * 3_600 // seconds
+const (
+	maxRetryDelay     = 24 * 3_600 // seconds
+	defaultRatePeriod = 60         // seconds
+	maxPerPeriod      = 1_000_000_000
+)
 
 // DefaultMaxRetryDelay returns the default of max_retry_delay, which never cuts retry_delay. Both are in seconds.
 func DefaultMaxRetryDelay(retryDelay int64) int64 { return max(300, retryDelay) }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // maxFound is the number of messages that FindMessages returns.
@@ -32,7 +31,7 @@ func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64
 		lower, upper := w.page.bounds(list)
 		v.scan(lower, upper, func(key, value []byte) bool {
 			if w.page.isListed(list, value) {
-				w.add(store.Number(key))
+				w.add(numberIn(list, key, value))
 			}
 			return ctx.Err() == nil
 		})
@@ -64,7 +63,7 @@ func (p *page) selects(number uint64) bool {
 			return false
 		}
 	}
-	if f.Text == "" && len(f.Attributes) == 0 && f.SentBeforeMs == 0 && f.Set == "" && f.OpenIn == 0 {
+	if f.Text == "" && len(f.Attributes) == 0 && f.SentBeforeMs == 0 && f.SentAfterMs == 0 && f.Set == "" && f.OpenIn == 0 {
 		return true
 	}
 	content := p.v.Message(p.queue.Id, number)

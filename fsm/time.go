@@ -60,6 +60,8 @@ func (s *state) handleDue(d store.Due) (handled int, more bool) {
 		s.setDue(s.sets.byID[d.Owner])
 	case store.DueRate:
 		s.rateDue(s.byID[d.Owner])
+	case store.DueGroupRate:
+		return s.groupRatesDue(s.byID[d.Owner])
 	case store.DueClock: // the new time is the only effect
 	}
 	return 1, false
@@ -76,11 +78,11 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 		case first.at > s.now:
 			s.schedule(q, store.DueKind(state), first.at)
 			return max(1, handled), false
-		case handled == s.budget.duePerTurn:
+		case handled >= s.budget.duePerTurn:
 			return handled, true
 		}
 		if state == taken {
-			s.freeFirst(q, first)
+			handled += int(s.freeFirst(q, first)) * s.budget.duePerEntry / s.budget.expiredBytes
 			continue
 		}
 		m := s.listed(q, first.number)

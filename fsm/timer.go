@@ -65,8 +65,8 @@ func (s *state) hasOwner(d store.Due) bool {
 // timerField returns the field of the owner that has the time of a timer, or nil.
 func (s *state) timerField(d store.Due) (field *int64) {
 	switch d.Kind {
-	case store.DueDelayed, store.DueLeased, store.DueKey, store.DueRetention, store.DueRate, store.DueFinished:
-		if q := s.byID[d.Owner]; q != nil && (d.Kind != store.DueFinished || q.rec.Finished != nil) {
+	case store.DueDelayed, store.DueLeased, store.DueKey, store.DueRetention, store.DueRate, store.DueFinished, store.DueGroupRate:
+		if q := s.byID[d.Owner]; q != nil && q.hasTimer(d.Kind) {
 			field = q.due(d.Kind)
 		}
 	case store.DueSet:
@@ -109,6 +109,11 @@ func (s *state) dropForgotten(d store.Due) {
 
 func (s *state) unschedule(q *queue, kind store.DueKind) { s.setTimer(q.due(kind), kind, q.rec.Id, 0) }
 
+// hasTimer reports whether the record of a queue has the part with the time of a timer.
+func (q *queue) hasTimer(kind store.DueKind) bool {
+	return (kind != store.DueFinished || q.rec.Finished != nil) && (kind != store.DueGroupRate || q.rec.GroupRates != nil)
+}
+
 // due returns when a timer of the queue expires; 0: there is none.
 func (q *queue) due(kind store.DueKind) *int64 {
 	switch kind {
@@ -122,6 +127,8 @@ func (q *queue) due(kind store.DueKind) *int64 {
 		return &q.rec.RateDueMs
 	case store.DueFinished:
 		return &q.rec.Finished.DueMs
+	case store.DueGroupRate:
+		return &q.rec.GroupRates.DueMs
 	}
 	return &q.rec.DelayDueMs
 }

@@ -35,6 +35,7 @@ func (v *queueVerifier) message(key []byte, content *fsmpb.Message) {
 		v.unfinished(m)
 		v.retention(m, content)
 	}
+	v.indexed(m)
 }
 
 // notes checks the states that have no content.
@@ -45,6 +46,7 @@ func (v *queueVerifier) notes() {
 		} else if m.state == moved {
 			v.reached.states++
 			v.finished(&m)
+			v.indexed(&m)
 		}
 	})
 	if n > v.reached.states {
@@ -57,8 +59,8 @@ func (v *queueVerifier) unfinished(m *message) {
 	v.failures(m)
 	group := hashOfGroup(m.group)
 	if m.state == ready {
-		key := store.ReadyKey(v.id, group, m.priority, m.number)
-		v.must(v.has(&v.reached.ready, key, m.ready().encode()), m, "is missing or wrong among the ready messages")
+		key := store.ReadyKey(v.id, group, m.priority, m.ready().number)
+		v.must(v.has(&v.reached.ready, key, m.ready().encode(m.number)), m, "is missing or wrong among the ready messages")
 	} else {
 		v.must(v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(m.state), m.at, m.number), nil), m, "is not in its timeline")
 	}
@@ -74,6 +76,7 @@ func (v *queueVerifier) unfinished(m *message) {
 		key := store.KeyKey(v.id, m.uniqueKey)
 		v.must(v.has(&v.reached.keys, key, takenKey{number: m.number}.encode()), m, "has lost its deduplication key")
 	}
+	v.replacement(m)
 	if m.state != dead && v.s.counting(m) != nil {
 		v.members++
 		v.open[setInQueue{m.set, v.id}]++

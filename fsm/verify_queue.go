@@ -17,13 +17,14 @@ type queueVerifier struct {
 
 	messages       [moved + 1]uint64 // by state
 	early, members uint64
+	index          struct{ open, ended uint64 }
 	work           map[store.DueKind]int64 // when each timer must expire
 
 	// Sums of the weights of the groups of held messages. They take the place of a counter for each group.
 	held, heldDelayed uint64
 
 	// Records that belong to something.
-	reached struct{ states, ready, timeline, failures, outputs, keys, turns uint64 }
+	reached struct{ states, ready, timeline, failures, outputs, keys, turns, index uint64 }
 }
 
 // weightOfGroup is odd, so that any wrong count of one group changes a sum.
@@ -37,7 +38,9 @@ func (v *verifier) queues() {
 		eachRecord(v, between(store.Messages(rec.Id)), one.message)
 		one.notes()
 		one.keys()
+		one.keyIndex()
 		one.groups()
+		one.groupRates()
 		one.counters()
 		one.leftovers()
 		one.timersOfQueue()
@@ -137,13 +140,14 @@ func (v *queueVerifier) group(name string, g *group) {
 	if g.rec.Turn > v.q.rec.Turn {
 		v.report("%s was served in a turn that has not come yet", name)
 	}
+	v.limitOfGroup(name, g)
 	same := 0
 	n := v.each(between(store.ReadyAfter(v.id, g.hash, MaxPriority, 0)), func(key, value []byte) {
 		if same < 0 || same == len(g.rec.First) {
 			return
 		}
 		r := g.at(same)
-		if same++; !bytes.Equal(key, store.ReadyKey(v.id, g.hash, r.priority, r.number)) || !bytes.Equal(value, r.encode()) {
+		if same++; !bytes.Equal(key, store.ReadyKey(v.id, g.hash, r.priority, r.number)) || !bytes.Equal(value, r.encode(numberIn(ready, key, value))) {
 			same = -1
 		}
 	})

@@ -10,9 +10,9 @@ import (
 // timerPurposes completes "the timer for".
 var timerPurposes = map[store.DueKind]string{
 	store.DueDelayed: "delays", store.DueLeased: "leases", store.DueRetention: "retention", store.DueKey: "deduplication keys",
-	store.DueRate: "max_per_second", store.DueFinished: "finished jobs", store.DueClock: "the expiry of an API key",
+	store.DueRate: "the rate", store.DueFinished: "finished jobs", store.DueClock: "the expiry of an API key",
 	store.DueResult: "stored results", store.DueTask: "the removal of a task", store.DueAudit: "old audit records",
-	store.DueClient: "the end of a session", store.DueSet: "the next step of a set",
+	store.DueClient: "the end of a session", store.DueSet: "the next step of a set", store.DueGroupRate: "the rates of groups",
 }
 
 // ownersOfTimers reads all timers. One without an owner is harmless, because advance drops it.
@@ -68,15 +68,13 @@ func (v *queueVerifier) timersOfQueue() {
 	if q.hasTooManyFinished() {
 		v.wakesBy(store.DueFinished, v.s.now)
 	}
-	if rate := q.rec.Settings.GetMaxPerSecond(); rate > 0 && len(q.rec.Recent) > 0 {
-		if events, until := allowance(q.rec, rate, v.s.now); events == 0 {
-			v.wakesBy(store.DueRate, until)
-		}
+	if deliveries, until := q.allowed(v.s.now); deliveries == 0 && len(q.rec.Recent)+len(q.rec.InPeriod) > 0 {
+		v.wakesBy(store.DueRate, until)
 	}
 	for _, kind := range [...]store.DueKind{
-		store.DueDelayed, store.DueLeased, store.DueRetention, store.DueKey, store.DueRate, store.DueFinished,
+		store.DueDelayed, store.DueLeased, store.DueRetention, store.DueKey, store.DueRate, store.DueFinished, store.DueGroupRate,
 	} {
-		if kind != store.DueFinished || q.rec.Finished != nil {
+		if q.hasTimer(kind) {
 			v.recordsTimer(v.name, store.Due{At: *q.due(kind), Kind: kind, Owner: v.id})
 		}
 		if at, ok := v.work[kind]; ok {

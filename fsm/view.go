@@ -74,6 +74,15 @@ func (v *View) scan(lower, upper []byte, f func(key, value []byte) bool) {
 	}
 }
 
+// scanFew is scan for short ranges. It does not freeze the view.
+func (v *View) scanFew(lower, upper []byte, f func(key, value []byte) bool) {
+	if v.r == nil && !v.closed {
+		v.f.store.Scan(lower, upper, f)
+	} else {
+		v.scan(lower, upper, f)
+	}
+}
+
 // Cluster returns the cluster record, or nil before the first command was applied.
 func (v *View) Cluster() *fsmpb.Cluster { return get(v, store.ClusterKey(), &fsmpb.Cluster{}) }
 
@@ -185,7 +194,7 @@ func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
 func ReadsMuch(q *fsmpb.Query) bool {
 	list := q.GetListQueues()
 	return q.GetPeekMessages() != nil && !isSingle(q.GetPeekMessages()) || q.GetListSets() != nil || q.GetListGroups() != nil ||
-		q.GetListAudit() != nil || q.GetListApiKeys() != nil ||
+		q.GetListAudit() != nil || q.GetListApiKeys() != nil || q.GetFindJobs() != nil ||
 		list.GetDeadLetterQueue() != "" || list.GetTag() != nil || list.GetDetails()
 }
 
@@ -245,6 +254,8 @@ func (v *View) answer(by *caller, q *fsmpb.Query) *fsmpb.QueryResult {
 		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Queue{Queue: v.details(rec)}}
 	case *fsmpb.Query_PeekMessages:
 		return v.peek(by, op.PeekMessages)
+	case *fsmpb.Query_FindJobs:
+		return v.findJobs(by, op.FindJobs)
 	case *fsmpb.Query_ListGroups:
 		return v.listGroups(by, op.ListGroups)
 	case *fsmpb.Query_ListTasks:
@@ -311,10 +322,16 @@ func (f *FSM) FillMessages(r *fsmpb.ReceiveResult) {
 	}
 	kept := r.Deliveries[:0]
 	for _, d := range r.Deliveries {
+		queue := r.Queue
 		if d.Message == nil && d.DeadLetterQueue != 0 {
+			queue = d.DeadLetterQueue
 			if d.Message = v.Message(d.DeadLetterQueue, d.Number); d.Message != nil {
 				d.Message.DeadLetterMs = 0 // it was delivered before the move
 			}
+		}
+		if d.Failed {
+			all := get(v, store.FailuresKey(queue, d.Number), &fsmpb.Failures{}).GetFailures()
+			d.Failures = slices.DeleteFunc(all, func(f *fsmpb.Failure) bool { return f.Delivery >= d.Delivery })
 		}
 		if d.Message != nil {
 			kept = append(kept, d)

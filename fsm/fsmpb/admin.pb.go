@@ -1428,6 +1428,10 @@ type UpdateQueue struct {
 	SqsAttributes        []*Tag                 `protobuf:"bytes,21,rep,name=sqs_attributes,json=sqsAttributes,proto3" json:"sqs_attributes,omitempty"` // like tags. An empty value removes the attribute
 	KeepFinishedS        *uint32                `protobuf:"varint,22,opt,name=keep_finished_s,json=keepFinishedS,proto3,oneof" json:"keep_finished_s,omitempty"`
 	MaxFinished          *uint64                `protobuf:"varint,23,opt,name=max_finished,json=maxFinished,proto3,oneof" json:"max_finished,omitempty"`
+	MaxPerPeriod         *uint32                `protobuf:"varint,24,opt,name=max_per_period,json=maxPerPeriod,proto3,oneof" json:"max_per_period,omitempty"`
+	MaxPerPeriodPerGroup *uint32                `protobuf:"varint,25,opt,name=max_per_period_per_group,json=maxPerPeriodPerGroup,proto3,oneof" json:"max_per_period_per_group,omitempty"`
+	RatePeriodS          *uint32                `protobuf:"varint,26,opt,name=rate_period_s,json=ratePeriodS,proto3,oneof" json:"rate_period_s,omitempty"`
+	FreshAttempts        *uint32                `protobuf:"varint,27,opt,name=fresh_attempts,json=freshAttempts,proto3,oneof" json:"fresh_attempts,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1619,6 +1623,34 @@ func (x *UpdateQueue) GetKeepFinishedS() uint32 {
 func (x *UpdateQueue) GetMaxFinished() uint64 {
 	if x != nil && x.MaxFinished != nil {
 		return *x.MaxFinished
+	}
+	return 0
+}
+
+func (x *UpdateQueue) GetMaxPerPeriod() uint32 {
+	if x != nil && x.MaxPerPeriod != nil {
+		return *x.MaxPerPeriod
+	}
+	return 0
+}
+
+func (x *UpdateQueue) GetMaxPerPeriodPerGroup() uint32 {
+	if x != nil && x.MaxPerPeriodPerGroup != nil {
+		return *x.MaxPerPeriodPerGroup
+	}
+	return 0
+}
+
+func (x *UpdateQueue) GetRatePeriodS() uint32 {
+	if x != nil && x.RatePeriodS != nil {
+		return *x.RatePeriodS
+	}
+	return 0
+}
+
+func (x *UpdateQueue) GetFreshAttempts() uint32 {
+	if x != nil && x.FreshAttempts != nil {
+		return *x.FreshAttempts
 	}
 	return 0
 }
@@ -2325,6 +2357,7 @@ type Query struct {
 	//	*Query_GetSet
 	//	*Query_ListIssuers
 	//	*Query_CheckScheduleName
+	//	*Query_FindJobs
 	Op            isQuery_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2561,6 +2594,15 @@ func (x *Query) GetCheckScheduleName() *CheckScheduleName {
 	return nil
 }
 
+func (x *Query) GetFindJobs() *FindJobs {
+	if x != nil {
+		if x, ok := x.Op.(*Query_FindJobs); ok {
+			return x.FindJobs
+		}
+	}
+	return nil
+}
+
 type isQuery_Op interface {
 	isQuery_Op()
 }
@@ -2645,6 +2687,10 @@ type Query_CheckScheduleName struct {
 	CheckScheduleName *CheckScheduleName `protobuf:"bytes,29,opt,name=check_schedule_name,json=checkScheduleName,proto3,oneof"`
 }
 
+type Query_FindJobs struct {
+	FindJobs *FindJobs `protobuf:"bytes,30,opt,name=find_jobs,json=findJobs,proto3,oneof"`
+}
+
 func (*Query_GetUser) isQuery_Op() {}
 
 func (*Query_ListQueues) isQuery_Op() {}
@@ -2684,6 +2730,8 @@ func (*Query_GetSet) isQuery_Op() {}
 func (*Query_ListIssuers) isQuery_Op() {}
 
 func (*Query_CheckScheduleName) isQuery_Op() {}
+
+func (*Query_FindJobs) isQuery_Op() {}
 
 type GetUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3679,6 +3727,7 @@ type PeekMessages struct {
 	Key           string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`                      // the deduplication key of the only message to read
 	Group         string                 `protobuf:"bytes,7,opt,name=group,proto3" json:"group,omitempty"`                  // of the key, if keys belong to groups
 	ForKey        bool                   `protobuf:"varint,8,opt,name=for_key,json=forKey,proto3" json:"for_key,omitempty"` // a wait is for the key to be taken, and not for the end of its job
+	Ended         bool                   `protobuf:"varint,9,opt,name=ended,proto3" json:"ended,omitempty"`                 // as in Receipt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3769,6 +3818,135 @@ func (x *PeekMessages) GetForKey() bool {
 	return false
 }
 
+func (x *PeekMessages) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
+// FindJobs looks for a job in all queues in which the caller may see it. A key finds at most one job in each queue, as with
+// PeekMessages.ended.
+type FindJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // 0: by the key
+	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"` // of the key, for the queues whose keys belong to groups
+	After         string                 `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"` // FoundJobs.next of the previous page
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FindJobs) Reset() {
+	*x = FindJobs{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FindJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FindJobs) ProtoMessage() {}
+
+func (x *FindJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FindJobs.ProtoReflect.Descriptor instead.
+func (*FindJobs) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *FindJobs) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *FindJobs) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FindJobs) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+func (x *FindJobs) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+type FoundJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Jobs          []*PeekedMessage       `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"` // by the name of their queue, which each one has
+	Next          string                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"` // empty: there are no more queues
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundJobs) Reset() {
+	*x = FoundJobs{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundJobs) ProtoMessage() {}
+
+func (x *FoundJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundJobs.ProtoReflect.Descriptor instead.
+func (*FoundJobs) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *FoundJobs) GetJobs() []*PeekedMessage {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *FoundJobs) GetNext() string {
+	if x != nil {
+		return x.Next
+	}
+	return ""
+}
+
 // MessageFilter has the conditions that a message must meet. Empty fields are no conditions.
 type MessageFilter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3780,15 +3958,16 @@ type MessageFilter struct {
 	MinAttempts   uint32                 `protobuf:"varint,6,opt,name=min_attempts,json=minAttempts,proto3" json:"min_attempts,omitempty"`
 	SentBeforeMs  int64                  `protobuf:"varint,7,opt,name=sent_before_ms,json=sentBeforeMs,proto3" json:"sent_before_ms,omitempty"`
 	Group         string                 `protobuf:"bytes,8,opt,name=group,proto3" json:"group,omitempty"`
-	Set           string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                       // name of the set that the message has joined
-	OpenIn        uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"` // Set.id of the set of which it is an open member
+	Set           string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                                        // name of the set that the message has joined
+	OpenIn        uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"`                  // Set.id of the set of which it is an open member
+	SentAfterMs   int64                  `protobuf:"varint,11,opt,name=sent_after_ms,json=sentAfterMs,proto3" json:"sent_after_ms,omitempty"` // includes this time
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3800,7 +3979,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3813,7 +3992,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -3886,6 +4065,13 @@ func (x *MessageFilter) GetOpenIn() uint64 {
 	return 0
 }
 
+func (x *MessageFilter) GetSentAfterMs() int64 {
+	if x != nil {
+		return x.SentAfterMs
+	}
+	return 0
+}
+
 // PeekPosition is the position of a message in the order in which queries return them.
 type PeekPosition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3901,7 +4087,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3913,7 +4099,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3926,7 +4112,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -3995,6 +4181,7 @@ type QueryResult struct {
 	//	*QueryResult_Sets
 	//	*QueryResult_Set
 	//	*QueryResult_Issuers
+	//	*QueryResult_Found
 	Value         isQueryResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4002,7 +4189,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4201,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4214,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -4215,6 +4402,15 @@ func (x *QueryResult) GetIssuers() *IssuerList {
 	return nil
 }
 
+func (x *QueryResult) GetFound() *FoundJobs {
+	if x != nil {
+		if x, ok := x.Value.(*QueryResult_Found); ok {
+			return x.Found
+		}
+	}
+	return nil
+}
+
 type isQueryResult_Value interface {
 	isQueryResult_Value()
 }
@@ -4295,6 +4491,10 @@ type QueryResult_Issuers struct {
 	Issuers *IssuerList `protobuf:"bytes,28,opt,name=issuers,proto3,oneof"`
 }
 
+type QueryResult_Found struct {
+	Found *FoundJobs `protobuf:"bytes,29,opt,name=found,proto3,oneof"`
+}
+
 func (*QueryResult_User) isQueryResult_Value() {}
 
 func (*QueryResult_Queues) isQueryResult_Value() {}
@@ -4333,6 +4533,8 @@ func (*QueryResult_Set) isQueryResult_Value() {}
 
 func (*QueryResult_Issuers) isQueryResult_Value() {}
 
+func (*QueryResult_Found) isQueryResult_Value() {}
+
 type UserList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Users         []*User                `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
@@ -4343,7 +4545,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4355,7 +4557,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4368,7 +4570,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -4395,7 +4597,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4407,7 +4609,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4420,7 +4622,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -4446,7 +4648,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4458,7 +4660,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4471,7 +4673,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -4491,7 +4693,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4503,7 +4705,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4516,7 +4718,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -4543,7 +4745,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4555,7 +4757,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4568,7 +4770,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -4587,18 +4789,19 @@ func (x *GroupList) GetMore() bool {
 
 // GroupInfo is what the API shows of a group.
 type GroupInfo struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the messages without a group
-	Ready         uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
-	Leased        uint64                 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
-	OldestMs      int64                  `protobuf:"varint,4,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"` // when the oldest ready message was first ready; 0: there is none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // empty: the messages without a group
+	Ready          uint64                 `protobuf:"varint,2,opt,name=ready,proto3" json:"ready,omitempty"`
+	Leased         uint64                 `protobuf:"varint,3,opt,name=leased,proto3" json:"leased,omitempty"`
+	OldestMs       int64                  `protobuf:"varint,4,opt,name=oldest_ms,json=oldestMs,proto3" json:"oldest_ms,omitempty"`                     // when the oldest ready message was first ready; 0: there is none
+	LimitedUntilMs int64                  `protobuf:"varint,5,opt,name=limited_until_ms,json=limitedUntilMs,proto3" json:"limited_until_ms,omitempty"` // when max_per_period_per_group allows another delivery; 0: now
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4610,7 +4813,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4623,7 +4826,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -4654,6 +4857,13 @@ func (x *GroupInfo) GetOldestMs() int64 {
 	return 0
 }
 
+func (x *GroupInfo) GetLimitedUntilMs() int64 {
+	if x != nil {
+		return x.LimitedUntilMs
+	}
+	return 0
+}
+
 type ScheduleList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedules     []*Schedule            `protobuf:"bytes,1,rep,name=schedules,proto3" json:"schedules,omitempty"`
@@ -4664,7 +4874,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4886,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4899,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -4729,7 +4939,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4741,7 +4951,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4754,7 +4964,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Schedule) GetName() string {
@@ -4858,7 +5068,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4870,7 +5080,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4883,7 +5093,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -4910,7 +5120,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5132,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5145,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -4969,14 +5179,16 @@ type PeekedMessage struct {
 	Progress      string `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
 	Result        string `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
 	KeepS         uint32 `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
-	Queue         string `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"` // where the job is now, if it has left the queue of the query
+	Queue         string `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
+	WaitsFor      uint64 `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
+	ReplacedBy    uint64 `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4988,7 +5200,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5001,7 +5213,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -5109,6 +5321,20 @@ func (x *PeekedMessage) GetQueue() string {
 	return ""
 }
 
+func (x *PeekedMessage) GetWaitsFor() uint64 {
+	if x != nil {
+		return x.WaitsFor
+	}
+	return 0
+}
+
+func (x *PeekedMessage) GetReplacedBy() uint64 {
+	if x != nil {
+		return x.ReplacedBy
+	}
+	return 0
+}
+
 type QueueList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queues        []*QueueInfo           `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -5119,7 +5345,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5131,7 +5357,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5144,7 +5370,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -5173,7 +5399,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5411,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5424,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -5245,7 +5471,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5257,7 +5483,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5270,7 +5496,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -5384,7 +5610,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5396,7 +5622,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5409,7 +5635,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -5466,7 +5692,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5478,7 +5704,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5491,7 +5717,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Task) GetId() uint64 {
@@ -5624,7 +5850,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5636,7 +5862,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5649,7 +5875,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Cluster) GetId() string {
@@ -5679,7 +5905,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5691,7 +5917,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5704,7 +5930,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *JoinKey) GetId() string {
@@ -5745,7 +5971,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5757,7 +5983,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5770,7 +5996,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SigningKey) GetId() string {
@@ -5802,7 +6028,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5814,7 +6040,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5827,7 +6053,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Member) GetId() string {
@@ -5895,7 +6121,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5907,7 +6133,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5920,7 +6146,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *User) GetId() uint64 {
@@ -6003,7 +6229,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6015,7 +6241,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6028,7 +6254,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -6135,7 +6361,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6147,7 +6373,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6160,7 +6386,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -6252,7 +6478,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6264,7 +6490,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6277,7 +6503,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -6310,7 +6536,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6322,7 +6548,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6335,7 +6561,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -6354,7 +6580,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6366,7 +6592,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6379,7 +6605,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 type IssuerList struct {
@@ -6391,7 +6617,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6403,7 +6629,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6416,7 +6642,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -6442,7 +6668,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6454,7 +6680,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6467,7 +6693,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -6530,7 +6756,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6542,7 +6768,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6555,7 +6781,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -6593,7 +6819,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6605,7 +6831,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6618,7 +6844,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -6799,8 +7025,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xea\n" +
-	"\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\x94\r\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -6830,7 +7055,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"removeTags\x129\n" +
 	"\x0esqs_attributes\x18\x15 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x121\n" +
 	"\x0fkeep_finished_s\x18\x16 \x01(\rB\x04\x88\xb5\x18\x02H\x11R\rkeepFinishedS\x88\x01\x01\x12,\n" +
-	"\fmax_finished\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x02H\x12R\vmaxFinished\x88\x01\x01B\r\n" +
+	"\fmax_finished\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x02H\x12R\vmaxFinished\x88\x01\x01\x12/\n" +
+	"\x0emax_per_period\x18\x18 \x01(\rB\x04\x88\xb5\x18\x03H\x13R\fmaxPerPeriod\x88\x01\x01\x12A\n" +
+	"\x18max_per_period_per_group\x18\x19 \x01(\rB\x04\x88\xb5\x18\x03H\x14R\x14maxPerPeriodPerGroup\x88\x01\x01\x12-\n" +
+	"\rrate_period_s\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03H\x15R\vratePeriodS\x88\x01\x01\x120\n" +
+	"\x0efresh_attempts\x18\x1b \x01(\rB\x04\x88\xb5\x18\x03H\x16R\rfreshAttempts\x88\x01\x01B\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +
@@ -6850,7 +7079,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x14_deduplicate_contentB\x18\n" +
 	"\x16_deduplicate_per_groupB\x12\n" +
 	"\x10_keep_finished_sB\x0f\n" +
-	"\r_max_finished\"e\n" +
+	"\r_max_finishedB\x11\n" +
+	"\x0f_max_per_periodB\x1b\n" +
+	"\x19_max_per_period_per_groupB\x10\n" +
+	"\x0e_rate_period_sB\x11\n" +
+	"\x0f_fresh_attempts\"e\n" +
 	"\vDeleteQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
 	"\bif_empty\x18\x02 \x01(\bB\x04\x88\xb5\x18\x02R\aifEmpty\x12!\n" +
@@ -6900,7 +7133,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"planned_ms\x18\x02 \x01(\x03R\tplannedMs\x12\x17\n" +
 	"\anext_ms\x18\x03 \x01(\x03R\x06nextMs\")\n" +
 	"\x11RegisteredSession\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xe5\v\n" +
+	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"\xa9\f\n" +
 	"\x05Query\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x12\x1d\n" +
 	"\await_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x02R\x06waitMs\x129\n" +
@@ -6930,7 +7163,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tlist_sets\x18\x1a \x01(\v2\x1d.fastqueue.fsm.admin.ListSetsB\x04\x88\xb5\x18\x02H\x00R\blistSets\x12<\n" +
 	"\aget_set\x18\x1b \x01(\v2\x1b.fastqueue.fsm.admin.GetSetB\x04\x88\xb5\x18\x02H\x00R\x06getSet\x12K\n" +
 	"\flist_issuers\x18\x1c \x01(\v2 .fastqueue.fsm.admin.ListIssuersB\x04\x88\xb5\x18\x02H\x00R\vlistIssuers\x12^\n" +
-	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameB\x04\x88\xb5\x18\x03H\x00R\x11checkScheduleNameB\x04\n" +
+	"\x13check_schedule_name\x18\x1d \x01(\v2&.fastqueue.fsm.admin.CheckScheduleNameB\x04\x88\xb5\x18\x03H\x00R\x11checkScheduleName\x12B\n" +
+	"\tfind_jobs\x18\x1e \x01(\v2\x1d.fastqueue.fsm.admin.FindJobsB\x04\x88\xb5\x18\x03H\x00R\bfindJobsB\x04\n" +
 	"\x02op\"\x1d\n" +
 	"\aGetUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"W\n" +
@@ -6995,7 +7229,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x14\n" +
 	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x16\n" +
-	"\x06newest\x18\x05 \x01(\bR\x06newest\"\x8e\x02\n" +
+	"\x06newest\x18\x05 \x01(\bR\x06newest\"\xaa\x02\n" +
 	"\fPeekMessages\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12:\n" +
@@ -7004,7 +7238,16 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x10\n" +
 	"\x03key\x18\x06 \x01(\tR\x03key\x12\x14\n" +
 	"\x05group\x18\a \x01(\tR\x05group\x12\x1d\n" +
-	"\afor_key\x18\b \x01(\bB\x04\x88\xb5\x18\x02R\x06forKey\"\xe3\x02\n" +
+	"\afor_key\x18\b \x01(\bB\x04\x88\xb5\x18\x02R\x06forKey\x12\x1a\n" +
+	"\x05ended\x18\t \x01(\bB\x04\x88\xb5\x18\x03R\x05ended\"`\n" +
+	"\bFindJobs\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\tR\x05group\x12\x14\n" +
+	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
+	"\tFoundJobs\x126\n" +
+	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\x8d\x03\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -7018,7 +7261,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05group\x18\b \x01(\tR\x05group\x12\x16\n" +
 	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1d\n" +
 	"\aopen_in\x18\n" +
-	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openInB\b\n" +
+	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openIn\x12(\n" +
+	"\rsent_after_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x03R\vsentAfterMsB\b\n" +
 	"\x06_state\"\xc1\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +
@@ -7026,7 +7270,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05group\x18\x04 \x01(\x04R\x05group\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x1f\n" +
-	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xf5\b\n" +
+	"\buntil_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x02R\auntilMs\"\xb3\t\n" +
 	"\vQueryResult\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12/\n" +
 	"\x04user\x18\n" +
@@ -7049,7 +7293,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"lostLeases\x128\n" +
 	"\x04sets\x18\x1a \x01(\v2\x1c.fastqueue.fsm.admin.SetListB\x04\x88\xb5\x18\x02H\x00R\x04sets\x122\n" +
 	"\x03set\x18\x1b \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12A\n" +
-	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListB\x04\x88\xb5\x18\x02H\x00R\aissuersB\a\n" +
+	"\aissuers\x18\x1c \x01(\v2\x1f.fastqueue.fsm.admin.IssuerListB\x04\x88\xb5\x18\x02H\x00R\aissuers\x12<\n" +
+	"\x05found\x18\x1d \x01(\v2\x1e.fastqueue.fsm.admin.FoundJobsB\x04\x88\xb5\x18\x03H\x00R\x05foundB\a\n" +
 	"\x05value\"O\n" +
 	"\bUserList\x12/\n" +
 	"\x05users\x18\x01 \x03(\v2\x19.fastqueue.fsm.admin.UserR\x05users\x12\x12\n" +
@@ -7065,12 +7310,13 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"W\n" +
 	"\tGroupList\x126\n" +
 	"\x06groups\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.GroupInfoR\x06groups\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"j\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x9a\x01\n" +
 	"\tGroupInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x16\n" +
 	"\x06leased\x18\x03 \x01(\x04R\x06leased\x12\x1b\n" +
-	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\"_\n" +
+	"\toldest_ms\x18\x04 \x01(\x03R\boldestMs\x12.\n" +
+	"\x10limited_until_ms\x18\x05 \x01(\x03B\x04\x88\xb5\x18\x03R\x0elimitedUntilMs\"_\n" +
 	"\fScheduleList\x12;\n" +
 	"\tschedules\x18\x01 \x03(\v2\x1d.fastqueue.fsm.admin.ScheduleR\tschedules\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xfb\x02\n" +
@@ -7097,7 +7343,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
-	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\x81\x04\n" +
+	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xcb\x04\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -7116,7 +7362,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\bprogress\x18\f \x01(\tB\x04\x88\xb5\x18\x02R\bprogress\x12\x1c\n" +
 	"\x06result\x18\r \x01(\tB\x04\x88\xb5\x18\x02R\x06result\x12\x1b\n" +
 	"\x06keep_s\x18\x0e \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1a\n" +
-	"\x05queue\x18\x0f \x01(\tB\x04\x88\xb5\x18\x02R\x05queue\"W\n" +
+	"\x05queue\x18\x0f \x01(\tB\x04\x88\xb5\x18\x02R\x05queue\x12!\n" +
+	"\twaits_for\x18\x10 \x01(\x04B\x04\x88\xb5\x18\x03R\bwaitsFor\x12%\n" +
+	"\vreplaced_by\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\n" +
+	"replacedBy\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -7303,7 +7552,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 90)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 92)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -7363,81 +7612,83 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*FindAPIKey)(nil),        // 55: fastqueue.fsm.admin.FindAPIKey
 	(*ListAudit)(nil),         // 56: fastqueue.fsm.admin.ListAudit
 	(*PeekMessages)(nil),      // 57: fastqueue.fsm.admin.PeekMessages
-	(*MessageFilter)(nil),     // 58: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),      // 59: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),       // 60: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),          // 61: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),        // 62: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),       // 63: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),          // 64: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),         // 65: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),         // 66: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),      // 67: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),          // 68: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),         // 69: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),        // 70: fastqueue.fsm.admin.PeekResult
-	(*PeekedMessage)(nil),     // 71: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),         // 72: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),              // 73: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),         // 74: fastqueue.fsm.admin.QueueInfo
-	(*QueueNeeds)(nil),        // 75: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 76: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 77: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 78: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 79: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 80: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 81: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 82: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 83: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 84: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 85: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 86: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 87: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 88: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 89: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 90: fastqueue.fsm.admin.AuditRecord
-	(*Right)(nil),             // 91: fastqueue.fsm.Right
-	(*Principal)(nil),         // 92: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 93: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 94: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 95: fastqueue.fsm.MessageReturn
-	(*ListSets)(nil),          // 96: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 97: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 98: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 99: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 100: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 101: fastqueue.fsm.Error
-	(*SetList)(nil),           // 102: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 103: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 104: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 105: fastqueue.fsm.Message
-	(*Failure)(nil),           // 106: fastqueue.fsm.Failure
-	(*Burst)(nil),             // 107: fastqueue.fsm.Burst
+	(*FindJobs)(nil),          // 58: fastqueue.fsm.admin.FindJobs
+	(*FoundJobs)(nil),         // 59: fastqueue.fsm.admin.FoundJobs
+	(*MessageFilter)(nil),     // 60: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),      // 61: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),       // 62: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),          // 63: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),        // 64: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),       // 65: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),          // 66: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),         // 67: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),         // 68: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),      // 69: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),          // 70: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),         // 71: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),        // 72: fastqueue.fsm.admin.PeekResult
+	(*PeekedMessage)(nil),     // 73: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),         // 74: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),              // 75: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),         // 76: fastqueue.fsm.admin.QueueInfo
+	(*QueueNeeds)(nil),        // 77: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),              // 78: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 79: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 80: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 81: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 82: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 83: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 84: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),            // 85: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 86: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 87: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 88: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 89: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 90: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 91: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 92: fastqueue.fsm.admin.AuditRecord
+	(*Right)(nil),             // 93: fastqueue.fsm.Right
+	(*Principal)(nil),         // 94: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 95: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 96: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 97: fastqueue.fsm.MessageReturn
+	(*ListSets)(nil),          // 98: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 99: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 100: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 101: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 102: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 103: fastqueue.fsm.Error
+	(*SetList)(nil),           // 104: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 105: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 106: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 107: fastqueue.fsm.Message
+	(*Failure)(nil),           // 108: fastqueue.fsm.Failure
+	(*Burst)(nil),             // 109: fastqueue.fsm.Burst
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	77,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	73,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	80,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	80,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	91,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	78,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	79,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	78,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	91,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	92,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	92,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	92,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	91,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	91,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	91,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	93,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	94,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	94,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	58,  // 18: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	95,  // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	68,  // 20: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	68,  // 21: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	92,  // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	79,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	75,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	82,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	82,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	93,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	80,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	81,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	80,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	93,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	94,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	94,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	94,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	93,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	93,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	93,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	95,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	96,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	96,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	60,  // 18: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	97,  // 19: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	70,  // 20: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	70,  // 21: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	94,  // 22: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	39,  // 23: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	42,  // 24: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	47,  // 25: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -7454,73 +7705,76 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	44,  // 36: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	55,  // 37: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	40,  // 38: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	96,  // 39: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	97,  // 40: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	86,  // 41: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	98,  // 39: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	99,  // 40: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	88,  // 41: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
 	45,  // 42: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	98,  // 43: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	94,  // 44: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	91,  // 45: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	91,  // 46: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	58,  // 47: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	59,  // 48: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	99,  // 49: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	100, // 50: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	99,  // 51: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	101, // 52: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	81,  // 53: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	72,  // 54: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	73,  // 55: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	74,  // 56: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	61,  // 57: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	62,  // 58: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	63,  // 59: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	70,  // 60: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	64,  // 61: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	50,  // 62: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	69,  // 63: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	65,  // 64: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	67,  // 65: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	82,  // 66: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	41,  // 67: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	102, // 68: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	103, // 69: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	87,  // 70: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	81,  // 71: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	82,  // 72: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	78,  // 73: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	76,  // 74: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	66,  // 75: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	68,  // 76: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	104, // 77: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	90,  // 78: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	71,  // 79: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	59,  // 80: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	105, // 81: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	99,  // 82: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	106, // 83: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	74,  // 84: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	79,  // 85: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	78,  // 86: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	93,  // 87: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	75,  // 88: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	0,   // 89: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	29,  // 90: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	107, // 91: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	101, // 92: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	91,  // 93: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	88,  // 94: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	91,  // 95: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	84,  // 96: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	94,  // 97: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	91,  // 98: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	83,  // 99: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	89,  // 100: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	101, // [101:101] is the sub-list for method output_type
-	101, // [101:101] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	58,  // 43: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	100, // 44: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	96,  // 45: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	93,  // 46: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	93,  // 47: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	60,  // 48: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	61,  // 49: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	73,  // 50: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	101, // 51: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	102, // 52: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	101, // 53: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	103, // 54: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	83,  // 55: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	74,  // 56: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	75,  // 57: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	76,  // 58: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	63,  // 59: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	64,  // 60: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	65,  // 61: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	72,  // 62: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	66,  // 63: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	50,  // 64: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	71,  // 65: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	67,  // 66: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	69,  // 67: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	84,  // 68: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	41,  // 69: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	104, // 70: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	105, // 71: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	89,  // 72: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	59,  // 73: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	83,  // 74: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	84,  // 75: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	80,  // 76: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	78,  // 77: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	68,  // 78: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	70,  // 79: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	106, // 80: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	92,  // 81: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	73,  // 82: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	61,  // 83: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	107, // 84: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	101, // 85: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	108, // 86: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	76,  // 87: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	81,  // 88: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	80,  // 89: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	95,  // 90: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	77,  // 91: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	0,   // 92: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	29,  // 93: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	109, // 94: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	103, // 95: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	93,  // 96: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	90,  // 97: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	93,  // 98: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	86,  // 99: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	96,  // 100: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	93,  // 101: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	85,  // 102: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	91,  // 103: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	104, // [104:104] is the sub-list for method output_type
+	104, // [104:104] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -7555,9 +7809,10 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_GetSet)(nil),
 		(*Query_ListIssuers)(nil),
 		(*Query_CheckScheduleName)(nil),
+		(*Query_FindJobs)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[57].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[59].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[59].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[61].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -7577,16 +7832,17 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Sets)(nil),
 		(*QueryResult_Set)(nil),
 		(*QueryResult_Issuers)(nil),
+		(*QueryResult_Found)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[73].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[82].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[75].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[84].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   90,
+			NumMessages:   92,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -150,6 +150,7 @@ type Operation struct {
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,8,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // of send, or of delete with follow_ups
 	Result         string                 `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`                                       // of delete
 	Queue          string                 `protobuf:"bytes,10,opt,name=queue,proto3" json:"queue,omitempty"`                                        // empty: that of the part
+	Overflow       bool                   `protobuf:"varint,11,opt,name=overflow,proto3" json:"overflow,omitempty"`                                 // of delete with follow_ups
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -252,6 +253,13 @@ func (x *Operation) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *Operation) GetOverflow() bool {
+	if x != nil {
+		return x.Overflow
+	}
+	return false
 }
 
 type MergedResult struct {
@@ -497,7 +505,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xbd\x03\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xdf\x03\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -510,7 +518,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\b \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x16\n" +
 	"\x06result\x18\t \x01(\tR\x06result\x12\x14\n" +
 	"\x05queue\x18\n" +
-	" \x01(\tR\x05queue\"H\n" +
+	" \x01(\tR\x05queue\x12 \n" +
+	"\boverflow\x18\v \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\x98\x02\n" +
 	"\x0fOperationResult\x12*\n" +

@@ -85,6 +85,59 @@ func (Verb) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{0}
 }
 
+// IfExists says what a send does if a job with its key has not ended. See fsm/if_exists.go.
+type IfExists int32
+
+const (
+	IfExists_BY_WINDOW IfExists = 0 // the deduplication window decides
+	IfExists_IGNORE    IfExists = 1
+	IfExists_REPLACE   IfExists = 2
+	IfExists_UPDATE    IfExists = 3
+)
+
+// Enum value maps for IfExists.
+var (
+	IfExists_name = map[int32]string{
+		0: "BY_WINDOW",
+		1: "IGNORE",
+		2: "REPLACE",
+		3: "UPDATE",
+	}
+	IfExists_value = map[string]int32{
+		"BY_WINDOW": 0,
+		"IGNORE":    1,
+		"REPLACE":   2,
+		"UPDATE":    3,
+	}
+)
+
+func (x IfExists) Enum() *IfExists {
+	p := new(IfExists)
+	*p = x
+	return p
+}
+
+func (x IfExists) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (IfExists) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_message_proto_enumTypes[1].Descriptor()
+}
+
+func (IfExists) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_message_proto_enumTypes[1]
+}
+
+func (x IfExists) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use IfExists.Descriptor instead.
+func (IfExists) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{1}
+}
+
 type MessageState int32
 
 const (
@@ -137,11 +190,11 @@ func (x MessageState) String() string {
 }
 
 func (MessageState) Descriptor() protoreflect.EnumDescriptor {
-	return file_fsm_fsmpb_message_proto_enumTypes[1].Descriptor()
+	return file_fsm_fsmpb_message_proto_enumTypes[2].Descriptor()
 }
 
 func (MessageState) Type() protoreflect.EnumType {
-	return &file_fsm_fsmpb_message_proto_enumTypes[1]
+	return &file_fsm_fsmpb_message_proto_enumTypes[2]
 }
 
 func (x MessageState) Number() protoreflect.EnumNumber {
@@ -150,7 +203,7 @@ func (x MessageState) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MessageState.Descriptor instead.
 func (MessageState) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{1}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{2}
 }
 
 // Principal identifies a user by the content of an access token, or an API key by its hash.
@@ -498,6 +551,7 @@ type NewMessage struct {
 	Priority      int32                  `protobuf:"zigzag32,5,opt,name=priority,proto3" json:"priority,omitempty"`               // higher values come first
 	KeepS         *uint32                `protobuf:"varint,6,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"`    // how long the job stays when it is finished. Absent: keep_finished of the queue
 	Set           string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
+	IfExists      IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -581,6 +635,13 @@ func (x *NewMessage) GetSet() string {
 	return ""
 }
 
+func (x *NewMessage) GetIfExists() IfExists {
+	if x != nil {
+		return x.IfExists
+	}
+	return IfExists_BY_WINDOW
+}
+
 // QueuedMessage is a message for another queue than that of the command.
 type QueuedMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -644,6 +705,7 @@ type ReceiveMessage struct {
 	AttemptId          string                 `protobuf:"bytes,6,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`                                     // a retry with the same ID gets the same messages. Empty: none
 	// The node pushes the messages to a worker (see fsm/pushed.go). It gets one message of each FIFO group, so that groups run side by side.
 	Pushed        bool `protobuf:"varint,7,opt,name=pushed,proto3" json:"pushed,omitempty"`
+	History       bool `protobuf:"varint,8,opt,name=history,proto3" json:"history,omitempty"` // asks for Delivery.last and Delivery.failures
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -727,6 +789,13 @@ func (x *ReceiveMessage) GetPushed() bool {
 	return false
 }
 
+func (x *ReceiveMessage) GetHistory() bool {
+	if x != nil {
+		return x.History
+	}
+	return false
+}
+
 // DeleteMessage deletes messages by their receipts, IDs or keys.
 type DeleteMessage struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -735,6 +804,7 @@ type DeleteMessage struct {
 	Send           []*QueuedMessage       `protobuf:"bytes,3,rep,name=send,proto3" json:"send,omitempty"`                                           // follow-up jobs of the only receipt. All of them are sent, or nothing changes
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,4,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // only with follow-up jobs. Absent: the client does not retry the request
 	Results        []string               `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`                                     // one for each receipt, or none
+	Overflow       bool                   `protobuf:"varint,6,opt,name=overflow,proto3" json:"overflow,omitempty"`                                  // follow-up jobs may fill a queue to twice its max_length
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -802,6 +872,13 @@ func (x *DeleteMessage) GetResults() []string {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *DeleteMessage) GetOverflow() bool {
+	if x != nil {
+		return x.Overflow
+	}
+	return false
 }
 
 // ChangeVisibility changes when leases expire.
@@ -1067,6 +1144,7 @@ type Receipt struct {
 	Group    string                 `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`        // of the key, if keys belong to groups. Otherwise empty
 	// The receipt also counts after later deliveries, as in SQS. See fsm/earlier_receipt.go.
 	Lenient       bool `protobuf:"varint,6,opt,name=lenient,proto3" json:"lenient,omitempty"`
+	Ended         bool `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"` // the key also finds a dead or kept job
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1139,6 +1217,13 @@ func (x *Receipt) GetGroup() string {
 func (x *Receipt) GetLenient() bool {
 	if x != nil {
 		return x.Lenient
+	}
+	return false
+}
+
+func (x *Receipt) GetEnded() bool {
+	if x != nil {
+		return x.Ended
 	}
 	return false
 }
@@ -1467,8 +1552,12 @@ type Delivery struct {
 	Alone           bool   `protobuf:"varint,9,opt,name=alone,proto3" json:"alone,omitempty"`               // no other job may run in its process
 	KeepS           uint32 `protobuf:"varint,11,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"` // how long the job will stay when it is finished
 	Member          bool   `protobuf:"varint,12,opt,name=member,proto3" json:"member,omitempty"`            // it belongs to Message.set
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Only with ReceiveMessage.history. The failures are added with the content.
+	Last          bool       `protobuf:"varint,13,opt,name=last,proto3" json:"last,omitempty"` // the message dies if this attempt fails
+	Failed        bool       `protobuf:"varint,14,opt,name=failed,proto3" json:"failed,omitempty"`
+	Failures      []*Failure `protobuf:"bytes,15,rep,name=failures,proto3" json:"failures,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
@@ -1583,6 +1672,27 @@ func (x *Delivery) GetMember() bool {
 		return x.Member
 	}
 	return false
+}
+
+func (x *Delivery) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
+func (x *Delivery) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *Delivery) GetFailures() []*Failure {
+	if x != nil {
+		return x.Failures
+	}
+	return nil
 }
 
 type DeleteResult struct {
@@ -2020,7 +2130,11 @@ type QueueSettings struct {
 	Tags                 []*Tag                 `protobuf:"bytes,19,rep,name=tags,proto3" json:"tags,omitempty"`                                                                // sorted by name
 	SqsAttributes        []*Tag                 `protobuf:"bytes,20,rep,name=sqs_attributes,json=sqsAttributes,proto3" json:"sqs_attributes,omitempty"`                         // that only the SQS API uses, sorted by name
 	KeepFinishedS        uint32                 `protobuf:"varint,21,opt,name=keep_finished_s,json=keepFinishedS,proto3" json:"keep_finished_s,omitempty"`
-	MaxFinished          uint64                 `protobuf:"varint,22,opt,name=max_finished,json=maxFinished,proto3" json:"max_finished,omitempty"` // 0: the default
+	MaxFinished          uint64                 `protobuf:"varint,22,opt,name=max_finished,json=maxFinished,proto3" json:"max_finished,omitempty"`                                  // 0: the default
+	MaxPerPeriod         uint32                 `protobuf:"varint,23,opt,name=max_per_period,json=maxPerPeriod,proto3" json:"max_per_period,omitempty"`                             // deliveries; 0: no limit
+	MaxPerPeriodPerGroup uint32                 `protobuf:"varint,24,opt,name=max_per_period_per_group,json=maxPerPeriodPerGroup,proto3" json:"max_per_period_per_group,omitempty"` // likewise
+	RatePeriodS          uint32                 `protobuf:"varint,25,opt,name=rate_period_s,json=ratePeriodS,proto3" json:"rate_period_s,omitempty"`                                // 0: the default
+	FreshAttempts        uint32                 `protobuf:"varint,26,opt,name=fresh_attempts,json=freshAttempts,proto3" json:"fresh_attempts,omitempty"`                            // 1: dead letters that arrive here begin with their first attempt
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2209,6 +2323,34 @@ func (x *QueueSettings) GetMaxFinished() uint64 {
 	return 0
 }
 
+func (x *QueueSettings) GetMaxPerPeriod() uint32 {
+	if x != nil {
+		return x.MaxPerPeriod
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetMaxPerPeriodPerGroup() uint32 {
+	if x != nil {
+		return x.MaxPerPeriodPerGroup
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetRatePeriodS() uint32 {
+	if x != nil {
+		return x.RatePeriodS
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetFreshAttempts() uint32 {
+	if x != nil {
+		return x.FreshAttempts
+	}
+	return 0
+}
+
 type Tag struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2290,6 +2432,9 @@ type Queue struct {
 	Expired       uint64                 `protobuf:"varint,25,opt,name=expired,proto3" json:"expired,omitempty"`                              // messages that were deleted at the end of their retention
 	Finished      *FinishedJobs          `protobuf:"bytes,27,opt,name=finished,proto3" json:"finished,omitempty"`                             // absent: the queue has never kept one
 	Members       uint64                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`                              // open members of all sets
+	InPeriod      []*Burst               `protobuf:"bytes,29,rep,name=in_period,json=inPeriod,proto3" json:"in_period,omitempty"`             // deliveries of the last rate_period, if max_per_period is set
+	GroupRates    *GroupRates            `protobuf:"bytes,30,opt,name=group_rates,json=groupRates,proto3" json:"group_rates,omitempty"`       // absent: no group has ever had a rate
+	KeyIndex      *KeyIndex              `protobuf:"bytes,31,opt,name=key_index,json=keyIndex,proto3" json:"key_index,omitempty"`             // absent: no job has ever been in the index
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2513,6 +2658,210 @@ func (x *Queue) GetMembers() uint64 {
 	return 0
 }
 
+func (x *Queue) GetInPeriod() []*Burst {
+	if x != nil {
+		return x.InPeriod
+	}
+	return nil
+}
+
+func (x *Queue) GetGroupRates() *GroupRates {
+	if x != nil {
+		return x.GroupRates
+	}
+	return nil
+}
+
+func (x *Queue) GetKeyIndex() *KeyIndex {
+	if x != nil {
+		return x.KeyIndex
+	}
+	return nil
+}
+
+// KeyIndex has the counters of the jobs that are found by their key, although they have not taken it. See fsm/key_index.go.
+type KeyIndex struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Open          uint64                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`       // ready, delayed or leased
+	Ended         uint64                 `protobuf:"varint,2,opt,name=ended,proto3" json:"ended,omitempty"`     // dead or kept
+	Highest       uint64                 `protobuf:"varint,3,opt,name=highest,proto3" json:"highest,omitempty"` // no job in the index has a higher number
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyIndex) Reset() {
+	*x = KeyIndex{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyIndex) ProtoMessage() {}
+
+func (x *KeyIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
+func (*KeyIndex) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *KeyIndex) GetOpen() uint64 {
+	if x != nil {
+		return x.Open
+	}
+	return 0
+}
+
+func (x *KeyIndex) GetEnded() uint64 {
+	if x != nil {
+		return x.Ended
+	}
+	return 0
+}
+
+func (x *KeyIndex) GetHighest() uint64 {
+	if x != nil {
+		return x.Highest
+	}
+	return 0
+}
+
+// GroupRates has the counters for the records of type GroupRate. See fsm/rate_group.go.
+type GroupRates struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	DueMs         int64                  `protobuf:"varint,2,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                // when the state machine looks at them; 0: there are none
+	ReviewFrom    uint64                 `protobuf:"varint,3,opt,name=review_from,json=reviewFrom,proto3" json:"review_from,omitempty"` // the groups from this hash on have not been compared with new settings; 0: all have
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRates) Reset() {
+	*x = GroupRates{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRates) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRates) ProtoMessage() {}
+
+func (x *GroupRates) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
+func (*GroupRates) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *GroupRates) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *GroupRates) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
+func (x *GroupRates) GetReviewFrom() uint64 {
+	if x != nil {
+		return x.ReviewFrom
+	}
+	return 0
+}
+
+// GroupRate has the deliveries of a group in the last rate_period.
+type GroupRate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Recent        []*Burst               `protobuf:"bytes,1,rep,name=recent,proto3" json:"recent,omitempty"`
+	Limited       bool                   `protobuf:"varint,2,opt,name=limited,proto3" json:"limited,omitempty"`          // the group has reached max_per_period_per_group
+	DueMs         int64                  `protobuf:"varint,3,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"` // when it can deliver again. Without limited: when the record may be obsolete
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupRate) Reset() {
+	*x = GroupRate{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupRate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupRate) ProtoMessage() {}
+
+func (x *GroupRate) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
+func (*GroupRate) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *GroupRate) GetRecent() []*Burst {
+	if x != nil {
+		return x.Recent
+	}
+	return nil
+}
+
+func (x *GroupRate) GetLimited() bool {
+	if x != nil {
+		return x.Limited
+	}
+	return false
+}
+
+func (x *GroupRate) GetDueMs() int64 {
+	if x != nil {
+		return x.DueMs
+	}
+	return 0
+}
+
 // FinishedJobs has the counters of the finished jobs of a queue. See fsm/finished.go.
 type FinishedJobs struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2529,7 +2878,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2541,7 +2890,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2554,7 +2903,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -2617,7 +2966,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2978,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2991,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -2673,13 +3022,14 @@ type Group struct {
 	// All other groups: the first ready messages, so that a delivery needs no scan. details has the size and the priority.
 	First         []uint64 `protobuf:"varint,7,rep,packed,name=first,proto3" json:"first,omitempty"`
 	Details       []uint64 `protobuf:"varint,8,rep,packed,name=details,proto3" json:"details,omitempty"`
+	Limited       bool     `protobuf:"varint,10,opt,name=limited,proto3" json:"limited,omitempty"` // as in GroupRate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2691,7 +3041,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2704,7 +3054,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Group) GetName() string {
@@ -2770,6 +3120,13 @@ func (x *Group) GetDetails() []uint64 {
 	return nil
 }
 
+func (x *Group) GetLimited() bool {
+	if x != nil {
+		return x.Limited
+	}
+	return false
+}
+
 // Message is the part of a message that never changes while it is in one queue.
 type Message struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -2790,7 +3147,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +3159,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +3172,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -2898,7 +3255,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2910,7 +3267,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2923,7 +3280,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -2947,7 +3304,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3316,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3329,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -3031,7 +3388,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3043,7 +3400,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3056,7 +3413,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Content) GetBody() string {
@@ -3095,7 +3452,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3464,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,7 +3477,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Attribute) GetName() string {
@@ -3208,7 +3565,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xd9\x01\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\x95\x02\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
@@ -3217,13 +3574,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x1a\n" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12 \n" +
 	"\x06keep_s\x18\x06 \x01(\rB\x04\x88\xb5\x18\x02H\x01R\x05keepS\x88\x01\x01\x12\x16\n" +
-	"\x03set\x18\a \x01(\tB\x04\x88\xb5\x18\x02R\x03setB\n" +
+	"\x03set\x18\a \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12:\n" +
+	"\tif_exists\x18\b \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\x03R\bifExistsB\n" +
 	"\n" +
 	"\b_delay_sB\t\n" +
 	"\a_keep_s\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
-	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\x8d\x02\n" +
+	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xad\x02\n" +
 	"\x0eReceiveMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03max\x18\x02 \x01(\rR\x03max\x125\n" +
@@ -3232,14 +3590,16 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06worker\x18\x05 \x01(\tR\x06worker\x12\x1d\n" +
 	"\n" +
 	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x1c\n" +
-	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushedB\x17\n" +
-	"\x15_visibility_timeout_s\"\xf3\x01\n" +
+	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushed\x12\x1e\n" +
+	"\ahistory\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\ahistoryB\x17\n" +
+	"\x15_visibility_timeout_s\"\x95\x02\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
 	"\x04send\x18\x03 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12F\n" +
 	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x1e\n" +
-	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\"c\n" +
+	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\x12 \n" +
+	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
 	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xca\x01\n" +
@@ -3259,14 +3619,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04dead\x18\x04 \x01(\bR\x04dead\x12\x14\n" +
 	"\x05queue\x18\x05 \x01(\tR\x05queueB\n" +
 	"\n" +
-	"\b_delay_s\"\x9b\x01\n" +
+	"\b_delay_s\"\xb7\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
 	"\bdelivery\x18\x03 \x01(\rR\bdelivery\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x12\x1e\n" +
-	"\alenient\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\alenient\"\xc8\x01\n" +
+	"\alenient\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\alenient\x12\x1a\n" +
+	"\x05ended\x18\a \x01(\bB\x04\x88\xb5\x18\x03R\x05ended\"\xc8\x01\n" +
 	"\x05Error\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x14\n" +
@@ -3297,7 +3658,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"repeatable\x18\x04 \x01(\bR\n" +
 	"repeatable\x12\x1e\n" +
-	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\"\x92\x03\n" +
+	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\"\x84\x04\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -3312,7 +3673,10 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	" \x01(\bB\x04\x88\xb5\x18\x02R\aconfirm\x12\x1a\n" +
 	"\x05alone\x18\t \x01(\bB\x04\x88\xb5\x18\x02R\x05alone\x12\x1b\n" +
 	"\x06keep_s\x18\v \x01(\rB\x04\x88\xb5\x18\x02R\x05keepS\x12\x1c\n" +
-	"\x06member\x18\f \x01(\bB\x04\x88\xb5\x18\x02R\x06member\"k\n" +
+	"\x06member\x18\f \x01(\bB\x04\x88\xb5\x18\x02R\x06member\x12\x18\n" +
+	"\x04last\x18\r \x01(\bB\x04\x88\xb5\x18\x03R\x04last\x12\x1c\n" +
+	"\x06failed\x18\x0e \x01(\bB\x04\x88\xb5\x18\x03R\x06failed\x128\n" +
+	"\bfailures\x18\x0f \x03(\v2\x16.fastqueue.fsm.FailureB\x04\x88\xb5\x18\x03R\bfailures\"k\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\"J\n" +
@@ -3344,7 +3708,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xfb\x06\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xbc\b\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -3371,10 +3735,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04tags\x18\x13 \x03(\v2\x12.fastqueue.fsm.TagR\x04tags\x129\n" +
 	"\x0esqs_attributes\x18\x14 \x03(\v2\x12.fastqueue.fsm.TagR\rsqsAttributes\x12,\n" +
 	"\x0fkeep_finished_s\x18\x15 \x01(\rB\x04\x88\xb5\x18\x02R\rkeepFinishedS\x12'\n" +
-	"\fmax_finished\x18\x16 \x01(\x04B\x04\x88\xb5\x18\x02R\vmaxFinished\"/\n" +
+	"\fmax_finished\x18\x16 \x01(\x04B\x04\x88\xb5\x18\x02R\vmaxFinished\x12*\n" +
+	"\x0emax_per_period\x18\x17 \x01(\rB\x04\x88\xb5\x18\x03R\fmaxPerPeriod\x12<\n" +
+	"\x18max_per_period_per_group\x18\x18 \x01(\rB\x04\x88\xb5\x18\x03R\x14maxPerPeriodPerGroup\x12(\n" +
+	"\rrate_period_s\x18\x19 \x01(\rB\x04\x88\xb5\x18\x03R\vratePeriodS\x12+\n" +
+	"\x0efresh_attempts\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03R\rfreshAttempts\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xd0\x06\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\b\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -3409,7 +3777,25 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rfifo_ready_ms\x18\x15 \x01(\x03R\vfifoReadyMs\x12\x18\n" +
 	"\aexpired\x18\x19 \x01(\x04R\aexpired\x12=\n" +
 	"\bfinished\x18\x1b \x01(\v2\x1b.fastqueue.fsm.FinishedJobsB\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
-	"\amembers\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x02R\amembers\"\xb3\x01\n" +
+	"\amembers\x18\x1c \x01(\x04B\x04\x88\xb5\x18\x02R\amembers\x127\n" +
+	"\tin_period\x18\x1d \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\binPeriod\x12@\n" +
+	"\vgroup_rates\x18\x1e \x01(\v2\x19.fastqueue.fsm.GroupRatesB\x04\x88\xb5\x18\x03R\n" +
+	"groupRates\x12:\n" +
+	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexB\x04\x88\xb5\x18\x03R\bkeyIndex\"N\n" +
+	"\bKeyIndex\x12\x12\n" +
+	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
+	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
+	"\ahighest\x18\x03 \x01(\x04R\ahighest\"Z\n" +
+	"\n" +
+	"GroupRates\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x15\n" +
+	"\x06due_ms\x18\x02 \x01(\x03R\x05dueMs\x12\x1f\n" +
+	"\vreview_from\x18\x03 \x01(\x04R\n" +
+	"reviewFrom\"|\n" +
+	"\tGroupRate\x122\n" +
+	"\x06recent\x18\x01 \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\x06recent\x12\x1e\n" +
+	"\alimited\x18\x02 \x01(\bB\x04\x88\xb5\x18\x03R\alimited\x12\x1b\n" +
+	"\x06due_ms\x18\x03 \x01(\x03B\x04\x88\xb5\x18\x03R\x05dueMs\"\xb3\x01\n" +
 	"\fFinishedJobs\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
 	"\x05notes\x18\x02 \x01(\x04R\x05notes\x12\x14\n" +
@@ -3420,7 +3806,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\atrimmed\x18\a \x01(\x04R\atrimmed\"6\n" +
 	"\x05Burst\x12\x17\n" +
 	"\alast_ms\x18\x01 \x01(\x03R\x06lastMs\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05count\"\xd1\x01\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\xf1\x01\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05ready\x18\x02 \x01(\x04R\x05ready\x12\x12\n" +
@@ -3430,7 +3816,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bpriority\x18\x05 \x01(\x11R\bpriority\x12\x10\n" +
 	"\x03low\x18\x06 \x01(\x04R\x03low\x12\x14\n" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
-	"\adetails\x18\b \x03(\x04R\adetails\"\xa6\x02\n" +
+	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
+	"\alimited\x18\n" +
+	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xa6\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -3475,7 +3863,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06MANAGE\x10\x04\x12\n" +
 	"\n" +
 	"\x06BACKUP\x10\x05\x12\t\n" +
-	"\x05ADMIN\x10\x06*{\n" +
+	"\x05ADMIN\x10\x06*>\n" +
+	"\bIfExists\x12\r\n" +
+	"\tBY_WINDOW\x10\x00\x12\n" +
+	"\n" +
+	"\x06IGNORE\x10\x01\x12\v\n" +
+	"\aREPLACE\x10\x02\x12\n" +
+	"\n" +
+	"\x06UPDATE\x10\x03*{\n" +
 	"\fMessageState\x12\t\n" +
 	"\x05READY\x10\x00\x12\v\n" +
 	"\aDELAYED\x10\x01\x12\n" +
@@ -3500,88 +3895,98 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_message_proto_rawDescData
 }
 
-var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
-	(MessageState)(0),        // 1: fastqueue.fsm.MessageState
-	(*Principal)(nil),        // 2: fastqueue.fsm.Principal
-	(*Subject)(nil),          // 3: fastqueue.fsm.Subject
-	(*Right)(nil),            // 4: fastqueue.fsm.Right
-	(*SendMessage)(nil),      // 5: fastqueue.fsm.SendMessage
-	(*IdempotencyKey)(nil),   // 6: fastqueue.fsm.IdempotencyKey
-	(*NewMessage)(nil),       // 7: fastqueue.fsm.NewMessage
-	(*QueuedMessage)(nil),    // 8: fastqueue.fsm.QueuedMessage
-	(*ReceiveMessage)(nil),   // 9: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),    // 10: fastqueue.fsm.DeleteMessage
-	(*ChangeVisibility)(nil), // 11: fastqueue.fsm.ChangeVisibility
-	(*VisibilityChange)(nil), // 12: fastqueue.fsm.VisibilityChange
-	(*ReturnMessage)(nil),    // 13: fastqueue.fsm.ReturnMessage
-	(*MessageReturn)(nil),    // 14: fastqueue.fsm.MessageReturn
-	(*Receipt)(nil),          // 15: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 16: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 17: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 18: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 19: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 20: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 21: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 22: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 23: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 24: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 25: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 26: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 27: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 28: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 29: fastqueue.fsm.Queue
-	(*FinishedJobs)(nil),     // 30: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 31: fastqueue.fsm.Burst
-	(*Group)(nil),            // 32: fastqueue.fsm.Group
-	(*Message)(nil),          // 33: fastqueue.fsm.Message
-	(*Failures)(nil),         // 34: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 35: fastqueue.fsm.Failure
-	(*Content)(nil),          // 36: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 37: fastqueue.fsm.Attribute
+	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
+	(MessageState)(0),        // 2: fastqueue.fsm.MessageState
+	(*Principal)(nil),        // 3: fastqueue.fsm.Principal
+	(*Subject)(nil),          // 4: fastqueue.fsm.Subject
+	(*Right)(nil),            // 5: fastqueue.fsm.Right
+	(*SendMessage)(nil),      // 6: fastqueue.fsm.SendMessage
+	(*IdempotencyKey)(nil),   // 7: fastqueue.fsm.IdempotencyKey
+	(*NewMessage)(nil),       // 8: fastqueue.fsm.NewMessage
+	(*QueuedMessage)(nil),    // 9: fastqueue.fsm.QueuedMessage
+	(*ReceiveMessage)(nil),   // 10: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),    // 11: fastqueue.fsm.DeleteMessage
+	(*ChangeVisibility)(nil), // 12: fastqueue.fsm.ChangeVisibility
+	(*VisibilityChange)(nil), // 13: fastqueue.fsm.VisibilityChange
+	(*ReturnMessage)(nil),    // 14: fastqueue.fsm.ReturnMessage
+	(*MessageReturn)(nil),    // 15: fastqueue.fsm.MessageReturn
+	(*Receipt)(nil),          // 16: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 17: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 18: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 19: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 20: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 21: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 22: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 23: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 24: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 25: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 26: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 27: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 28: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 29: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 30: fastqueue.fsm.Queue
+	(*KeyIndex)(nil),         // 31: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 32: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 33: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 34: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 35: fastqueue.fsm.Burst
+	(*Group)(nil),            // 36: fastqueue.fsm.Group
+	(*Message)(nil),          // 37: fastqueue.fsm.Message
+	(*Failures)(nil),         // 38: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 39: fastqueue.fsm.Failure
+	(*Content)(nil),          // 40: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 41: fastqueue.fsm.Attribute
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
-	3,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
+	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
 	0,  // 1: fastqueue.fsm.Right.verb:type_name -> fastqueue.fsm.Verb
-	7,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
-	6,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	7,  // 4: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	15, // 5: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	15, // 6: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
-	8,  // 7: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
-	6,  // 8: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	12, // 9: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	15, // 10: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	14, // 11: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	15, // 12: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	4,  // 13: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	16, // 14: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	18, // 15: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	16, // 16: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	20, // 17: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	16, // 18: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	33, // 19: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	16, // 20: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	17, // 21: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	23, // 22: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	16, // 23: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	1,  // 24: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	26, // 25: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	28, // 26: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	28, // 27: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	27, // 28: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	32, // 29: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	31, // 30: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	30, // 31: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	35, // 32: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	37, // 33: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	34, // [34:34] is the sub-list for method output_type
-	34, // [34:34] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	8,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
+	7,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
+	8,  // 5: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
+	16, // 6: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	16, // 7: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	9,  // 8: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
+	7,  // 9: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	13, // 10: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	16, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	15, // 12: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	16, // 13: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	5,  // 14: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	17, // 15: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	19, // 16: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	17, // 17: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	21, // 18: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	17, // 19: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	37, // 20: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	39, // 21: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	17, // 22: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	18, // 23: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	24, // 24: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	17, // 25: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 26: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	27, // 27: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	29, // 28: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	29, // 29: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	28, // 30: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	36, // 31: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	35, // 32: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	34, // 33: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	35, // 34: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	32, // 35: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	31, // 36: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	35, // 37: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	39, // 38: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	41, // 39: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	40, // [40:40] is the sub-list for method output_type
+	40, // [40:40] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -3594,8 +3999,8 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[7].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[12].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[31].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[35].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[34].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[38].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -3604,8 +4009,8 @@ func file_fsm_fsmpb_message_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   36,
+			NumEnums:      3,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -8,7 +8,11 @@ import "encoding/binary"
 //
 //	table  key                              value                  written by
 //	'I'    -                                fsmpb.IssuerList       every command on a trusted issuer
+//	'K'    queue ID, deduplication key,     empty                  a job that has not taken its key (see fsm/key_index.go)
+//	       ended, inverted number
 //	'M'    set ID                           fsmpb.NewMessage       the creation of a set, until the set has sent it
+//	'N'    queue ID, number                 ended, key             the same jobs as 'K'
+//	'R'    queue ID, group                  fsmpb.GroupRate        a group with recent deliveries (see fsm/rate_group.go)
 //	'S'    set name                         fsmpb.Set              every command on the set or its members, once per batch
 //	'a'    SHA-256 of the key               fsmpb.APIKey           every command on the API key, and its use once an hour
 //	'b'    session ID                       fsmpb.ClientSession    operations of a client, once per batch
@@ -27,8 +31,8 @@ import "encoding/binary"
 //	'o'    scope ID                         fsmpb.Scope            every change in 'h', once per batch
 //	'p'    member ID                        fsmpb.Member           changes of members
 //	'q'    queue name                       fsmpb.Queue            every command on the queue, once per batch
-//	'r'    queue ID, group, priority,       size                   a ready message
-//	       number
+//	'r'    queue ID, group, priority,       size                   a ready message. Its position is its number, unless it has
+//	       position                                                that of an older one (see fsm/if_exists.go)
 //	's'    queue ID, number                 state of the message   a message that was received or delayed once
 //	't'    queue ID, state, time, number    empty                  a delayed, leased or dead message
 //	't'    queue ID, DueKey, time, number   deduplication key      a key that is taken for a time
@@ -38,6 +42,8 @@ import "encoding/binary"
 //	       expiry, number
 //	't'    queue ID, DueEarly, expiry, end, flags                  a finished job that expires before an older one
 //	       number
+//	't'    queue ID, DueGroupRate, time,    empty                  every record of 'R'
+//	       group
 //	'u'    user name                        fsmpb.User             every command on the user and the logins
 //	'v'    queue ID, deduplication key      number, time           a taken key (see fsm/key.go)
 //	'w'    queue ID, turn of the group      empty                  a group that can deliver
@@ -53,7 +59,10 @@ const (
 	tableHead      = 'B'
 	tableValues    = 'C'
 	tableIssuers   = 'I'
+	tableIndex     = 'K'
 	tableSetSend   = 'M'
+	tableIndexOf   = 'N'
+	tableGroupRate = 'R'
 	tableSet       = 'S'
 	tableAPIKey    = 'a'
 	tableClient    = 'b'
@@ -265,6 +274,12 @@ func GroupKey(queue, group uint64) []byte { return pair(tableGroup, queue, group
 // Groups returns the bounds for a scan over the groups of a queue.
 func Groups(queue uint64) (lower, upper []byte) { return owned(tableGroup, queue) }
 
+// GroupRateKey returns the key of the recent deliveries of a group.
+func GroupRateKey(queue, group uint64) []byte { return pair(tableGroupRate, queue, group) }
+
+// GroupRates returns the bounds for a scan over the recent deliveries of the groups of a queue.
+func GroupRates(queue uint64) (lower, upper []byte) { return owned(tableGroupRate, queue) }
+
 // Turn is the place of a group among those that can deliver. A field only matters if the fields above it are equal.
 type Turn struct {
 	Priority int8   // of its first message
@@ -326,16 +341,13 @@ func Timeline(queue uint64, state byte) (lower, upper []byte) {
 	return TimelineKey(queue, state, 0, 0), TimelineKey(queue, state+1, 0, 0)
 }
 
-// Timelines returns the bounds for a scan over all delayed, leased and dead messages of a queue.
+// Timelines returns the bounds for a scan over all timelines of a queue.
 func Timelines(queue uint64) (lower, upper []byte) { return owned(tableTimeline, queue) }
 
-// KeyKey returns the key of a deduplication key that is taken.
-func KeyKey(queue uint64, text string) []byte {
-	return append(binary.BigEndian.AppendUint64(append(make([]byte, 0, 9+len(text)), tableKey), queue), text...)
+// TimelinesOfMessages is Timelines without that of DueGroupRate, which outlasts a purge.
+func TimelinesOfMessages(queue uint64) (lower, upper []byte) {
+	return TimelineKey(queue, 0, 0, 0), TimelineKey(queue, byte(DueGroupRate), 0, 0)
 }
-
-// Keys returns the bounds for a scan over the deduplication keys of a queue that are taken.
-func Keys(queue uint64) (lower, upper []byte) { return owned(tableKey, queue) }
 
 // Number returns the number of the message in a key of one of the tables above, or the ID of an audit record.
 func Number(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }

@@ -24,13 +24,15 @@ const (
 	// These timers belong to a queue. The owner is the queue ID.
 	DueRetention DueKind = 7 // the oldest message may be at the end of its retention
 	DueKey       DueKind = 8 // the first deduplication key may have expired
-	DueRate      DueKind = 9 // max_per_second allows another delivery
+	DueRate      DueKind = 9 // the rates of the queue allow another delivery
 
 	DueClient DueKind = 10 // the session of a client may have ended. The owner is its ID
 
 	DueFinished DueKind = 11 // a finished job of a queue may have expired. The owner is the queue ID
 	DueEarly    DueKind = 12 // only a timeline, which shares the timer DueFinished
 	DueSet      DueKind = 13 // a set may expire, send its message or be deleted. The owner is its ID
+
+	DueGroupRate DueKind = 14 // a group may deliver again, or be idle. The owner is the queue ID
 )
 
 // Due is a timer, stored as a key under 'd'.

@@ -1,0 +1,91 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// With IfExists, a job takes its key until it ends, whatever the deduplication window. If the key names an open job, IGNORE stores
+// nothing, and REPLACE and UPDATE make sure that the newest payload runs, and runs last:
+//
+//   - An older job that is ready or delayed is cancelled. With UPDATE, the new job gets its time and its position, so that a
+//     steady stream of changes cannot put the job off, not even in a long queue.
+//   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
+//     job is cancelled (see stateAfter).
+
+const byWindow = fsmpb.IfExists_BY_WINDOW
+
+// replacement is the part of a message's state that only IfExists uses.
+type replacement struct {
+	position   uint64 // among the ready messages; 0: its number
+	replacedBy uint64 // number of the newer job; 0: none. Only leased and finished jobs have one
+	waitsFor   uint64 // number of the leased job that this one has replaced; 0: none
+	dueMS      int64  // while it waits: when its own delay ends
+}
+
+// untilLeaseEnds is the delay of a job that waits for a lease. No timer ends it, because leases are much shorter.
+var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
+
+func replaces(n *fsmpb.NewMessage) bool {
+	return n.GetIfExists() == fsmpb.IfExists_REPLACE || n.GetIfExists() == fsmpb.IfExists_UPDATE
+}
+
+// takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for message.at, which is
+// readyAt unless the older job changes it.
+func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
+	switch older := a.older; {
+	case older == nil:
+	case older.state == leased:
+		m.waitsFor = older.number
+	default:
+		if m.waitsFor = older.waitsFor; how == fsmpb.IfExists_UPDATE {
+			readyAt, m.position = cmp.Or(older.dueMS, older.at), older.ready().number
+		}
+		if how == fsmpb.IfExists_UPDATE && older.state == ready {
+			m.readyMS = cmp.Or(older.readyMS, older.since)
+		}
+		older.replacedBy = m.number
+		s.finish(q, older, cancelled, "")
+	}
+	s.freeKey(q, keyText(q.rec.Settings, m.group, a.key))
+	s.takeKey(q, m, a.key, 0)
+	if m.waitsFor == 0 {
+		return readyAt
+	}
+	running := s.listed(q, m.waitsFor)
+	running.replacedBy = m.number
+	s.batch.Set(store.StateKey(q.rec.Id, running.number), running.encode())
+	m.dueMS = max(readyAt, s.now)
+	return s.now + untilLeaseEnds
+}
+
+// freeKey takes a key away from the job that has it. The key still finds that job through the index.
+func (s *state) freeKey(q *queue, text string) {
+	switch k := s.takenKey(q, text); {
+	case k.number == 0:
+	case k.until != 0:
+		s.endWindow(q, k.moment(), text)
+	default:
+		holder := s.listed(q, k.number)
+		s.freeUnique(q, &holder)
+		s.addToIndex(q, holder.number, indexEntry{text, false})
+		s.batch.Set(store.StateKey(q.rec.Id, holder.number), holder.encode())
+	}
+}
+
+// endWait lets the job that waits for the lease of an older one go on. It may have been cancelled or returned in the meantime.
+func (s *state) endWait(q *queue, older *message) {
+	m, ok := s.stored(q, older.replacedBy)
+	if !ok || m.waitsFor != older.number {
+		return
+	}
+	s.leave(q, &m)
+	m.at, m.waitsFor, m.dueMS = max(m.dueMS, s.now), 0, 0
+	if m.at > s.now {
+		s.enter(q, &m, delayed, m.at)
+	} else {
+		s.enter(q, &m, ready, 0)
+	}
+}

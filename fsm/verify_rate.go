@@ -1,0 +1,41 @@
+package fsm
+
+import (
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// groupRates checks that a timer will look at the recent deliveries of each group.
+func (v *queueVerifier) groupRates() {
+	all := v.q.rec.GroupRates
+	n := eachRecord(v.verifier, between(store.GroupRates(v.id)), func(key []byte, r *fsmpb.GroupRate) {
+		if len(r.Recent) == 0 {
+			v.damaged(key)
+		}
+		if !v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(rated), r.DueMs, store.Number(key)), nil) {
+			v.report("%s never looks at the rate under %q again", v.name, key)
+		}
+		v.wakesBy(store.DueGroupRate, r.DueMs)
+	})
+	v.counts(v.name, "groups with a rate", all.GetCount(), n)
+	if all.GetReviewFrom() != 0 {
+		v.wakesBy(store.DueGroupRate, v.s.now)
+	}
+}
+
+// limitOfGroup compares the record of a group with that of its rate.
+func (v *queueVerifier) limitOfGroup(name string, g *group) {
+	r := &fsmpb.GroupRate{}
+	if v.q.rec.GroupRates.GetCount() > 0 {
+		value, _ := v.Get(store.GroupRateKey(v.id, g.hash))
+		if decode(value, r) != nil {
+			return // groupRates reports it
+		}
+	}
+	if g.rec.Limited && !r.Limited {
+		v.report("%s is limited, although its rate allows deliveries", name)
+	}
+	if !g.rec.Limited && r.Limited {
+		v.report("%s can deliver, although it has reached its rate", name)
+	}
+}
