@@ -67,22 +67,24 @@ type deletedMessage struct {
 }
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.
-func (s *Server) deleteAndSend(ctx context.Context, r *request, name messageName, jobResult string, jobs followUps) (any, error) {
-	o, err := jobs.encode(name, jobResult, s.node)
+func (s *Server) deleteAndSend(ctx context.Context, r *request, in *deletion) (any, error) {
+	o, err := in.Send.encode(in.messageName, in.Result, s.node)
 	if err != nil {
 		return nil, err
 	}
-	send := jobs.queued(o)
+	send := in.Send.queued(o)
 	key, err := o.seal(r.http.Header[idempotencyHeader], r.action, s.node)
 	if err != nil {
 		return nil, err
 	}
-	receipts, err := s.named(ctx, []messageName{name})
+	receipts, err := s.named(ctx, []messageName{in.messageName})
 	if err != nil {
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
-		DeleteMessage: &fsmpb.DeleteMessage{Queue: r.queue, Receipts: receipts, Results: resultsOf(jobResult), Send: send, IdempotencyKey: key},
+		DeleteMessage: &fsmpb.DeleteMessage{
+			Queue: r.queue, Receipts: receipts, Results: resultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
+		},
 	}})
 	if err != nil {
 		return nil, err

@@ -12,6 +12,8 @@ type groupView struct {
 	Ready  uint64 `json:"ready"`
 	Leased uint64 `json:"leased"`
 	Oldest int64  `json:"oldest_message_age"` // seconds; 0 if no message is ready
+
+	LimitedUntil *timestamp `json:"limited_until,omitempty"` // when its rate allows another delivery
 }
 
 // groupList is the response to GET /v1/queues/{name}/groups.
@@ -36,7 +38,7 @@ func (s *Server) listGroups(ctx context.Context, r *request) (any, error) {
 	}
 	out := groupList{Groups: make([]groupView, len(groups))}
 	for i, g := range groups {
-		out.Groups[i] = groupView{Name: g.GetName(), Ready: g.GetReady(), Leased: g.GetLeased()}
+		out.Groups[i] = groupView{Name: g.GetName(), Ready: g.GetReady(), Leased: g.GetLeased(), LimitedUntil: timestampOrNull(g.GetLimitedUntilMs())}
 		if g.GetOldestMs() > 0 {
 			out.Groups[i].Oldest = s.ageOf(g.GetOldestMs())
 		}

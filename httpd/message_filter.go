@@ -26,6 +26,7 @@ type messageFilter struct {
 	Text        *string    `json:"Text"`
 	MinAttempts integer    `json:"MinAttempts"`
 	SentBefore  *string    `json:"SentBefore"`
+	SentAfter   *string    `json:"SentAfter"`
 	Set         *string    `json:"Set"`
 }
 
@@ -45,10 +46,21 @@ var messageStates = []string{"ready", "delayed", "leased", "dead", "done", "canc
 // stateName returns a state as the API writes it.
 func stateName(state fsmpb.MessageState) string { return strings.ToLower(state.String()) }
 
-// checkFilterLevel rejects a filter for finished jobs or sets, unless every leader knows it.
-func (s *Server) checkFilterLevel(f *fsmpb.MessageFilter) error {
+// levelOfPeek returns the level from which every leader knows all fields of a query. An older one would ignore them.
+func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
+	switch f := q.GetFilter(); {
+	case q.GetEnded(), f.GetSentAfterMs() != 0:
+		return fsm.JobsLevel
+	case f.GetSet() != "", f.GetState() > fsmpb.MessageState_DEAD:
+		return fsm.ResultsLevel
+	}
+	return 0
+}
+
+// checkLevel rejects a request that needs a higher level than that of the cluster.
+func (s *Server) checkLevel(level uint32) error {
 	switch {
-	case f.GetSet() == "" && f.GetState() <= fsmpb.MessageState_DEAD, s.node.Level() >= fsm.ResultsLevel:
+	case s.node.Level() >= level:
 		return nil
 	case len(s.node.Ready()) > 0: // a node that is catching up does not know the level
 		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: errors.New("this node is not ready")}
@@ -68,7 +80,7 @@ func (f *messageFilter) encode() (*fsmpb.MessageFilter, error) {
 		{"MessageGroupId", f.Group, &out.Group}, {"Worker", (*string)(f.Worker), &out.Worker},
 		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text}, {"Set", f.Set, &out.Set},
 	}
-	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.given && f.SentBefore == nil
+	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.given && f.SentBefore == nil && f.SentAfter == nil
 	for _, t := range texts {
 		if t.value == nil {
 			continue
@@ -92,12 +104,21 @@ func (f *messageFilter) encode() (*fsmpb.MessageFilter, error) {
 		return nil, err
 	}
 	out.MinAttempts = uint32(attempts)
-	if f.SentBefore != nil {
-		before, err := time.Parse(time.RFC3339, *f.SentBefore)
-		if err != nil {
-			return nil, invalid("Filter.SentBefore", "be a time such as 2026-12-17T03:15:00Z")
-		}
-		out.SentBeforeMs = max(1, before.UnixMilli())
+	if out.SentBeforeMs, err = timeOfFilter("SentBefore", f.SentBefore); err != nil {
+		return nil, err
 	}
-	return out, nil
+	out.SentAfterMs, err = timeOfFilter("SentAfter", f.SentAfter)
+	return out, err
+}
+
+// timeOfFilter returns a time in ms, or 0 if it is not given.
+func timeOfFilter(name string, text *string) (int64, error) {
+	if text == nil {
+		return 0, nil
+	}
+	at, err := time.Parse(time.RFC3339, *text)
+	if err != nil {
+		return 0, invalid("Filter."+name, "be a time such as 2026-12-17T03:15:00Z")
+	}
+	return max(1, at.UnixMilli()), nil
 }

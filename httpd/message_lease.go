@@ -107,7 +107,8 @@ type deletion struct {
 	messageName
 	selection
 	jobResult
-	Send followUps `json:"Send"`
+	Send     followUps `json:"Send"`
+	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
 }
 
 // jobResult is what a worker stores with a job that it deletes.
@@ -154,7 +155,7 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
-		return s.deleteAndSend(ctx, r, in.messageName, in.Result, in.Send)
+		return s.deleteAndSend(ctx, r, &in)
 	}
 	rejected, err := s.deleteNamed(ctx, r, []messageName{in.messageName}, resultsOf(in.Result))
 	if err != nil {

@@ -14,7 +14,8 @@ type messageName struct {
 	Handle    string `json:"ReceiptHandle"`
 	MessageID string `json:"MessageId"`
 	Key       string `json:"MessageDeduplicationId"`
-	Group     string `json:"MessageGroupId"` // of the key, if keys belong to groups
+	Group     string `json:"MessageGroupId"`    // of the key, if keys belong to groups
+	Ended     bool   `json:"Ended,case:strict"` // the key also finds a dead or kept job
 }
 
 // check returns an error unless exactly one field is given, or a key with its group. field returns the name of a field for error
@@ -27,6 +28,8 @@ func (m messageName) check(field func(name string) string) error {
 		return invalid(field("MessageDeduplicationId"), "not be given with ReceiptHandle or MessageId. Name the message with one of them")
 	case m.Group != "" && m.Key == "":
 		return invalid(field("MessageGroupId"), "be given only with MessageDeduplicationId")
+	case m.Ended && m.Key == "":
+		return invalid(field("Ended"), "be given only with MessageDeduplicationId")
 	case m.MessageID != "":
 		return checkMessageID(field("MessageId"), m.MessageID)
 	case m.Key != "" && !input.IsLabel(m.Key, fsm.MaxKeyBytes):
@@ -61,7 +64,7 @@ func (s *Server) named(ctx context.Context, names []messageName) ([]*fsmpb.Recei
 		case m.MessageID != "":
 			receipts[i].Number, _ = fsm.ParseMessageID(m.MessageID)
 		case m.Key != "":
-			receipts[i].Key, receipts[i].Group = m.Key, m.Group
+			receipts[i].Key, receipts[i].Group, receipts[i].Ended = m.Key, m.Group, m.Ended
 		}
 	}
 	return receipts, nil

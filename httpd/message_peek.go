@@ -23,12 +23,13 @@ type onePeek struct {
 	ID      string  `json:"MessageId"`
 	Key     string  `json:"MessageDeduplicationId"`
 	Group   string  `json:"MessageGroupId"` // of the key, if keys belong to groups
+	Ended   bool    `json:"Ended"`
 	Wait    integer `json:"WaitTimeSeconds"`
 	WaitFor string  `json:"WaitFor"`
 }
 
 func (in *onePeek) name() messageName {
-	return messageName{MessageID: in.ID, Key: in.Key, Group: in.Group}
+	return messageName{MessageID: in.ID, Key: in.Key, Group: in.Group, Ended: in.Ended}
 }
 
 // single validates the request.
@@ -39,7 +40,7 @@ func (in *onePeek) single(queue string) (*fsmpb.Query, error) {
 	if err := in.name().check(func(name string) string { return name }); err != nil {
 		return nil, err
 	}
-	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group, ForKey: in.WaitFor == "key"}
+	q := &fsmpb.PeekMessages{Queue: queue, Key: in.Key, Group: in.Group, Ended: in.Ended, ForKey: in.WaitFor == "key"}
 	q.Number, _ = fsm.ParseMessageID(in.ID)
 	wait, err := in.Wait.between("WaitTimeSeconds", 0, int64(fsm.MaxWait.Seconds()), 0)
 	switch {
@@ -126,6 +127,9 @@ type peekedMessage struct {
 	Finished *timestamp `json:"Finished,omitempty"`
 	Result   string     `json:"Result,omitempty"`
 	Queue    string     `json:"Queue,omitempty"` // where the job is now, if it has moved
+
+	WaitsFor   string `json:"WaitsFor,omitempty"`   // ID of the leased job that it has replaced
+	ReplacedBy string `json:"ReplacedBy,omitempty"` // ID of the job that has replaced it
 }
 
 // failure is a failed attempt.
@@ -144,9 +148,6 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 	}
 	query, err := in.query(r.queue)
 	if err == nil {
-		err = s.checkFilterLevel(query.GetPeekMessages().GetFilter())
-	}
-	if err == nil {
 		err = s.beginPoll(r)
 	}
 	if err != nil {
@@ -158,6 +159,9 @@ func (s *Server) peekMessage(_ context.Context, r *request) (any, error) {
 
 // peek runs a query for messages, and reserves the memory for its response.
 func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query, held *heldMemory) (peekResponse, error) {
+	if err := s.checkLevel(levelOfPeek(query.GetPeekMessages())); err != nil {
+		return peekResponse{}, err
+	}
 	result, err := readWaiting(ctx, by, query)
 	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
 		e.Code = cluster.CodeNoLeader // stale reads are not possible here
@@ -202,13 +206,6 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 	if err := proto.Unmarshal(m.GetMessage().GetContent(), content); err != nil {
 		return peekedMessage{}, fmt.Errorf("decode message %s: %w", fsm.MessageID(m.GetNumber()), err)
 	}
-	failures := make([]failure, 0, len(m.GetFailures()))
-	for _, f := range m.GetFailures() {
-		failures = append(failures, failure{
-			Received: timestampOf(f.GetReceivedMs()), Failed: timestampOf(f.GetFailedMs()), Until: timestampOrNull(f.GetUntilMs()),
-			Worker: f.GetWorker(), Error: f.GetError(),
-		})
-	}
 	var finished *timestamp
 	if m.GetState() > fsmpb.MessageState_DEAD {
 		finished = timestampOrNull(m.GetSinceMs())
@@ -218,23 +215,43 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 		State: stateName(m.GetState()), Since: timestampOf(m.GetSinceMs()), Until: timestampOrNull(m.GetUntilMs()),
 		Worker: m.GetWorker(), Renewed: timestampOrNull(m.GetRenewedMs()),
 		Sent: timestampOrNull(m.GetMessage().GetSentMs()), Attempts: m.GetAttempts(),
-		Priority: m.GetMessage().GetPriority(), Group: m.GetMessage().GetGroup(), Key: m.GetMessage().GetKey(), Failures: failures, Source: m.GetSource(),
+		Priority: m.GetMessage().GetPriority(), Group: m.GetMessage().GetGroup(), Key: m.GetMessage().GetKey(), Failures: failuresOf(m.GetFailures()), Source: m.GetSource(),
 		Keep: m.GetKeepS(), Set: m.GetMessage().GetSet(), Progress: m.GetProgress(), Received: timestampOrNull(m.GetReceivedMs()),
 		Finished: finished, Result: m.GetResult(), Queue: m.GetQueue(),
+		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
 	}, nil
+}
+
+// idOrNothing returns the ID of a message, or nothing for the number 0.
+func idOrNothing(number uint64) string {
+	if number == 0 {
+		return ""
+	}
+	return fsm.MessageID(number)
+}
+
+func failuresOf(all []*fsmpb.Failure) []failure {
+	out := make([]failure, 0, len(all))
+	for _, f := range all {
+		out = append(out, failure{
+			Received: timestampOf(f.GetReceivedMs()), Failed: timestampOf(f.GetFailedMs()), Until: timestampOrNull(f.GetUntilMs()),
+			Worker: f.GetWorker(), Error: f.GetError(),
+		})
+	}
+	return out
 }
 
 // peekSize returns the maximum size of the JSON of messages, and of all memory for it.
 func peekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 	received := &fsmpb.ReceiveResult{}
 	for _, m := range messages {
-		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Message: m.GetMessage(), Source: m.GetSource()})
+		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Message: m.GetMessage(), Source: m.GetSource(), Failures: m.GetFailures()})
 		if m.GetKeepS() > 0 || m.GetProgress() != "" || m.GetMessage().GetSet() != "" {
 			text += escapedBytes(m.GetProgress()) + escapedBytes(m.GetResult()) + escapedBytes(m.GetWorker()) + 2*keepOverhead + maxResultBytes
 			memory += int64(len(m.GetResult()))
 		}
-		for _, f := range m.GetFailures() {
-			text += escapedBytes(f.GetWorker()) + escapedBytes(f.GetError()) + maxResultBytes
+		if m.GetWaitsFor() != 0 || m.GetReplacedBy() != 0 {
+			text += maxResultBytes
 		}
 	}
 	text += text / 4 // for the encoder, as in jsonSize

@@ -23,6 +23,7 @@ type receiveRequest struct {
 	Worker            freeText             `json:"Worker"`
 	SystemAttributes  systemAttributeNames `json:"SystemAttributeNames"`
 	Delete            boundedList[string]  `json:"DeleteReceiptHandles"`
+	History           bool                 `json:"History,case:strict"`
 }
 
 // command validates the request. The duration is how long to wait for the first message, and otherwise is that of the queue.
@@ -51,7 +52,7 @@ func (in *receiveRequest) command(r *request, otherwise time.Duration) (*fsmpb.C
 	if err != nil {
 		return nil, 0, err
 	}
-	receive := &fsmpb.ReceiveMessage{Queue: r.queue, Max: uint32(most), Worker: worker}
+	receive := &fsmpb.ReceiveMessage{Queue: r.queue, Max: uint32(most), Worker: worker, History: in.History}
 	if in.VisibilityTimeout.given {
 		receive.VisibilityTimeoutS = proto.Uint32(uint32(visibility))
 	}
@@ -81,6 +82,10 @@ type receivedMessage struct {
 	ReceiptHandle string     `json:"ReceiptHandle"`
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // if requested
+
+	// Only with History.
+	LastAttempt bool      `json:"LastAttempt,omitzero"`
+	Failures    []failure `json:"Failures,omitempty"`
 }
 
 func (s *Server) receiveMessage(ctx context.Context, r *request) (any, error) {
@@ -238,6 +243,7 @@ func receivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			ReceiptHandle: receipts.Encode(receiptOf(received, d)),
 
 			SystemAttributes: systemAttributes(system, d),
+			LastAttempt:      d.GetLast(), Failures: failuresOf(d.GetFailures()),
 		})
 	}
 	return out, nil

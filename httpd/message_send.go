@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,7 @@ type messageFields struct {
 	Group      *string    `json:"MessageGroupId"`
 	Key        *string    `json:"MessageDeduplicationId"`
 	Keep       integer    `json:"KeepSeconds,case:strict"`
+	IfExists   *string    `json:"IfExists,case:strict"`
 }
 
 // sendFields are the fields of a message that is sent once, unlike that of a schedule.
@@ -37,6 +39,9 @@ type sendFields struct {
 	ReadyAt *string `json:"ReadyAt,case:strict"`
 	Set     *string `json:"Set,case:strict"`
 }
+
+// ifExistsNames are the values of IfExists, in the order of fsmpb.IfExists.
+var ifExistsNames = []string{"", "ignore", "replace", "update"}
 
 // size returns how many bytes count towards the limit.
 func (m *messageFields) size() int { return len(m.Body) + m.Attributes.size() }
@@ -78,6 +83,11 @@ func (m *messageFields) encode(prefix string) (*fsmpb.NewMessage, error) {
 			return nil, err
 		}
 		out.KeepS = new(uint32(keep))
+	}
+	if m.IfExists != nil {
+		if out.IfExists = fsmpb.IfExists(slices.Index(ifExistsNames, *m.IfExists)); out.IfExists <= 0 {
+			return nil, invalid(prefix+"IfExists", "be ignore, replace or update")
+		}
 	}
 	var err error
 	content := fsmpb.Content{Body: m.Body, Attributes: m.Attributes}
@@ -264,6 +274,9 @@ func requestHash(action string, ids []string, messages []*fsmpb.NewMessage) []by
 		}
 		if m.KeepS != nil || m.GetSet() != "" { // likewise
 			addToHash(h, fmt.Appendf(nil, "\x01%t %d %s", m.KeepS != nil, m.GetKeepS(), m.GetSet()))
+		}
+		if m.GetIfExists() != 0 { // likewise
+			addToHash(h, []byte{2, byte(m.GetIfExists())})
 		}
 	}
 	return h.Sum(nil)

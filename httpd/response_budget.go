@@ -86,6 +86,12 @@ func jsonSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 		if m := d.GetMessage(); m.GetGroup() != "" || m.GetKey() != "" {
 			text += escapedBytes(m.GetGroup()) + escapedBytes(m.GetKey()) + labelOverhead
 		}
+		for _, f := range d.GetFailures() {
+			text += escapedBytes(f.GetWorker()) + escapedBytes(f.GetError()) + maxResultBytes
+		}
+		if d.GetLast() {
+			text += int64(len(`,"LastAttempt":true`))
+		}
 		memory += n
 	}
 	text += text/4 + 1 // the encoder doubles its buffer if less is left at the end

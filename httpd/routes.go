@@ -193,7 +193,7 @@ type action struct {
 func actions() []action {
 	return []action{
 		{"SendMessage", ignoring((*Server).sendMessage, since.Message)},
-		{"ReceiveMessage", (*Server).receiveMessage},
+		{"ReceiveMessage", ignoring((*Server).receiveMessage, since.Receive)},
 		{"DeleteMessage", ignoring((*Server).deleteMessage, since.Delete)},
 		{"SendMessageBatch", (*Server).sendMessageBatch},
 		{"DeleteMessageBatch", (*Server).deleteMessageBatch},

@@ -102,6 +102,7 @@ type messageView struct {
 	Group      string     `json:"MessageGroupId,omitempty"`
 	Key        string     `json:"MessageDeduplicationId,omitempty"`
 	Keep       *uint32    `json:"KeepSeconds,omitempty"`
+	IfExists   string     `json:"IfExists,omitempty"`
 }
 
 func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
@@ -114,6 +115,7 @@ func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
 		Message: messageView{
 			Body: content.GetBody(), Attributes: content.GetAttributes(), Delay: s.GetMessage().DelayS,
 			Priority: s.GetMessage().GetPriority(), Group: s.GetMessage().GetGroup(), Key: s.GetMessage().GetKey(), Keep: s.GetMessage().KeepS,
+			IfExists: ifExistsNames[s.GetMessage().GetIfExists()],
 		},
 		Last: timestampOrNull(s.GetLastMs()), Created: timestampOf(s.GetCreatedMs()), CreatedBy: s.GetCreatedBy(),
 	}

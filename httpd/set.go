@@ -30,6 +30,8 @@ func (in *newSet) command() (c *fsmpb.CreateSet, err error) {
 		return nil, invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxSetBytes, m.size())
 	case m.Key != nil:
 		return nil, invalid("message.MessageDeduplicationId", "not be given, because a set sends its message exactly once")
+	case m.IfExists != nil:
+		return nil, invalid("message.IfExists", "not be given, because a set sends its message exactly once")
 	case len(m.Attributes) == fsm.MaxAttributes || slices.ContainsFunc(m.Attributes, func(a *fsmpb.Attribute) bool { return a.Name == fsm.SetAttribute }):
 		return nil, invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", fsm.MaxAttributes-1, fsm.SetAttribute)
 	}

@@ -122,6 +122,9 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		if d.GetConfirm() {
 			b = append(b, `,"Confirm":true`...)
 		}
+		if len(d.GetFailures()) > 0 {
+			b = append(append(b, `,"Failures":`...), encoded(failuresOf(d.GetFailures()))...)
+		}
 		if d.GetAlone() {
 			b = append(b, `,"Alone":true`...)
 		}

@@ -57,6 +57,7 @@ type streamDelete struct {
 	jobResult
 	Handle         string    `json:"ReceiptHandle"`
 	Send           followUps `json:"Send"`
+	Overflow       bool      `json:"Overflow"`
 	IdempotencyKey *string   `json:"IdempotencyKey"`
 }
 
@@ -71,7 +72,7 @@ func (in *streamDelete) encode(w *writes, o *fsmpb.Operation) (err error) {
 		if err != nil {
 			return err
 		}
-		o.FollowUps = in.Send.queued(jobs)
+		o.FollowUps, o.Overflow = in.Send.queued(jobs), in.Overflow
 		if o.IdempotencyKey, err = jobs.seal(listOf(in.IdempotencyKey), "DeleteMessage", w.st.server.node); err != nil {
 			return err
 		}

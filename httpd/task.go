@@ -59,7 +59,7 @@ type startedTask struct {
 }
 
 func (s *Server) startTask(ctx context.Context, r *request, task *fsmpb.CreateTask) (any, error) {
-	if err := s.checkFilterLevel(task.Filter); err != nil {
+	if err := s.checkLevel(levelOfPeek(&fsmpb.PeekMessages{Filter: task.Filter})); err != nil {
 		return nil, err
 	}
 	task.Queue = r.queue

@@ -7,9 +7,14 @@ type Fields map[string]uint32
 
 var (
 	// Setting has the settings of a queue.
-	Setting = Fields{"keep_finished": 2, "max_finished": 2}
+	Setting = Fields{
+		"keep_finished": 2, "max_finished": 2,
+		"max_per_period": 3, "max_per_period_per_group": 3, "rate_period": 3, "fresh_attempts": 3,
+	}
 	// Message has the options of a message.
-	Message = Fields{"KeepSeconds": 2, "Set": 2}
+	Message = Fields{"KeepSeconds": 2, "Set": 2, "IfExists": 3}
 	// Delete has the fields of DeleteMessage.
-	Delete = Fields{"Result": 2}
+	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3}
+	// Receive has the fields of ReceiveMessage.
+	Receive = Fields{"History": 3}
 )
