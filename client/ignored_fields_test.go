@@ -4,9 +4,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // ignores responds like an older node that does not know a field.
@@ -54,5 +57,38 @@ func TestOlderNodesStoreNoJobWithoutItsKeepOrSet(t *testing.T) {
 		if _, err := c.Send(t.Context(), "q", m); !isInvalid(err) || node.last.Load().Action != "SendMessageBatch" {
 			t.Errorf("%+v: got %v for %s", m, err, node.last.Load().Action)
 		}
+	}
+}
+
+// Each option that is newer than Keep and Set needs a batch even with the caller's own key, and even beside these two.
+func TestOlderNodesGetNewOptionsInABatch(t *testing.T) {
+	seen := map[string]bool{}
+	for field := range reflect.TypeFor[Message]().Fields() {
+		var alone Message
+		switch value := reflect.ValueOf(&alone).Elem().FieldByIndex(field.Index); {
+		case value.CanInt():
+			value.SetInt(1)
+		case value.Kind() == reflect.String:
+			value.SetString("a")
+		case value.Kind() == reflect.Bool:
+			value.SetBool(true)
+		}
+		beside := alone
+		beside.Keep, beside.Set = time.Hour, "s"
+		e, err := newSendEntry(alone)
+		withOthers, otherErr := newSendEntry(beside)
+		if err = errors.Join(err, otherErr); err != nil {
+			t.Fatal(err)
+		}
+		for name, level := range since.Message {
+			if strings.Contains(string(e), `"`+name+`":`) {
+				if seen[name] = true; !e.needsBatch("") || withOthers.needsBatch("key") != (level > 2) {
+					t.Errorf("%s is not at its place in %s or %s", name, e, withOthers)
+				}
+			}
+		}
+	}
+	if len(seen) != len(since.Message) {
+		t.Errorf("this test has values for %v, and needs them for %v", seen, since.Message)
 	}
 }
