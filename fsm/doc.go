@@ -70,10 +70,4 @@
 // Only Raft's FSM goroutine calls Apply, ApplyBatch, Snapshot and Restore, and only it uses the type
 // state. Other goroutines read the store through View and Query, or the few values that ApplyBatch
 // publishes after a commit. The file store/schema.go lists all records.
-//
-// # Adding a command
-//
-// Add a message to fsmpb/admin.proto and a line to Command in fsmpb/command.proto, and run
-// scripts/generate.sh. Then add the apply function, a line in apply.go and a scenario in testdata. If the
-// command lets something grow, add its limit to limits.go and to TestLimits.
 package fsm
