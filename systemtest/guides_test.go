@@ -5,93 +5,120 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
-const endOfBlock = "\n-- end of block --\n"
+// withoutLibraryCall has the guides that need no snippets, and the reason. Their blocks run in other tests.
+var withoutLibraryCall = map[string]string{
+	"outbox.md":  "its send is an INSERT",
+	"tracing.md": "the libraries trace by themselves",
+}
 
-// TestGuidesWorkInOneShell types the commands of all guides into one shell, in the order of the README. So no guide may leave a
-// variable or a queue that breaks a later one. The tests of the single pages run the workers.
-func TestGuidesWorkInOneShell(t *testing.T) {
-	dir, binary, address := t.TempDir(), plainBinary(t), freeAddress(t)
-	repository, err := filepath.Abs("..")
+// guides returns the file names of the feature guides, which docs/README.md lists below "Jobs".
+func guides(t *testing.T) (pages []string) {
+	t.Helper()
+	_, part, _ := strings.Cut(fixture.RepositoryFile(t, "docs/README.md"), "\n## Jobs\n")
+	part, _, _ = strings.Cut(part, "\n## ")
+	for _, link := range linkPattern.FindAllStringSubmatch(part, -1) {
+		if withoutLibraryCall[link[1]] == "" && !slices.Contains(pages, link[1]) {
+			pages = append(pages, link[1])
+		}
+	}
+	if len(pages) < 9 {
+		t.Fatalf("docs/README.md lists only these guides below \"Jobs\": %q", pages)
+	}
+	return pages
+}
+
+// reader has a new node, and a shell with its address and an API key, as after the first job of the README.
+type reader struct {
+	*page
+	client *client.Client
+}
+
+func newReader(t *testing.T) *reader {
+	t.Helper()
+	c := startCluster(t, 1)
+	r := &reader{&page{shell: newShell(t, c.nodes[0])}, c.client(0)}
+	key, err := r.client.CreateAPIKey(t.Context(), "reader", []string{"manage *"}, 0)
 	must(t, err)
-	env := []string{"REPOSITORY=" + repository, "XDG_CONFIG_HOME=" + t.TempDir(), "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH")}
-	ports := []string{"FASTQUEUE_HTTP_ADDR=" + address, "FASTQUEUE_CLUSTER_ADDR=" + freeAddress(t)}
-	startProcess(t, "serve", "sh", append(ports, env...), []string{"-c", "cd " + dir + " && exec fastqueue serve"}).says("add a node")
+	r.env = append(r.env, "FASTQUEUE_API_KEY="+key.Key, "PATH="+filepath.Dir(r.binary)+":"+os.Getenv("PATH"))
+	return r
+}
 
-	// A reader's node has the default address, which needs no variable.
-	script := "export FASTQUEUE_URL=http://127.0.0.1:9080\n"
-	blocks := guideBlocks(t)
+// TestGuides runs the Go snippets of all guides on one node, and then types all their commands into one shell. So no guide
+// may leave a variable or a queue that breaks another. TestSystemQuickGuidesInAllLanguages runs the other snippets.
+func TestGuides(t *testing.T) {
+	r, all := newReader(t), snippets(t)
+	r.runSnippets(all, goProgram(t, all))
+
+	var blocks []commandBlock
+	var workers []snippet // they run until they are stopped
+	for _, page := range append(guides(t), "workers.md") {
+		for _, b := range commandBlocks(t, page) {
+			if strings.Contains(b.commands, "--follow") {
+				workers = append(workers, snippet{page: page, code: map[string]string{"sh": b.commands}, output: b.output})
+			} else {
+				blocks = append(blocks, b)
+			}
+		}
+	}
+	r.typeCommands(blocks)
+	r.refused(exitNotFound, "message_not_found", "delete", "dunning", "--key", "order-4711") // as unique-jobs.md says
+	if len(workers) == 0 {
+		t.Fatal("no guide starts a worker in the shell")
+	}
+	r.runSnippets(workers, func(i int) string { return workers[i].code["sh"] })
+}
+
+// commandBlock has commands of a guide, and their output if the page shows it.
+type commandBlock struct{ page, commands, output string }
+
+func commandBlocks(t *testing.T, page string) (commands []commandBlock) {
+	t.Helper()
+	blocks := append(blocksOf(t, "docs/"+page), example{})
+	for i, b := range blocks {
+		if b.language != "sh" {
+			continue
+		}
+		c := commandBlock{page: page, commands: b.text}
+		if blocks[i+1].language == "text" {
+			c.output = blocks[i+1].text
+		}
+		commands = append(commands, c)
+	}
+	return commands
+}
+
+// typeCommands runs the blocks in one shell, and compares their output with the pages.
+func (r *reader) typeCommands(blocks []commandBlock) {
+	r.t.Helper()
+	const endOfBlock = "\n-- end of block --\n"
+	script := ""
 	for _, b := range blocks {
 		script += b.commands + "\nprintf %s '" + endOfBlock + "'\n"
 	}
-	cmd := exec.CommandContext(t.Context(), "bash", "-euc", strings.ReplaceAll(script, "127.0.0.1:9080", address))
+	cmd := exec.CommandContext(r.t.Context(), "bash", "-euc", script)
 	var stderr strings.Builder
-	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), env...), &stderr
+	cmd.Dir, cmd.Env, cmd.Stderr = r.home, append(os.Environ(), r.env...), &stderr
 	out, err := cmd.Output()
 	printed := strings.Split(string(out), endOfBlock)
 	if err != nil {
 		failed := blocks[len(printed)-1]
-		t.Fatalf("%s:\n%s\n%v\n%s", failed.page, failed.commands, err, tail(stderr.String(), 500))
+		r.t.Fatalf("%s:\n%s\n%v\n%s", failed.page, failed.commands, err, tail(stderr.String(), 500))
 	}
-	// IDs count the messages of all guides.
-	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^\d+ +`)
+	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^\d+ +`) // IDs count the messages of all guides
 	plain := func(text string) string {
 		return changing.ReplaceAllString(id.ReplaceAllString(strings.TrimSpace(text), "ID "), "?")
 	}
 	for i, b := range blocks {
 		if b.output != "" && plain(printed[i]) != plain(b.output) {
-			t.Errorf("%s:\n%s\nprints\n%s\nthe page has\n%s", b.page, b.commands, printed[i], b.output)
+			r.t.Errorf("%s:\n%s\nprints\n%s\nthe page has\n%s", b.page, b.commands, printed[i], b.output)
 		}
 	}
-}
-
-// guideBlock has commands of a guide, and their output if the page shows it.
-type guideBlock struct{ page, commands, output string }
-
-// guideBlocks returns the commands of the first worker and of all pages that refer to its node.
-func guideBlocks(t *testing.T) (blocks []guideBlock) {
-	t.Helper()
-	guides := 0
-	for _, row := range regexp.MustCompile(`(?m)^\| \[(docs/\S+\.md)\]`).FindAllStringSubmatch(fixture.RepositoryFile(t, "README.md"), -1) {
-		page, text := row[1], fixture.RepositoryFile(t, row[1])
-		if page != "docs/workers.md" && !strings.Contains(text, "[your first worker](workers.md)") {
-			continue
-		}
-		if !strings.Contains(text, "```sh\n") { // the guide of a library, whose own tests run its programs
-			continue
-		}
-		guides++
-		for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(text, -1) {
-			switch language, code := b[1], b[2]; {
-			case language == "text":
-				blocks[len(blocks)-1].output = code
-			case language == "go" && page == "docs/failed-jobs.md": // the later commands need its result
-				program := filepath.Join(t.TempDir(), "main.go")
-				must(t, os.WriteFile(program, []byte(code), 0o600))
-				blocks = append(blocks, guideBlock{page: page, commands: "FASTQUEUE_API_KEY=$RETRY_KEY go -C \"$REPOSITORY\" run " + program})
-			case language == "sh" && strings.Contains(code, "fastqueue ") && !strings.Contains(code, "--follow"):
-				blocks = append(blocks, guideBlock{page: page, commands: withOwnIDs(page, code)})
-			}
-		}
-	}
-	if guides < 6 {
-		t.Fatalf("found %d guides in the README, want at least 6", guides)
-	}
-	return blocks
-}
-
-// withOwnIDs does what docs/failed-jobs.md asks of a reader whose node has stored messages before: it replaces the IDs 1, 2 and 3.
-func withOwnIDs(page, commands string) string {
-	if page != "docs/failed-jobs.md" {
-		return commands
-	}
-	if strings.Contains(commands, "queue create orders") {
-		return commands + `before=$(fastqueue peek orders | awk '/order 17/ {print $1 - 1}')`
-	}
-	return regexp.MustCompile(`orders ([123])\b`).ReplaceAllString(commands, "orders $$((before + $1))")
 }
