@@ -35,8 +35,14 @@ func TestDevQuickStart(t *testing.T) {
 	if again := exportOf(t, startDev(t, port, dir, devEnv(t))); again != export {
 		t.Errorf("dev has printed\n%s\nand after a restart\n%s", export, again)
 	}
-	if keys := paste(t, export, "FASTQUEUE_API_KEY= "+plainBinary(t)+" auth api-key list"); strings.Count(keys, "fqk_") != 1 {
+	if keys := paste(t, export, plainBinary(t)+" auth api-key list"); strings.Count(keys, "fqk_") != 1 {
 		t.Errorf("after two starts, the keys are\n%s", keys)
+	}
+
+	// The command line is the admin, but any other key still wins over the password.
+	other := "export FASTQUEUE_API_KEY=$(fq auth api-key create shop --can 'send jobs')\nfq send jobs a\nfq receive jobs 2>&1 || true"
+	if got := paste(t, export, strings.ReplaceAll(other, "fq ", plainBinary(t)+" ")); !strings.Contains(got, `right "receive jobs"`) {
+		t.Errorf("with a key that can only send, the commands print\n%s", got)
 	}
 }
 

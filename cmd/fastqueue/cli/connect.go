@@ -94,7 +94,7 @@ func HasCredential(c *client.Config) bool {
 // an error if there are none.
 func (c *Connection) Credentials() (config client.Config, description string, err error) {
 	key, source, err := c.apiKey()
-	if key != "" || err != nil {
+	if key != "" && !c.skipsDevKey() || err != nil {
 		what := "API key of "
 		if tokenForm.MatchString(key) {
 			what = "token of "
@@ -128,6 +128,14 @@ func (c *Connection) Credentials() (config client.Config, description string, er
 		}
 	}
 	return config, "", nil
+}
+
+// DevKeyPrefix is the start of the API key that "fastqueue dev" exports for the libraries.
+const DevKeyPrefix = auth.APIKeyPrefix + "dev-"
+
+// skipsDevKey reports whether a user takes the place of the key of dev. Its export line has both, because no key can be an admin.
+func (c *Connection) skipsDevKey() bool {
+	return c.Username != "" && c.apiKeyFile == "" && strings.HasPrefix(SecretOfVariable(APIKeyVariable), DevKeyPrefix)
 }
 
 // tokenForm matches a JSON Web Token.
@@ -270,7 +278,7 @@ func Overriding(cmd *cobra.Command, username string) (string, error) {
 	switch {
 	case next.apiKeyFile != "":
 		return Origin(flags.Lookup("api-key-file")), nil
-	case SecretOfVariable(APIKeyVariable) != "":
+	case SecretOfVariable(APIKeyVariable) != "" && !next.skipsDevKey():
 		return APIKeyVariable, nil
 	case next.Username != "" && next.Username != username:
 		return Origin(flags.Lookup("username")), nil

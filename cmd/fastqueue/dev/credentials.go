@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	keyName   = "dev"
-	keyPrefix = auth.APIKeyPrefix + "dev-"
-	keyFile   = "api-key" // in the data directory
+	keyName = "dev"
+	keyFile = "api-key" // in the data directory
 
 	noVariable = ""
 )
@@ -49,10 +48,10 @@ func remembered(name string, create func() string) string {
 	return secret
 }
 
-// newKey returns a key that begins with keyPrefix. It still has 232 random bits.
+// newKey returns a key that begins with cli.DevKeyPrefix. It still has 232 random bits.
 func newKey() string {
 	key, _, _ := auth.NewAPIKey()
-	return keyPrefix + key[len(keyPrefix):]
+	return cli.DevKeyPrefix + key[len(cli.DevKeyPrefix):]
 }
 
 // storeKey creates the API key in the cluster, unless an earlier start has done so.
