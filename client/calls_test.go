@@ -75,7 +75,7 @@ func TestRequestsOfCalls(t *testing.T) {
 		}, `PATCH /v1/queues/q Bearer token {"paused":false,"tags":{"a":""},"remove_tags":["b"]}`},
 		{"groups", `{"groups":[{"name":"shop","ready":1,"leased":2,"oldest_message_age":3}]}`, func(c *Client) error {
 			for g, err := range c.Groups(t.Context(), "q") {
-				return mustBe(err, g == Group{"shop", 1, 2, 3})
+				return mustBe(err, g == Group{Name: "shop", Ready: 1, Leased: 2, OldestMessageAge: 3})
 			}
 			return unexpected{}
 		}, `GET /v1/queues/q/groups?limit=1000 Bearer token `},

@@ -86,7 +86,8 @@ type Client struct {
 	streams  *streams // nil: only HTTP
 	tracer   Tracer   // nil: none
 
-	knowsNode       atomic.Bool // a node has responded
+	level           atomic.Uint32 // the cluster has at least this one
+	knowsNode       atomic.Bool   // a node has responded
 	onIgnoredFields func([]string)
 }
 

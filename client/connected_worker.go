@@ -32,11 +32,7 @@ type WorkerList struct {
 func (c *Client) Workers(ctx context.Context, queue string) (WorkerList, error) {
 	all := WorkerList{Workers: []Worker{}, MissingNodes: []MissingNode{}}
 	items := func(page *WorkerList) []Worker {
-		for _, node := range page.MissingNodes {
-			if !slices.Contains(all.MissingNodes, node) {
-				all.MissingNodes = append(all.MissingNodes, node)
-			}
-		}
+		all.MissingNodes = withMissing(all.MissingNodes, page.MissingNodes)
 		return page.Workers
 	}
 	for w, err := range pages(ctx, c, queuePath(queue)+"/workers", nil, items, func(w Worker) string { return w.ID }) {
@@ -46,4 +42,55 @@ func (c *Client) Workers(ctx context.Context, queue string) (WorkerList, error) 
 		all.Workers = append(all.Workers, w)
 	}
 	return all, nil
+}
+
+// WorkerProcess is a process that has workers on a stream.
+type WorkerProcess struct {
+	ID      string         `json:"id"`
+	Name    string         `json:"name"`  // as its workers have chosen it; may be empty
+	Nodes   []string       `json:"nodes"` // to which it is connected
+	Slots   int64          `json:"slots"` // jobs that it can run at a time. Shared slots count once
+	Running int64          `json:"running"`
+	Since   time.Time      `json:"since"` // of its oldest subscription
+	Queues  []ProcessQueue `json:"queues"`
+}
+
+// ProcessQueue is a queue from which a process gets jobs.
+type ProcessQueue struct {
+	Name    string `json:"name"`
+	Slots   int64  `json:"slots"` // jobs of this queue that the process can run at a time
+	Running int64  `json:"running"`
+}
+
+// WorkerProcessList has the worker processes of a cluster.
+type WorkerProcessList struct {
+	Workers      []WorkerProcess `json:"workers"`
+	MissingNodes []MissingNode   `json:"missing_nodes"`
+}
+
+// WorkerProcesses returns the connected worker processes at all nodes, with the queues that the caller may see. A node
+// that is down causes no error. It needs a node of version 0.4.
+func (c *Client) WorkerProcesses(ctx context.Context) (WorkerProcessList, error) {
+	all := WorkerProcessList{Workers: []WorkerProcess{}, MissingNodes: []MissingNode{}}
+	items := func(page *WorkerProcessList) []WorkerProcess {
+		all.MissingNodes = withMissing(all.MissingNodes, page.MissingNodes)
+		return page.Workers
+	}
+	for p, err := range pages(ctx, c, "/workers", nil, items, func(p WorkerProcess) string { return p.ID }) {
+		if err != nil {
+			return WorkerProcessList{}, explainUnknownPath(err, "list worker processes")
+		}
+		all.Workers = append(all.Workers, p)
+	}
+	return all, nil
+}
+
+// withMissing adds the missing nodes of another page.
+func withMissing(all, more []MissingNode) []MissingNode {
+	for _, node := range more {
+		if !slices.Contains(all, node) {
+			all = append(all, node)
+		}
+	}
+	return all
 }

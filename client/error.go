@@ -96,6 +96,7 @@ func responseError(status int, header http.Header, b *errorBody) *Error {
 	if e.Detail == "" {
 		e.Detail = http.StatusText(status)
 	}
+	explainUnknownField(e)
 	if seconds, err := time.ParseDuration(header.Get("Retry-After") + "s"); err == nil {
 		e.RetryAfter = seconds
 	}

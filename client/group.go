@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"iter"
+	"time"
 )
 
 // Group has the numbers of the messages in a queue that have the same Message.Group.
@@ -11,6 +12,9 @@ type Group struct {
 	Ready            int64  `json:"ready"`
 	Leased           int64  `json:"leased"`
 	OldestMessageAge int64  `json:"oldest_message_age"` // seconds since the oldest ready message was first ready, or 0
+
+	// LimitedUntil is when MaxPerPeriodPerGroup allows the next delivery. nil means that the rate allows one now.
+	LimitedUntil *time.Time `json:"limited_until,omitempty"`
 }
 
 // Groups returns the groups of a queue that have ready or leased messages. It ends after an error.

@@ -31,6 +31,10 @@ type Message struct {
 	// stored (see Sent.Duplicate). By default, it is taken for 5 minutes after the send, whether or not
 	// the job has ended (QueueSettings.DeduplicationWindow). Up to 128 bytes of printable UTF-8.
 	Key string
+	// IfExists says what happens if a job with the same Key has not ended. The deduplication window then plays no
+	// part, and the key is free as soon as its job has ended or is dead. It needs a Key and a cluster of version 0.4.
+	// The message of a set cannot have it. Empty means that the window decides.
+	IfExists IfExists
 	// Keep is how long the job stays with its result after its end, in whole seconds up to 30 days. Wait
 	// needs it. 0 means KeepFinished of the queue, and a negative one that the job is not kept.
 	Keep time.Duration
@@ -38,6 +42,19 @@ type Message struct {
 	// its members can join. Schedules and sets reject a message that has one.
 	Set string
 }
+
+// IfExists says what a send does if a job with its Key is ready, delayed or leased.
+//
+// With IfExistsReplace and IfExistsUpdate, the newest body runs last: if the older job is leased, the new one waits
+// until that lease has ended. FIFO queues reject these two values.
+type IfExists string
+
+// The values of Message.IfExists.
+const (
+	IfExistsIgnore  IfExists = "ignore"  // nothing is stored, and Sent.Duplicate is true
+	IfExistsReplace IfExists = "replace" // the older job is cancelled, and the new one has its own delay: a debounce
+	IfExistsUpdate  IfExists = "update"  // the same, but the new job is ready when the older one would have been
+)
 
 // Sent is the result of a send.
 type Sent struct {
@@ -71,8 +88,12 @@ func (c *Client) send(ctx context.Context, o operation, key string, m Message) (
 	return Sent{r.MessageID, r.Duplicate}, r.Err
 }
 
-// MaxFollowUps is the largest number of messages that a delete can send.
+// MaxFollowUps is the largest number of messages that a delete can send on every cluster. From version 0.4, the
+// limit is MaxFanOut.
 const MaxFollowUps = 10
+
+// MaxFanOut is the largest number of messages that a delete can send from version 0.4. They can have 1 MiB in all.
+const MaxFanOut = 500
 
 // FollowUp is a message that is sent when another one is deleted.
 type FollowUp struct {
@@ -86,7 +107,7 @@ type FollowUp struct {
 // If a response is lost and the retry finds no message, the error has CodeMessageNotFound and the
 // outcome Unknown: the first attempt has deleted the message, unless it has moved to another queue.
 //
-// With follow-up messages, at most MaxFollowUps, the cluster deletes the message and sends the others
+// With follow-up messages, at most MaxFanOut, the cluster deletes the message and sends the others
 // in one step. If it cannot send one of them, it changes nothing. Retries have the same idempotency key.
 func (c *Client) Delete(ctx context.Context, queue, receiptHandle string, followUps ...FollowUp) error {
 	return c.DeleteWithResult(ctx, queue, receiptHandle, "", followUps...)

@@ -16,7 +16,7 @@ import (
 func (e entry) needsBatch(key string) bool {
 	first, _, _ := bytes.Cut(bytes.TrimPrefix(e, []byte(`"`)), []byte(`"`))
 	level := since.Message[string(first)]
-	return string(first) == "ReadyAt" || level > 2 || level == 2 && key == ""
+	return string(first) == "ReadyAt" || string(first) == endedField || level > 2 || level == 2 && key == ""
 }
 
 // newSendEntry begins with the newest field, which decides in needsBatch.
@@ -37,6 +37,13 @@ func newSendEntry(m Message) (entry, error) {
 	}
 	if !m.ReadyAt.IsZero() {
 		e = append(entry(`"ReadyAt":"`+m.ReadyAt.UTC().Format(time.RFC3339Nano)+`",`), e...)
+	}
+	if m.IfExists != "" {
+		field, err := newEntry("IfExists", string(m.IfExists))
+		if err != nil {
+			return nil, err
+		}
+		e = append(append(field, ','), e...)
 	}
 	if m.Delay != 0 {
 		e = e.withNumber("DelaySeconds", max(0, seconds(m.Delay)))
@@ -71,6 +78,7 @@ type messageFields struct {
 	Key        string               `json:"MessageDeduplicationId"`
 	Keep       *int64               `json:"KeepSeconds"`
 	Set        string               `json:"Set"`
+	IfExists   IfExists             `json:"IfExists"`
 }
 
 // MarshalJSON writes the fields of SendMessage.
@@ -89,7 +97,7 @@ func (m *Message) UnmarshalJSON(b []byte) error {
 		return fmt.Errorf("message: %w", err)
 	}
 	*m = Message{Body: f.Body, Attributes: f.Attributes, ReadyAt: f.ReadyAt, Priority: f.Priority, Group: f.Group, Key: f.Key, Set: f.Set}
-	m.Delay, m.Keep = ownDuration(f.Delay), ownDuration(f.Keep)
+	m.Delay, m.Keep, m.IfExists = ownDuration(f.Delay), ownDuration(f.Keep), f.IfExists
 	return nil
 }
 

@@ -23,6 +23,7 @@ type Filter struct {
 	Text        string               `json:"Text,omitzero"`           // part of the body
 	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
+	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise; needs a cluster of version 0.4
 	Set         string               `json:"Set,omitzero"`            // name of the set that counts the job
 }
 
@@ -52,7 +53,10 @@ type Peeked struct {
 	Received    *time.Time `json:"Received,omitempty"` // when the last attempt of a finished job began
 	Finished    *time.Time `json:"Finished,omitempty"`
 	Result      string     `json:"Result,omitempty"`
-	Queue       string     `json:"Queue,omitempty"` // where a kept job is now, if it has moved
+	Queue       string     `json:"Queue,omitempty"` // where a kept job is now, if it has moved. Find always sets it
+
+	WaitsFor   string `json:"WaitsFor,omitempty"`   // ID of the leased job that this one has replaced; see IfExists
+	ReplacedBy string `json:"ReplacedBy,omitempty"` // ID of the job that has replaced this one
 }
 
 // Failure is a failed attempt.
@@ -70,6 +74,7 @@ type peekRequest struct {
 	MessageID string  `json:"MessageId,omitzero"`
 	Key       string  `json:"MessageDeduplicationId,omitzero"`
 	Group     string  `json:"MessageGroupId,omitzero"`
+	Ended     bool    `json:"Ended,omitzero"`
 	Filter    *Filter `json:"Filter,omitempty"`
 	After     string  `json:"After,omitzero"`
 	Wait      int64   `json:"WaitTimeSeconds,omitzero"`
@@ -115,7 +120,7 @@ func (c *Client) PeekOne(ctx context.Context, queue string, m Ref) (Peeked, erro
 }
 
 func (m Ref) peekRequest() (peekRequest, error) {
-	in := peekRequest{Group: m.group}
+	in := peekRequest{Group: m.group, Ended: m.ended}
 	switch m.field {
 	case keyField:
 		in.Key = m.value

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -57,6 +56,11 @@ type QueueDetails struct {
 	MaxFinished         int64             `json:"max_finished"`
 	Tags                map[string]string `json:"tags"`
 	SQSAttributes       map[string]string `json:"sqs_attributes"`
+
+	MaxPerPeriod         int64 `json:"max_per_period"`
+	MaxPerPeriodPerGroup int64 `json:"max_per_period_per_group"`
+	RatePeriod           int64 `json:"rate_period"`
+	FreshAttempts        bool  `json:"fresh_attempts"`
 
 	NeededBy QueueNeeds `json:"needed_by,omitzero"`
 
@@ -120,6 +124,18 @@ type QueueSettings struct {
 	// MaxPerSecond is the rate limit: the messages that all consumers together get in one second, up to 1,000,000. They
 	// can all come at once. Default: no limit.
 	MaxPerSecond int64 `json:"max_per_second,omitzero"`
+	// MaxPerPeriod is the most deliveries in any stretch of RatePeriod. Retries and returned messages count, too. It
+	// needs a cluster of version 0.4, like the next three settings. Default: no limit.
+	MaxPerPeriod int64 `json:"max_per_period,omitzero"`
+	// MaxPerPeriodPerGroup is like MaxPerPeriod, for each group. A group at its limit holds up no other one. It does
+	// not limit messages without a Group. Default: no limit.
+	MaxPerPeriodPerGroup int64 `json:"max_per_period_per_group,omitzero"`
+	// RatePeriod is the seconds for which a delivery counts towards these two limits, from 1 to 86,400. It can count
+	// up to 2 % longer. Default: 60.
+	RatePeriod int64 `json:"rate_period,omitzero"`
+	// FreshAttempts is for a dead-letter queue: the messages that die in other queues get all its MaxAttempts.
+	// Default: false, so their earlier attempts count.
+	FreshAttempts bool `json:"fresh_attempts,omitzero"`
 	// FIFO delivers the messages of each group one after the other, and a failing one holds up its group until it is dead.
 	// Each message needs a Group, and cannot have a Priority, Delay or ReadyAt. This setting can never change. Default:
 	// false.
@@ -167,6 +183,11 @@ type QueueUpdate struct {
 	Tags                map[string]string `json:"tags,omitempty"`                 // added to the others, or replaced
 	RemoveTags          []string          `json:"remove_tags,omitempty"`          // names of the tags to remove
 	SQSAttributes       map[string]string `json:"sqs_attributes,omitempty"`       // like Tags. An empty value removes the attribute
+
+	MaxPerPeriod         *int64 `json:"max_per_period,omitzero"`           // deliveries in any RatePeriod; 0: no limit
+	MaxPerPeriodPerGroup *int64 `json:"max_per_period_per_group,omitzero"` // the same for each group; 0: no limit
+	RatePeriod           *int64 `json:"rate_period,omitzero"`              // seconds for which a delivery counts
+	FreshAttempts        *bool  `json:"fresh_attempts,omitzero"`           // messages that die in other queues get all attempts here
 }
 
 // withZeros writes negative numbers as 0, because a field with 0 is left out.
@@ -184,6 +205,9 @@ func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) 
 	body, err := json.Marshal(in, withZeros)
 	if err != nil {
 		return q, fmt.Errorf("request: %w", err)
+	}
+	if err := c.requireSettings(ctx, body); err != nil {
+		return q, err
 	}
 	err = c.do(ctx, call{method: http.MethodPost, path: "/queues", body: body, out: &q})
 	return q, err
@@ -227,7 +251,14 @@ func (c *Client) Queue(ctx context.Context, name string) (QueueDetails, error) {
 // UpdateQueue changes the settings of a queue.
 func (c *Client) UpdateQueue(ctx context.Context, name string, u QueueUpdate) (Queue, error) {
 	var q Queue
-	err := c.do(ctx, call{method: http.MethodPatch, path: queuePath(name), in: u, out: &q, repeatable: true})
+	body, err := json.Marshal(u)
+	if err != nil {
+		return q, fmt.Errorf("request: %w", err)
+	}
+	if err := c.requireSettings(ctx, body); err != nil {
+		return q, err
+	}
+	err = c.do(ctx, call{method: http.MethodPatch, path: queuePath(name), body: body, out: &q, repeatable: true})
 	return q, err
 }
 
@@ -256,15 +287,6 @@ func (c *Client) DeleteQueueIfEmpty(ctx context.Context, name string) error {
 func (c *Client) DeleteQueueIfUnused(ctx context.Context, name string) error {
 	err := c.do(ctx, call{method: http.MethodDelete, path: queuePath(name) + "/if-unused"})
 	return explainUnknownPath(err, "delete a queue only if it is unused")
-}
-
-// explainUnknownPath turns the error of a node that does not know a path into CodeUpgradeUnfinished.
-func explainUnknownPath(err error, action string) error {
-	if e, ok := errors.AsType[*Error](err); ok && e.Code == "not_found" {
-		e.Status, e.Code = http.StatusConflict, CodeUpgradeUnfinished
-		e.Detail = "The node is too old to " + action + ". Install the same version on all nodes."
-	}
-	return err
 }
 
 func queuePath(name string) string { return "/queues/" + url.PathEscape(name) }

@@ -25,7 +25,10 @@ const (
 )
 
 // Ref names a message of a queue.
-type Ref struct{ field, value, group string }
+type Ref struct {
+	field, value, group string
+	ended               bool
+}
 
 // ByReceipt names a received message by its receipt handle. Workers use it.
 func ByReceipt(handle string) Ref { return Ref{field: "ReceiptHandle", value: handle} }
@@ -33,19 +36,27 @@ func ByReceipt(handle string) Ref { return Ref{field: "ReceiptHandle", value: ha
 // ByID names a message by its ID, which works in every state. Operators use it.
 func ByID(id string) Ref { return Ref{field: idField, value: id} }
 
-// ByKey names a message by its Key, as long as the key is taken. Producers can cancel a job with it. It
-// works in every state.
+// ByKey names the newest ready, delayed or leased job that has a Key, and any other one as long as the key is taken.
+// Producers can cancel a job with it. Before version 0.4, it finds a job only while the key is taken.
 func ByKey(key string) Ref { return Ref{field: keyField, value: key} }
 
 // The fields of requests that name a message.
 const (
-	idField  = "MessageId"
-	keyField = "MessageDeduplicationId"
+	idField    = "MessageId"
+	keyField   = "MessageDeduplicationId"
+	endedField = "Ended"
 )
 
 // InGroup adds the group to a key. Queues with DeduplicatePerGroup need it.
 func (m Ref) InGroup(group string) Ref {
 	m.group = group
+	return m
+}
+
+// OrEnded lets a key also find its job if that is dead, or kept after its end. To Cancel such a job removes it, and
+// needs the right manage. It needs a cluster of version 0.4, and changes nothing for an ID or a receipt handle.
+func (m Ref) OrEnded() Ref {
+	m.ended = m.field == keyField
 	return m
 }
 
@@ -56,6 +67,9 @@ func (m Ref) entry() (entry, error) {
 	e, err := newEntry(m.field, m.value)
 	if err != nil {
 		return nil, err
+	}
+	if m.ended { // at the start, for needsBatch
+		e = append(entry(`"`+endedField+`":true,`), e...)
 	}
 	return e.withText("MessageGroupId", m.group)
 }

@@ -1,0 +1,83 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/internal/since"
+)
+
+// jobsLevel is the level of a cluster of version 0.4.
+const jobsLevel = 3
+
+// tooOld turns an error into the one that new nodes return during an upgrade.
+func (e *Error) tooOld(detail string) *Error {
+	e.Status, e.Code, e.Detail = http.StatusConflict, CodeUpgradeUnfinished, detail+". Install the same version on all nodes."
+	return e
+}
+
+// explainUnknownPath turns the error of a node that does not know a path into CodeUpgradeUnfinished.
+func explainUnknownPath(err error, action string) error {
+	if e, ok := errors.AsType[*Error](err); ok && e.Code == "not_found" {
+		return e.tooOld("The node is too old to " + action)
+	}
+	return err
+}
+
+// unknownField finds the fields from jobsLevel on in the error of an older node. For those of level 2, callers rely
+// on CodeInvalid.
+var unknownField = regexp.MustCompile(`\b(IfExists|Ended|SentAfter) is not a field of`)
+
+// explainUnknownField turns the error of a node that does not know a field into CodeUpgradeUnfinished.
+func explainUnknownField(e *Error) {
+	if e.Code != CodeInvalid {
+		return
+	}
+	if match := unknownField.FindStringSubmatch(e.Detail); match != nil {
+		_ = e.tooOld("The cluster is too old for " + match[1])
+	}
+}
+
+// requireSettings fails if the cluster would ignore one of the settings of a queue in a body. Those of level 2 are
+// reported afterwards, by reportIgnored.
+func (c *Client) requireSettings(ctx context.Context, body []byte) error {
+	var settings map[string]jsontext.Value
+	if err := json.Unmarshal(body, &settings); err != nil {
+		return fmt.Errorf("request: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if level := since.Setting[name]; level >= jobsLevel {
+			if err := c.requireLevel(ctx, level, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// requireLevel fails unless the cluster has a level, which never falls. One node can lag, so only a fresh view says no.
+func (c *Client) requireLevel(ctx context.Context, level uint32, feature string) error {
+	for _, view := range []func(context.Context) (Cluster, error){c.Cluster, c.ClusterNow} {
+		if c.level.Load() < level {
+			v, err := view(ctx)
+			if err != nil {
+				return err
+			}
+			if v.Level >= level {
+				c.level.Store(v.Level)
+			}
+		}
+	}
+	if c.level.Load() < level {
+		return (&Error{Outcome: NotApplied}).tooOld("The cluster is too old for " + feature)
+	}
+	return nil
+}
