@@ -10,10 +10,11 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 const (
-	// MaxWorkers limits one list of workers, which then has at most 2 MB.
+	// MaxWorkers limits one list of workers, which then has at most 4 MB.
 	MaxWorkers = 10_000
 	// workersTimeout is how long a list waits for a member that was alive a moment ago.
 	workersTimeout = 2 * time.Second
@@ -22,7 +23,7 @@ const (
 // Reasons why a list lacks the workers of a node.
 const (
 	NodeDown  = "down"  // it does not respond
-	NodeOlder = "older" // its version has no streams
+	NodeOlder = "older" // its version has no streams, or cannot list all queues
 )
 
 // Worker is a subscription on a stream. Only its node knows it, and the log has nothing of it.
@@ -41,14 +42,17 @@ type MissingNode struct {
 	Reason string `json:"reason"`
 }
 
-// ServeWorkers sets the function that returns the workers of a queue at this node.
+// ServeWorkers sets the function that returns the workers of a queue at this node, or all of them for an empty name.
 func (n *Node) ServeWorkers(local func(queue string) []*Worker) { n.localWorkers.Store(&local) }
 
 // Workers asks all members for the workers of a queue with an ID after the given one. It needs no leader, and checks no right.
 func (n *Node) Workers(ctx context.Context, queue, after string, limit uint32) WorkerList {
+	return n.gatherWorkers(ctx, &clusterpb.ListWorkers{Queue: queue, After: after, Limit: limit})
+}
+
+func (n *Node) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) WorkerList {
 	ctx, cancel := context.WithTimeout(ctx, workersTimeout)
 	defer cancel()
-	query := &clusterpb.ListWorkers{Queue: queue, After: after, Limit: limit}
 	var members []replica.Member
 	if r := n.replica.Load(); r != nil {
 		members = r.Members()
@@ -81,6 +85,8 @@ func (n *Node) askForWorkers(ctx context.Context, id string, query *clusterpb.Li
 	}
 	resp, _ := n.port.Call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}}) // every error means down
 	switch code := resp.GetFailure().GetCode(); {
+	case resp.GetListWorkers() != nil && query.Queue == "" && !resp.GetListWorkers().GetAllQueues():
+		return nil, NodeOlder
 	case resp.GetListWorkers() != nil:
 		return resp.GetListWorkers(), ""
 	case code == replica.CodeNotLeader, code == fsm.CodeUpgradeUnfinished: // the responses to an unknown request
@@ -94,7 +100,11 @@ func (n *Node) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListWorkersRe
 	if local := n.localWorkers.Load(); local != nil {
 		all = (*local)(query.GetQueue())
 	}
+	if query.GetQueue() == "" {
+		all = slices.DeleteFunc(all, func(w *Worker) bool { return !fsm.Allows(query.Can, fsmpb.Verb_LOOK, w.Queue) })
+	}
 	page, name := pageOfWorkers(all, query), n.Name()
+	page.AllQueues = query.GetQueue() == ""
 	for _, w := range page.Workers {
 		w.Node = name
 	}

@@ -149,7 +149,11 @@ func TestOptionsHaveTheirLevels(t *testing.T) {
 		if name == "ReadyAt" { // the node turns it into a delay
 			continue
 		}
-		if r := a.action("q", "SendMessage", `"MessageBody":"x",%q:%s`, name, samples[f.Type]); r.status != 200 {
+		sample := samples[f.Type]
+		if name == "IfExists" {
+			sample = `"ignore"`
+		}
+		if r := a.action("q", "SendMessage", `"MessageBody":"x",%q:%s`, name, sample); r.status != 200 {
 			t.Fatalf("this test needs a valid value for %s: %s", name, r.body)
 		}
 		command, err := proto.Marshal(a.node.commands[len(a.node.commands)-1])

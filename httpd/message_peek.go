@@ -163,25 +163,31 @@ func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query, 
 		return peekResponse{}, err
 	}
 	result, err := readWaiting(ctx, by, query)
-	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
-		e.Code = cluster.CodeNoLeader // stale reads are not possible here
-	}
 	if err != nil {
 		return peekResponse{}, err
 	}
-	text, memory := peekSize(result.GetPeek().GetMessages())
+	return s.peeked(ctx, by, result.GetPeek(), held)
+}
+
+// peeked reserves the memory for a response with messages, and returns it.
+func (s *Server) peeked(ctx context.Context, by *auth.Caller, found *fsmpb.PeekResult, held *heldMemory) (peekResponse, error) {
+	text, memory := peekSize(found.GetMessages())
 	if err := s.responses.reserve(ctx, by.ID, held, memory); err != nil {
 		return peekResponse{}, err
 	}
 	held.text = text
-	return peekResponseOf(result.GetPeek())
+	return peekResponseOf(found)
 }
 
 // readWaiting runs a query, which gets its wait time in addition to requestTime.
 func readWaiting(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTime+time.Duration(query.WaitMs)*time.Millisecond)
 	defer cancel()
-	return by.Read(ctx, query)
+	result, err := by.Read(ctx, query)
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == cluster.CodeNoLeaderToRead {
+		e.Code = cluster.CodeNoLeader // stale reads are not possible here
+	}
+	return result, err
 }
 
 func peekResponseOf(found *fsmpb.PeekResult) (peekResponse, error) {
@@ -250,7 +256,7 @@ func peekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 			text += escapedBytes(m.GetProgress()) + escapedBytes(m.GetResult()) + escapedBytes(m.GetWorker()) + 2*keepOverhead + maxResultBytes
 			memory += int64(len(m.GetResult()))
 		}
-		if m.GetWaitsFor() != 0 || m.GetReplacedBy() != 0 {
+		if m.GetWaitsFor() != 0 || m.GetReplacedBy() != 0 || m.GetQueue() != "" {
 			text += maxResultBytes
 		}
 	}

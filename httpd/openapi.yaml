@@ -25,7 +25,7 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `Result` and `sqs` must match exactly.
+    `IfExists`, `Result`, `Ended`, `Overflow`, `History` and `sqs` must match exactly.
     Every path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
@@ -617,12 +617,16 @@ paths:
                 max_leased: 1000000
                 max_leased_per_group: 0
                 max_per_second: 0
+                max_per_period: 0
+                max_per_period_per_group: 0
+                rate_period: 60
                 fifo: false
                 deduplication_window: 300
                 deduplicate_content: false
                 deduplicate_per_group: false
                 keep_finished: 0
                 max_finished: 1000000
+                fresh_attempts: false
                 tags: {team: payments}
                 sqs_attributes: {}
                 ready: 1
@@ -789,6 +793,80 @@ paths:
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '404': {$ref: '#/components/responses/QueueNotFound'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/workers:
+    get:
+      operationId: listProcesses
+      tags: [Queues]
+      summary: List the worker processes
+      description: |
+        Lists each connected worker process once, in no particular order. A process is all subscriptions with the same caller
+        and `Worker`, or with the same session if they have no name. Only queues that you may look at count.
+        With `consistency=stale`, the list needs no leader.
+      parameters:
+        - $ref: '#/components/parameters/Limit'
+        - $ref: '#/components/parameters/After'
+        - $ref: '#/components/parameters/Consistency'
+      responses:
+        '200':
+          description: The worker processes.
+          headers: {Link: {$ref: '#/components/headers/Link'}}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/WorkerProcesses'}
+              example:
+                workers:
+                  - id: 5f0e4c1b9d533f6a
+                    name: billing-1/4711
+                    nodes: [n2]
+                    slots: 4
+                    running: 3
+                    since: '2026-11-22T22:10:07Z'
+                    queues: [{name: invoices, slots: 4, running: 1}, {name: orders, slots: 4, running: 2}]
+                missing_nodes: []
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        default: {$ref: '#/components/responses/Error'}
+
+  /v1/jobs:
+    get:
+      operationId: findJobs
+      tags: [Messages]
+      summary: Find a job in all queues
+      description: |
+        Looks for a key or an ID in each queue in which you could peek the job. A key finds at most one job in each queue, as
+        `PeekMessage` with `Ended` does.
+      parameters:
+        - {name: key, in: query, description: 'The `MessageDeduplicationId`. Give this or `id`.', schema: {type: string}}
+        - {name: group, in: query, description: 'The group of `key`, for queues with `deduplicate_per_group`.', schema: {type: string}}
+        - {name: id, in: query, description: The `MessageId`., schema: {type: string}}
+        - {name: after, in: query, description: The `next` of the previous response., schema: {type: string}}
+      responses:
+        '200':
+          description: The jobs, in the order of the names of their queues.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/FoundJobs'}
+              example:
+                jobs:
+                  - MessageId: 00000000-0000-0000-0000-000000000007
+                    Queue: reminders
+                    MessageDeduplicationId: order-4711
+                    Body: hello
+                    Attributes: {}
+                    State: ready
+                    Since: '2026-11-22T22:09:40Z'
+                    Sent: '2026-11-22T22:09:40Z'
+                    Attempts: 0
+                    Priority: 0
+                    Failures: []
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '409':
+          description: |
+            - `upgrade_unfinished`: The search starts one hour after the last node was upgraded.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/stream:
@@ -1144,7 +1222,7 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '429':
           description: |
-            - `queue_full`: The queue has `max_length` messages. Delete messages or raise `max_length`.
+            - `queue_full`: The queue has `max_length` messages, or twice that with `Overflow`. Delete messages or raise `max_length`.
           headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
@@ -1503,7 +1581,8 @@ paths:
               example: {TaskId: '41'}
         '400':
           description: |
-            - `invalid`: A field is missing or has an invalid value, and `detail` names it. Or the job to wait for is not kept.
+            - `invalid`: A field is missing or has an invalid value, and `detail` names it. Or the job to wait for is not kept, or
+              follow-up jobs with `Overflow` can never fit into their queue.
             - `invalid_json`: The body is not a valid JSON object.
             - `message_too_long`: The messages of the request have more than 1 MiB.
             - `body_unreadable`: The connection broke before the body was complete.
@@ -2418,11 +2497,15 @@ components:
           max_leased: {$ref: '#/components/schemas/MaxLeased'}
           max_leased_per_group: {$ref: '#/components/schemas/MaxLeasedPerGroup'}
           max_per_second: {$ref: '#/components/schemas/MaxPerSecond'}
+          max_per_period: {$ref: '#/components/schemas/MaxPerPeriod'}
+          max_per_period_per_group: {$ref: '#/components/schemas/MaxPerPeriodPerGroup'}
+          rate_period: {$ref: '#/components/schemas/RatePeriod'}
           deduplication_window: {$ref: '#/components/schemas/DeduplicationWindow'}
           deduplicate_content: {$ref: '#/components/schemas/DeduplicateContent'}
           deduplicate_per_group: {$ref: '#/components/schemas/DeduplicatePerGroup'}
           keep_finished: {$ref: '#/components/schemas/KeepFinished'}
           max_finished: {$ref: '#/components/schemas/MaxFinished'}
+          fresh_attempts: {$ref: '#/components/schemas/FreshAttempts'}
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         fifo:
@@ -2513,6 +2596,30 @@ components:
       minimum: 0
       maximum: 1000000
       description: The maximum number of messages that consumers receive in each second. The default is 0, which means no limit.
+    MaxPerPeriod:
+      type: integer
+      minimum: 0
+      maximum: 1000000000
+      description: |
+        The maximum number of deliveries in any stretch of `rate_period`. Retries and returned messages count, too. The default
+        is 0, which means no limit.
+    MaxPerPeriodPerGroup:
+      type: integer
+      minimum: 0
+      maximum: 1000000000
+      description: |
+        Like `max_per_period`, but for each `MessageGroupId`. A group at its limit holds up no other group. Messages without a
+        group have no rate of their own. The default is 0, which means no limit.
+    RatePeriod:
+      type: integer
+      minimum: 1
+      maximum: 86400
+      description: The period of `max_per_period` and `max_per_period_per_group` in seconds. The default is 60.
+    FreshAttempts:
+      type: boolean
+      description: |
+        With `true`, a dead letter that arrives in this queue begins with its first attempt, and keeps its failures. The default
+        is `false`.
     DeduplicationWindow:
       type: integer
       minimum: 0
@@ -2589,6 +2696,31 @@ components:
         ready: {type: integer, description: Messages that are ready.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
         oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
+        limited_until: {type: string, format: date-time, description: 'Only at `max_per_period_per_group`: when the group can deliver again.'}
+    WorkerProcesses:
+      type: object
+      required: [workers, missing_nodes]
+      properties:
+        workers: {type: array, items: {$ref: '#/components/schemas/WorkerProcess'}}
+        missing_nodes: {type: array, items: {$ref: '#/components/schemas/MissingNode'}}
+    WorkerProcess:
+      type: object
+      required: [id, name, nodes, slots, running, since, queues]
+      properties:
+        id: {type: string, description: Identifies the process. It stays the same when a stream moves.}
+        name: {type: string, description: 'The `Worker` of its subscriptions, such as the host and the process ID. It can be empty.'}
+        nodes: {type: array, items: {type: string}, description: The nodes that have its streams.}
+        slots: {type: integer, description: Jobs that it can run at a time. Slots that its queues share count once.}
+        running: {type: integer, description: 'Slots in use. For shared slots, the number can be two seconds old.'}
+        since: {type: string, format: date-time, description: The start of its oldest subscription.}
+        queues: {type: array, items: {$ref: '#/components/schemas/WorkerQueue'}}
+    WorkerQueue:
+      type: object
+      required: [name, slots, running]
+      properties:
+        name: {type: string}
+        slots: {type: integer, description: Jobs of this queue that the process can run at a time.}
+        running: {type: integer, description: Slots that jobs of this queue use.}
     Workers:
       type: object
       required: [workers, missing_nodes]
@@ -2611,7 +2743,7 @@ components:
       required: [name, reason]
       properties:
         name: {type: string}
-        reason: {type: string, enum: [down, older], description: 'The node does not respond, or its version has no streams.'}
+        reason: {type: string, enum: [down, older], description: 'The node does not respond, or its version is too old for this list.'}
     Queues:
       type: object
       required: [queues]
@@ -2634,8 +2766,9 @@ components:
       required:
         [name, message_count, max_length, visibility_timeout, max_attempts, retry_delay, max_retry_delay,
          dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased, max_leased_per_group,
-         max_per_second, fifo, deduplication_window, deduplicate_content, deduplicate_per_group, keep_finished,
-         max_finished, tags, sqs_attributes, ready, leased, delayed, dead, finished, oldest_message_age, created, modified]
+         max_per_second, max_per_period, max_per_period_per_group, rate_period, fifo, deduplication_window,
+         deduplicate_content, deduplicate_per_group, keep_finished, max_finished, fresh_attempts, tags, sqs_attributes,
+         ready, leased, delayed, dead, finished, oldest_message_age, created, modified]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -2653,12 +2786,16 @@ components:
         max_leased: {type: integer, description: The maximum number of leased messages.}
         max_leased_per_group: {type: integer, description: The maximum number of leased messages of a group. 0 means no limit.}
         max_per_second: {type: integer, description: The maximum number of received messages in each second. 0 means no limit.}
+        max_per_period: {type: integer, description: The maximum number of deliveries in `rate_period`. 0 means no limit.}
+        max_per_period_per_group: {type: integer, description: The same for each group. 0 means no limit.}
+        rate_period: {type: integer, description: The period of these two limits in seconds.}
         fifo: {type: boolean, description: Whether consumers receive each group in order.}
         deduplication_window: {type: integer, description: Seconds for which a deduplication ID is taken. 0 means while the message exists.}
         deduplicate_content: {type: boolean, description: Whether a hash of the body is the ID of messages without one.}
         deduplicate_per_group: {type: boolean, description: Whether each group has its own deduplication IDs.}
         keep_finished: {type: integer, description: Seconds for which finished jobs stay.}
         max_finished: {type: integer, description: The maximum number of finished jobs.}
+        fresh_attempts: {type: boolean, description: Whether dead letters that arrive here begin with their first attempt.}
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         ready: {type: integer, description: Messages that consumers can receive now.}
@@ -2695,6 +2832,7 @@ components:
           MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
           MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
           KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+          IfExists: {$ref: '#/components/schemas/IfExists'}
           Set: {$ref: '#/components/schemas/SetName'}
     MessageBody:
       type: string
@@ -2744,6 +2882,13 @@ components:
       description: |
         Names the job. While the name is taken, another send with the same name stores nothing and returns the first message.
         Up to 128 bytes of printable UTF-8.
+    IfExists:
+      type: string
+      enum: [ignore, replace, update]
+      description: |
+        What the send does if a ready, delayed or leased job has its `MessageDeduplicationId`, whatever the deduplication window.
+        `ignore` stores nothing. `replace` cancels the older job, or waits for the end of its lease. `update` does the same, but
+        the new job is ready when the older one would have been. FIFO queues take only `ignore`.
     KeepSeconds:
       type: integer
       minimum: 0
@@ -2818,6 +2963,7 @@ components:
           maxItems: 1000
           description: Messages to delete first. This saves a separate request.
           items: {type: string}
+        History: {type: boolean, description: 'With `true`, each message has `LastAttempt` and `Failures`, if they apply.'}
     ReceivedMessages:
       type: object
       required: [Messages]
@@ -2843,6 +2989,11 @@ components:
           type: object
           description: The requested system attributes. Times are in milliseconds since 1970. Only kept jobs have `KeepSeconds`.
           additionalProperties: {type: string}
+        LastAttempt: {type: boolean, enum: [true], description: Only with `History`. The message dies if this attempt fails.}
+        Failures:
+          type: array
+          description: Only with `History`. The last 10 failed attempts, from oldest to newest.
+          items: {$ref: '#/components/schemas/Failure'}
     DeleteResult:
       type: object
       required: [ReceiptHandle, Deleted]
@@ -2866,15 +3017,17 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Ended: {$ref: '#/components/schemas/Ended'}
         Result: {$ref: '#/components/schemas/Result'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
         Send:
           type: array
-          maxItems: 10
-          description: Follow-up jobs. The message is deleted and all of them are sent, or nothing changes.
+          maxItems: 500
+          description: Follow-up jobs, with 1 MiB in all. The message is deleted and all of them are sent, or nothing changes.
           items: {$ref: '#/components/schemas/FollowUp'}
+        Overflow: {type: boolean, description: 'With `true`, the follow-up jobs may fill a queue to twice its `max_length`.'}
     FollowUp:
       type: object
       additionalProperties: false
@@ -2911,7 +3064,13 @@ components:
     KeyOfMessage:
       type: string
       pattern: '^[^\x00-\x1f\x7f]{0,128}$'
-      description: The `MessageDeduplicationId` of a message in any state, instead of its `MessageId`.
+      description: |
+        The `MessageDeduplicationId` of a message, instead of its `MessageId`. It names the message that has taken the key, or else
+        the newest ready, delayed or leased one with it.
+    Ended:
+      type: boolean
+      description: |
+        With `true`, the `MessageDeduplicationId` also finds a dead or kept job. A delete then needs the right `manage`.
     GroupOfKey:
       type: string
       pattern: '^[^\x00-\x1f\x7f]{0,128}$'
@@ -2951,6 +3110,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Ended: {$ref: '#/components/schemas/Ended'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
@@ -2988,9 +3148,10 @@ components:
         Queue: {type: string, description: 'The queue in which the message is now, if it has moved.'}
     ReturnedState:
       type: string
-      enum: [ready, delayed, leased, dead]
+      enum: [ready, delayed, leased, dead, cancelled]
       description: |
-        `dead` means that the message gets no more attempts. After a repeated move, the message can also be `leased`.
+        `dead` means that the message gets no more attempts, and `cancelled` that a newer job has replaced it.
+        After a repeated move, the message can also be `leased`.
 
     SendMessageBatch:
       type: object
@@ -3035,6 +3196,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Ended: {$ref: '#/components/schemas/Ended'}
         Result: {$ref: '#/components/schemas/Result'}
     ChangeMessageVisibilityBatch:
       type: object
@@ -3075,6 +3237,7 @@ components:
         MessageId: {$ref: '#/components/schemas/MessageID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Ended: {$ref: '#/components/schemas/Ended'}
         Error: {$ref: '#/components/schemas/FailureReason'}
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
@@ -3090,6 +3253,7 @@ components:
         MessageId: {type: string, description: The ID of the only message to return.}
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Ended: {$ref: '#/components/schemas/Ended'}
         WaitTimeSeconds:
           type: integer
           description: |
@@ -3118,6 +3282,7 @@ components:
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647}
         SentBefore: {type: string, format: date-time}
+        SentAfter: {type: string, format: date-time, description: Includes this time.}
         Set: {type: string, minLength: 1, description: The set that the job has joined.}
     StartedTask:
       type: object
@@ -3194,6 +3359,16 @@ components:
           description: |
             There may be more messages. Send this as `After` to get them. A request examines up to 10,000 messages, so
             `Messages` can be empty.
+    FoundJobs:
+      type: object
+      required: [jobs]
+      properties:
+        jobs: {type: array, description: Each job has its `Queue`., items: {$ref: '#/components/schemas/PeekedMessage'}}
+        next:
+          type: string
+          description: |
+            There are more queues. Send this as `after`. A request examines up to 10,000 queues and returns about 1 MiB, so `jobs`
+            can be empty.
     PeekedMessage:
       type: object
       required: [MessageId, Body, Attributes, State, Since, Attempts, Priority, Failures]
@@ -3227,7 +3402,9 @@ components:
         Received: {type: string, format: date-time, description: The start of the last attempt of a finished job.}
         Finished: {type: string, format: date-time, description: 'When the job was done, cancelled or expired.'}
         Result: {type: string, description: 'What the worker has stored with a job that is done, if anything.'}
-        Queue: {type: string, description: 'The queue to which a kept job has moved, if any.'}
+        Queue: {type: string, description: 'The queue to which a kept job has moved, if any, or in which a search has found the job.'}
+        WaitsFor: {type: string, description: 'The ID of the leased job that this one has replaced, and for whose end it waits.'}
+        ReplacedBy: {type: string, description: The ID of the job that has replaced this one.}
     Failure:
       type: object
       required: [Received, Failed, Until, Worker, Error]
@@ -3426,6 +3603,7 @@ components:
         MessageGroupId: {$ref: '#/components/schemas/MessageGroupID'}
         MessageDeduplicationId: {$ref: '#/components/schemas/MessageDeduplicationID'}
         KeepSeconds: {$ref: '#/components/schemas/KeepSeconds'}
+        IfExists: {$ref: '#/components/schemas/IfExists'}
     Schedules:
       type: object
       required: [schedules]
@@ -3455,8 +3633,8 @@ components:
       additionalProperties: false
       required: [name, queue]
       description: |
-        Without a `message`, the set only counts. The message has no `MessageDeduplicationId` and up to 9 attributes. It gets
-        the attribute `fastqueue.set`, a JSON object with `name`, `total`, `done`, `dead`, `cancelled` and `expired`.
+        Without a `message`, the set only counts. The message has no `MessageDeduplicationId` or `IfExists`, and up to
+        9 attributes. It gets the attribute `fastqueue.set`, a JSON object with `name`, `total`, `done`, `dead`, `cancelled` and `expired`.
       properties:
         name: {$ref: '#/components/schemas/SetName'}
         queue: {$ref: '#/components/schemas/QueueName'}

@@ -87,6 +87,8 @@ func routes() []route {
 		{http.MethodPost, "/v1/queues/:name/purge", user, write, http.StatusOK, (*Server).purgeQueue},
 		{http.MethodGet, "/v1/queues/:name/groups", user, read, http.StatusOK, (*Server).listGroups},
 		{http.MethodGet, "/v1/queues/:name/workers", user, read, http.StatusOK, (*Server).listWorkers},
+		{http.MethodGet, "/v1/workers", user, read, http.StatusOK, (*Server).listProcesses},
+		{http.MethodGet, "/v1/jobs", user, read, http.StatusOK, (*Server).findJobs},
 		{http.MethodGet, "/v1/history", user, read, http.StatusOK, (*Server).showHistory},
 
 		{http.MethodGet, "/v1/tasks", user, read, http.StatusOK, (*Server).listTasks},

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/httpd/port"
 )
@@ -176,10 +177,12 @@ type Node interface {
 	Cluster() cluster.View
 	// ClusterNow is Cluster after asking all members.
 	ClusterNow(ctx context.Context) cluster.View
-	// ServeWorkers sets the function that returns the workers of a queue at this node.
+	// ServeWorkers sets the function that returns the workers of a queue at this node, or all for an empty name.
 	ServeWorkers(local func(queue string) []*cluster.Worker)
 	// Workers asks all members for a page of the workers of a queue.
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
+	// Processes asks all members for a page of the worker processes, with the queues that can allows to look at.
+	Processes(ctx context.Context, can []*fsmpb.Right, after string, limit uint32) cluster.ProcessList
 	// Ready returns the reasons why this node should get no requests.
 	Ready() []string
 	// Contact returns how closely this node follows the leader.

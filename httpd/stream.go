@@ -56,7 +56,8 @@ type stream struct {
 	changed       sync.Cond // signals that open is lower, or that a subscription or the stream has ended
 	open          int       // operations without a written result, except subscriptions
 	subscriptions map[uint64]*subscription
-	results       *bytes.Buffer // that wait for the writer; nil: none
+	held          map[string]heldJobs // for each queue of a subscription with shared slots
+	results       *bytes.Buffer       // that wait for the writer; nil: none
 	resultCount   int
 	resultMemory  holding
 	panicked      bool // so open may never reach 0
@@ -82,7 +83,7 @@ func (st *stream) start() {
 	if left := st.caller.Expires.Sub(st.server.node.Now()); !st.caller.Expires.IsZero() && left < life {
 		life, reason = left, &fsm.Error{Code: codeTokenExpired}
 	}
-	st.write(append(st.beginFrame(nil), '}'))
+	st.write(fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d}`, fsm.MaxLevel))
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if !st.ending {

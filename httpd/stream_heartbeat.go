@@ -29,6 +29,7 @@ func (w *writes) heartbeat(in *heartbeat) {
 		st.fail(in.Number, invalidQueueName(in.Queue))
 		return
 	}
+	st.noteHeld(in.Queue, len(in.Handles), w.deadline.Add(-requestTime))
 	if len(in.Handles) == 0 && contact.Silence < contact.Election && st.hasSubscription() { // its long polls check the credential
 		st.answerIdle(f, in.Number)
 		return

@@ -16,6 +16,7 @@ import (
 const (
 	maxSubscriptions = 1_000 // of a stream
 	maxSlots         = 100_000
+	maxPoolBytes     = 64
 	// aheadLife is how long Ahead applies. A worker that has not set its credit since then is idle or frozen.
 	aheadLife = 500 * time.Millisecond
 )
@@ -26,6 +27,8 @@ type subscribe struct {
 	Queue             string  `json:"QueueName"`
 	Worker            string  `json:"Worker"`
 	Slots             integer `json:"Slots"`
+	Pool              string  `json:"Pool"`
+	PoolSlots         integer `json:"PoolSlots"`
 	VisibilityTimeout integer `json:"VisibilityTimeout"`
 	credit
 }
@@ -59,6 +62,8 @@ type subscription struct {
 	number        uint64
 	queue, worker string
 	slots         int64
+	pool          string // names the subscriptions of a process that share poolSlots; empty: it shares none
+	poolSlots     int64
 	visibility    uint32 // seconds
 	since         time.Time
 	cancel        context.CancelCauseFunc
@@ -82,6 +87,8 @@ func (in *subscribe) subscription(st *stream) (*subscription, error) {
 		return nil, invalidQueueName(in.Queue)
 	case len(in.Worker) > fsm.MaxWorkerBytes:
 		return nil, invalid("Worker", "be at most %d bytes", fsm.MaxWorkerBytes)
+	case len(in.Pool) > maxPoolBytes || (in.Pool != "") != in.PoolSlots.given:
+		return nil, invalid("Pool", "be 1 to %d bytes, and be given together with PoolSlots", maxPoolBytes)
 	case !in.VisibilityTimeout.given:
 		return nil, invalid("VisibilityTimeout", "be given: a whole number of seconds from 1 to %d", longest)
 	}
@@ -93,6 +100,10 @@ func (in *subscribe) subscription(st *stream) (*subscription, error) {
 	if u.slots, err = in.Slots.between("Slots", 1, maxSlots, 1); err != nil {
 		return nil, err
 	}
+	if u.poolSlots, err = in.PoolSlots.between("PoolSlots", 1, maxSlots, 0); err != nil {
+		return nil, err
+	}
+	u.pool = in.Pool
 	u.credit, u.ahead, err = in.values(u.slots)
 	u.aheadUntil = time.Now().Add(aheadLife)
 	return u, err
@@ -136,6 +147,9 @@ func (st *stream) addSubscription(u *subscription) error {
 		st.subscriptions = map[uint64]*subscription{}
 	}
 	st.subscriptions[u.number] = u
+	if u.pool != "" {
+		st.watchHeld(u.queue)
+	}
 	st.open--
 	st.server.metrics.subscriptions.Inc()
 	return nil
@@ -150,6 +164,9 @@ func (u *subscription) end(ctx context.Context, err error) {
 	st.server.metrics.subscriptions.Dec()
 	st.mu.Lock()
 	delete(st.subscriptions, u.number)
+	if u.pool != "" {
+		st.watchHeld(u.queue)
+	}
 	if hasResult {
 		st.open++
 	}

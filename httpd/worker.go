@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"slices"
+	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -41,11 +42,7 @@ func (s *Server) listWorkers(ctx context.Context, r *request) (any, error) {
 	var out workerList
 	workers, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*cluster.Worker, bool, error) {
 		page := s.node.Workers(ctx, r.queue, after, limit)
-		for _, node := range page.Missing {
-			if !slices.Contains(out.Missing, node) {
-				out.Missing = append(out.Missing, node)
-			}
-		}
+		out.Missing = addMissing(out.Missing, page.Missing)
 		return page.Workers, page.More, nil
 	}, (*cluster.Worker).GetId)
 	if err != nil {
@@ -57,24 +54,89 @@ func (s *Server) listWorkers(ctx context.Context, r *request) (any, error) {
 	return pageOf(r, p, out, next), nil
 }
 
+// addMissing adds the nodes that a page lacks to those of the earlier pages.
+func addMissing(all, more []cluster.MissingNode) []cluster.MissingNode {
+	for _, node := range more {
+		if !slices.Contains(all, node) {
+			all = append(all, node)
+		}
+	}
+	return all
+}
+
 // workerSeed makes the IDs of workers differ between nodes.
 var workerSeed = maphash.MakeSeed()
 
-// workers returns the subscriptions to a queue at this node.
+// workers returns the subscriptions to a queue at this node. For an empty name, it returns all, each with its process.
 func (s *Server) workers(queue string) (all []*cluster.Worker) {
 	var open []*stream
 	s.streams.each(func(st *stream) { open = append(open, st) })
 	for _, st := range open {
 		st.mu.Lock()
 		for _, u := range st.subscriptions {
-			if u.queue == queue {
-				all = append(all, &cluster.Worker{
-					Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
-					Name: u.worker, Slots: u.slots, Running: min(max(0, u.slots-(u.credit-u.pushed)), u.slots), SinceMs: u.since.UnixMilli(),
-				})
+			if queue != "" && u.queue != queue {
+				continue
 			}
+			w := &cluster.Worker{
+				Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
+				Name: u.worker, Slots: u.slots, Running: u.running(), SinceMs: u.since.UnixMilli(),
+			}
+			if queue == "" {
+				w.Id, w.Queue, w.Pool, w.PoolSlots = u.processID()+"/"+w.Id, u.queue, u.pool, u.poolSlots
+			}
+			all = append(all, w)
 		}
 		st.mu.Unlock()
 	}
 	return all
+}
+
+// heldLife is how long the jobs of a heartbeat count. A worker that still has jobs sends the next one after a second.
+const heldLife = 2 * time.Second
+
+// heldJobs counts the jobs that the latest heartbeats have named for a queue.
+type heldJobs struct {
+	count int64
+	at    time.Time
+}
+
+// running returns the slots in use. The credit shows them, unless other queues can use it up. Hold the mutex of the stream.
+func (u *subscription) running() int64 {
+	used := min(max(0, u.slots-(u.credit-u.pushed)), u.slots)
+	switch held := u.st.held[u.queue]; {
+	case u.pool == "":
+		return used
+	case time.Since(held.at) < heldLife:
+		return min(used, held.count)
+	}
+	return 0
+}
+
+// noteHeld records the jobs of a heartbeat if the queue shares slots. Several heartbeats of one frame add up.
+func (st *stream) noteHeld(queue string, jobs int, frameTime time.Time) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	held, shares := st.held[queue]
+	if !shares {
+		return
+	}
+	if !held.at.Equal(frameTime) {
+		held = heldJobs{at: frameTime}
+	}
+	held.count += int64(jobs)
+	st.held[queue] = held
+}
+
+// watchHeld begins or ends the counting for a queue, after a subscription with shared slots has begun or ended. Hold the mutex.
+func (st *stream) watchHeld(queue string) {
+	for _, u := range st.subscriptions {
+		if u.queue == queue && u.pool != "" {
+			if st.held == nil {
+				st.held = map[string]heldJobs{}
+			}
+			st.held[queue] = heldJobs{}
+			return
+		}
+	}
+	delete(st.held, queue)
 }

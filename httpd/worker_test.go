@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func (n *fakeNode) ServeWorkers(func(string) []*cluster.Worker) {}
@@ -28,6 +29,10 @@ func (n *fakeNode) Workers(_ context.Context, _, after string, limit uint32) (li
 	return list
 }
 
+func (n *fakeNode) Processes(context.Context, []*fsmpb.Right, string, uint32) cluster.ProcessList {
+	return cluster.ProcessList{Missing: []cluster.MissingNode{{Name: "n2", Reason: cluster.NodeOlder}}}
+}
+
 func TestListWorkers(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
@@ -46,7 +51,8 @@ func TestListWorkers(t *testing.T) {
 func TestRunningJobsOfAWorker(t *testing.T) {
 	s := newAPI(t).server
 	u := &subscription{queue: "q", slots: 4}
-	s.streams.open[&stream{subscriptions: map[uint64]*subscription{1: u, 2: {queue: "other"}}}] = true
+	u.st = &stream{subscriptions: map[uint64]*subscription{1: u, 2: {queue: "other"}}}
+	s.streams.open[u.st] = true
 	defer clear(s.streams.open)
 	for _, c := range []struct{ credit, pushed, running int64 }{{4, 0, 0}, {4, 3, 3}, {6, 3, 1}, {4, 40, 4}, {-9, 0, 4}, {99, 0, 0}} {
 		u.credit, u.pushed = c.credit, c.pushed

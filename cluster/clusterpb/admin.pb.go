@@ -721,9 +721,10 @@ func (x *JoinResponse) GetMembership() *Membership {
 // ListWorkers asks any member for its own workers of a queue, in the order of their IDs.
 type ListWorkers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"` // empty: all queues that can allows to look at
 	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"` // an ID
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Can           []*fsmpb.Right         `protobuf:"bytes,4,rep,name=can,proto3" json:"can,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -779,10 +780,18 @@ func (x *ListWorkers) GetLimit() uint32 {
 	return 0
 }
 
+func (x *ListWorkers) GetCan() []*fsmpb.Right {
+	if x != nil {
+		return x.Can
+	}
+	return nil
+}
+
 type ListWorkersResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Workers       []*Worker              `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`
 	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	AllQueues     bool                   `protobuf:"varint,3,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"` // the member knows the list of all queues. One of version 0.3 returns no workers for it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -831,15 +840,25 @@ func (x *ListWorkersResult) GetMore() bool {
 	return false
 }
 
+func (x *ListWorkersResult) GetAllQueues() bool {
+	if x != nil {
+		return x.AllQueues
+	}
+	return false
+}
+
 // Worker is a subscription on the stream of a client.
 type Worker struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // in the list of all queues, it begins with the ID of its process and a slash
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // as the client has chosen it
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	Slots         int64                  `protobuf:"varint,4,opt,name=slots,proto3" json:"slots,omitempty"`
 	Running       int64                  `protobuf:"varint,5,opt,name=running,proto3" json:"running,omitempty"`
 	SinceMs       int64                  `protobuf:"varint,6,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"`
+	Queue         string                 `protobuf:"bytes,7,opt,name=queue,proto3" json:"queue,omitempty"`
+	Pool          string                 `protobuf:"bytes,8,opt,name=pool,proto3" json:"pool,omitempty"` // names the subscriptions of a process that share slots. Empty: it has its own
+	PoolSlots     int64                  `protobuf:"varint,9,opt,name=pool_slots,json=poolSlots,proto3" json:"pool_slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -916,11 +935,32 @@ func (x *Worker) GetSinceMs() int64 {
 	return 0
 }
 
+func (x *Worker) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Worker) GetPool() string {
+	if x != nil {
+		return x.Pool
+	}
+	return ""
+}
+
+func (x *Worker) GetPoolSlots() int64 {
+	if x != nil {
+		return x.PoolSlots
+	}
+	return 0
+}
+
 var File_cluster_clusterpb_admin_proto protoreflect.FileDescriptor
 
 const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\"=\n" +
+	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"=\n" +
 	"\x06Status\x123\n" +
 	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xb2\x04\n" +
 	"\fStatusResult\x123\n" +
@@ -975,21 +1015,28 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12C\n" +
 	"\n" +
 	"membership\x18\x04 \x01(\v2#.fastqueue.cluster.admin.MembershipR\n" +
-	"membership\"O\n" +
+	"membership\"w\n" +
 	"\vListWorkers\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"b\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12&\n" +
+	"\x03can\x18\x04 \x03(\v2\x14.fastqueue.fsm.RightR\x03can\"\x81\x01\n" +
 	"\x11ListWorkersResult\x129\n" +
 	"\aworkers\x18\x01 \x03(\v2\x1f.fastqueue.cluster.admin.WorkerR\aworkers\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\x8b\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x1d\n" +
+	"\n" +
+	"all_queues\x18\x03 \x01(\bR\tallQueues\"\xd4\x01\n" +
 	"\x06Worker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x14\n" +
 	"\x05slots\x18\x04 \x01(\x03R\x05slots\x12\x18\n" +
 	"\arunning\x18\x05 \x01(\x03R\arunning\x12\x19\n" +
-	"\bsince_ms\x18\x06 \x01(\x03R\asinceMsB2Z0github.com/fastqueue/fastqueue/cluster/clusterpbb\x06proto3"
+	"\bsince_ms\x18\x06 \x01(\x03R\asinceMs\x12\x14\n" +
+	"\x05queue\x18\a \x01(\tR\x05queue\x12\x12\n" +
+	"\x04pool\x18\b \x01(\tR\x04pool\x12\x1d\n" +
+	"\n" +
+	"pool_slots\x18\t \x01(\x03R\tpoolSlotsB2Z0github.com/fastqueue/fastqueue/cluster/clusterpbb\x06proto3"
 
 var (
 	file_cluster_clusterpb_admin_proto_rawDescOnce sync.Once
@@ -1021,6 +1068,7 @@ var file_cluster_clusterpb_admin_proto_goTypes = []any{
 	(*ListWorkersResult)(nil),  // 13: fastqueue.cluster.admin.ListWorkersResult
 	(*Worker)(nil),             // 14: fastqueue.cluster.admin.Worker
 	(*fsmpb.Member)(nil),       // 15: fastqueue.fsm.admin.Member
+	(*fsmpb.Right)(nil),        // 16: fastqueue.fsm.Right
 }
 var file_cluster_clusterpb_admin_proto_depIdxs = []int32{
 	15, // 0: fastqueue.cluster.admin.Status.sender:type_name -> fastqueue.fsm.admin.Member
@@ -1032,12 +1080,13 @@ var file_cluster_clusterpb_admin_proto_depIdxs = []int32{
 	2,  // 6: fastqueue.cluster.admin.AdmitResult.membership:type_name -> fastqueue.cluster.admin.Membership
 	15, // 7: fastqueue.cluster.admin.JoinRequest.member:type_name -> fastqueue.fsm.admin.Member
 	2,  // 8: fastqueue.cluster.admin.JoinResponse.membership:type_name -> fastqueue.cluster.admin.Membership
-	14, // 9: fastqueue.cluster.admin.ListWorkersResult.workers:type_name -> fastqueue.cluster.admin.Worker
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	16, // 9: fastqueue.cluster.admin.ListWorkers.can:type_name -> fastqueue.fsm.Right
+	14, // 10: fastqueue.cluster.admin.ListWorkersResult.workers:type_name -> fastqueue.cluster.admin.Worker
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_cluster_clusterpb_admin_proto_init() }
