@@ -36,6 +36,7 @@ type part struct {
 	bytes    int
 	deadline time.Time
 	done     fsm.PartDone
+	alone    bool // the leader may reject its command (see TooNew)
 }
 
 // merger has the parts that wait for a command. A lane has one command under way, so it keeps the order of its operations, and
@@ -59,7 +60,7 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.
 		encoded, _ := by.Subject.MarshalVT() // never fails
 		l.subject = string(encoded)
 	}
-	p := part{operations, operations.SizeVT(), deadline, done}
+	p := part{operations, operations.SizeVT(), deadline, done, TooNew(n.Level(), operations.Operations...)}
 	m := &n.merger
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -77,6 +78,17 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.
 	}
 }
 
+// TooNew reports whether operations have a field above a level. The leader rejects a whole command for such a field, so they
+// must not share one with the operations of older programs.
+func TooNew(level uint32, operations ...*fsmpb.Operation) bool {
+	if level >= fsm.MaxLevel {
+		return false
+	}
+	merged := &fsmpb.Merged{Parts: []*fsmpb.Part{{Operations: operations}}}
+	command, _ := (&fsmpb.Command{Op: &fsmpb.Command_Merged{Merged: merged}}).MarshalVT() // never fails
+	return !fsm.Known(command, level)
+}
+
 // take removes the parts of the next command from a lane. If there are none, the lane ends.
 func (m *merger) take(l lane) []part {
 	m.mu.Lock()
@@ -90,6 +102,9 @@ func (m *merger) take(l lane) []part {
 	for _, p := range waiting {
 		operations, bytes = operations+len(p.Operations), bytes+p.bytes
 		if count > 0 && (operations > maxMergedOperations || bytes > maxMergedBytes || p.deadline.Sub(waiting[0].deadline).Abs() > mergedDeadlines) {
+			break
+		}
+		if count > 0 && (p.alone || waiting[0].alone) {
 			break
 		}
 		count++

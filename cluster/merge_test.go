@@ -73,6 +73,24 @@ func TestMergedSendsKeepTheirOrderWhenTheLeaderFails(t *testing.T) {
 	}
 }
 
+func TestPartWithANewFieldGetsItsOwnCommand(t *testing.T) {
+	unique := sendOperation(3)
+	unique.Send.IfExists = fsmpb.IfExists_IGNORE
+	for level, want := range map[uint32][]int{2: {2, 1, 1}, 3: {4}} {
+		m := merger{lanes: map[lane][]part{}}
+		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), unique, sendOperation(4)} {
+			m.lanes[lane{}] = append(m.lanes[lane{}], part{Part: &fsmpb.Part{Operations: []*fsmpb.Operation{o}}, alone: TooNew(level, o)})
+		}
+		var sizes []int
+		for parts := m.take(lane{}); parts != nil; parts = m.take(lane{}) {
+			sizes = append(sizes, len(parts))
+		}
+		if !slices.Equal(sizes, want) {
+			t.Errorf("at level %d, the commands have %v parts, want %v", level, sizes, want)
+		}
+	}
+}
+
 func TestLowDisksRejectOnlyMergedSends(t *testing.T) {
 	t.Parallel()
 	disks := newTestDisks()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -156,6 +157,10 @@ func (w *writes) add(in streamWrite) {
 	if err != nil {
 		w.st.fail(fields.Number, err)
 		return
+	}
+	if cluster.TooNew(w.st.server.node.Level(), o) { // it gets a part of its own
+		w.flush()
+		defer w.flush()
 	}
 	size := o.SizeVT()
 	if p := w.part; p == nil || (p.part.Operations[0].Send == nil) != (o.Send == nil) || p.bytes+size > maxPartBytes {
