@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func TestWorkersOfAllNodes(t *testing.T) {
@@ -49,6 +51,37 @@ func TestWorkersOfAllNodes(t *testing.T) {
 				c.t.Errorf("without a quorum: %d workers, and %v are missing", len(page.Workers), page.Missing)
 			}
 			time.Sleep(aliveTimeout)
+		}
+	})
+}
+
+func TestProcessesOfAllNodes(t *testing.T) {
+	virtual(t, "wal", 3, nil, func(c *virtualCluster) {
+		const processes = 4_000 // with three subscriptions each, so that the first page of subscriptions ends inside of a process
+		for i, n := range c.nodes {
+			n.ServeWorkers(func(string) (all []*Worker) {
+				for k := range processes {
+					all = append(all, &Worker{Id: fmt.Sprintf("%04d/%d", k, i), Queue: "jobs", Slots: 4, Running: 2, Pool: "p", PoolSlots: 5},
+						&Worker{Id: fmt.Sprintf("%04d/x%d", k, i), Queue: "secret", Slots: 9})
+				}
+				return all
+			})
+		}
+		time.Sleep(2 * pollInterval)
+		can, seen := []*fsmpb.Right{{Verb: fsmpb.Verb_SEND, Pattern: "jobs"}}, 0
+		for after, more := "", true; more; {
+			page := c.nodes[0].Processes(c.t.Context(), can, after, processes)
+			for _, p := range page.Processes {
+				want := fmt.Sprintf("%04d [n0 n1 n2] 5 5 [{jobs 5 5}] []", seen)
+				if got := fmt.Sprintf("%s %v %d %d %v %v", p.ID, p.Nodes, p.Slots, p.Running, p.Queues, page.Missing); got != want {
+					c.t.Fatalf("got %s, want %s", got, want)
+				}
+				seen, after = seen+1, p.ID
+			}
+			more = page.More
+		}
+		if seen != processes {
+			c.t.Errorf("the pages have %d processes, want %d", seen, processes)
 		}
 	})
 }

@@ -86,8 +86,8 @@ var explanations = map[string]explanation{
 	fsm.CodeTargetNotFound:  {http.StatusNotFound, "The message was not moved, because there is no queue {name}. Create it, or choose another one."},
 	fsm.CodeNoSource:        {http.StatusNotFound, "The message was not moved, because it did not die in a queue that still exists. Name a queue."},
 	fsm.CodeMessageNotFound: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue."},
-	fsm.CodeKeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. It was already deleted, or its key has expired. " +
-		"In queues with deduplication_window 0, keys do not expire."},
+	fsm.CodeKeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. Its job has ended or moved, or was never sent. " +
+		"With Ended, a key also finds a dead or kept job."},
 	fsm.CodeReceiptInvalid: {http.StatusNotFound, fmt.Sprintf("This cluster has not created this ReceiptHandle. "+
 		"Use the one from the response to ReceiveMessage, which has %d characters.", fsm.ReceiptHandleBytes)},
 	fsm.CodeReceiptSuperseded:  {http.StatusNotFound, "The message was received again or returned by its ID. Use the newest receipt handle."},
@@ -186,6 +186,10 @@ func explain(e *fsm.Error) (status int, code, text string) {
 	if e.FollowUp > 0 {
 		reason := *e
 		reason.FollowUp = 0
+		if e.Code == fsm.CodeQueueFull {
+			reason.Detail = fmt.Sprintf("Its queue would have more than %d messages, which is max_length, or twice that with Overflow. "+
+				"Receive and delete messages there, or raise max_length.", e.Limit)
+		}
 		status, code, text = explain(&reason)
 		return status, code, fmt.Sprintf("Nothing was changed, because Send[%d] cannot be sent. %s", e.FollowUp-1, text)
 	}

@@ -77,6 +77,9 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *deletion) (a
 	if err != nil {
 		return nil, err
 	}
+	if err := s.responses.reserve(r.ctx, r.caller.ID, &r.held, int64(len(send))*maxResultBytes); err != nil { // as in reserveEntries
+		return nil, err
+	}
 	receipts, err := s.named(ctx, []messageName{in.messageName})
 	if err != nil {
 		return nil, err

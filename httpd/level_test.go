@@ -2,10 +2,12 @@ package httpd
 
 import (
 	"context"
+	"crypto/rand"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -15,33 +17,44 @@ import (
 	"github.com/fastqueue/fastqueue/internal/since"
 )
 
-// level1Node rejects the commands that older nodes do not know, as a leader does during an upgrade.
-type level1Node struct{ *stateNode }
+// upgradingNode rejects the commands that older nodes do not know, as a leader does during an upgrade.
+type upgradingNode struct {
+	*stateNode
+	level uint32
+}
 
-func (level1Node) Level() uint32 { return 1 }
+func (n upgradingNode) Level() uint32 { return n.level }
 
-func (n level1Node) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
+func (n upgradingNode) Receive(ctx context.Context, c *fsmpb.Command, _ time.Duration) (*fsmpb.Result, error) {
+	result, err := n.Propose(ctx, c)
+	if err == nil {
+		n.fsm.FillMessages(result.GetReceive())
+	}
+	return result, err
+}
+
+func (n upgradingNode) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
 	command, err := proto.Marshal(c)
 	if err != nil {
 		return nil, err
 	}
-	if !fsm.Known(command, 1) {
+	if !fsm.Known(command, n.level) {
 		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	return n.stateNode.Propose(ctx, c)
 }
 
-func newLevel1API(t *testing.T) *api {
+func newUpgradingAPI(t *testing.T, level uint32) *api {
 	t.Helper()
 	a := newStateAPI(t)
-	a.use(level1Node{a.server.node.(*stateNode)})
+	a.use(upgradingNode{a.server.node.(*stateNode), level})
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	return a
 }
 
 // Nodes of 0.2 ignore these fields, also if their values are invalid.
 func TestNewFieldsAreIgnoredDuringAnUpgrade(t *testing.T) {
-	a := newLevel1API(t)
+	a := newUpgradingAPI(t, 1)
 	a.undocumented = true // some values are invalid
 	a.must("POST", "/v1/queues", `{"name":"running"}`)
 	const (
@@ -94,7 +107,7 @@ func TestNewFieldsAreIgnoredDuringAnUpgrade(t *testing.T) {
 
 // Nodes of 0.2 reject these requests, too.
 func TestNewRequestsWaitForTheEndOfAnUpgrade(t *testing.T) {
-	a := newLevel1API(t)
+	a := newUpgradingAPI(t, 1)
 	id, h := a.startJob("q", "")
 	for _, test := range [][2]string{
 		{"SendMessageBatch", `"Entries":[{"Id":"a","MessageBody":"x","KeepSeconds":1}]`},
@@ -115,6 +128,65 @@ func TestNewRequestsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	a.node.notReady = []string{"it is catching up"} // so its level may be old
 	a.expectError(a.action("q", "PeekMessage", `"Filter":{"State":"done"}`), 503, cluster.CodeNoLeader)
 	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":-1`), 400, fsm.CodeInvalid, "KeepSeconds must")
+}
+
+// Nodes of 0.3 ignore these fields, and reject the other requests.
+func TestFieldsOfLevel3DuringAnUpgrade(t *testing.T) {
+	a := newUpgradingAPI(t, 2)
+	a.undocumented = true // some values are invalid
+	a.must("POST", "/v1/queues", `{"name":"running"}`)
+	const (
+		send   = `POST /v1/queue/q {"Action":"SendMessage","MessageBody":"x",`
+		finish = `POST /v1/queue/running {"Action":"DeleteMessage",`
+		next   = `"Send":[{"Queue":"q","MessageBody":"y"}]`
+	)
+	try := func(request string) reply {
+		if strings.HasPrefix(request, finish) {
+			id, h := a.startJob("running", `,"IfExists":null,"MessageDeduplicationId":"`+rand.Text()+`"`)
+			key := a.peekJob("running", id).fields["Messages"].([]any)[0].(map[string]any)["MessageDeduplicationId"].(string)
+			request = strings.NewReplacer("$H", h, "$K", key).Replace(request)
+		}
+		parts := append(strings.SplitN(request, " ", 3), "")
+		return a.do(parts[0], parts[1], parts[2])
+	}
+	for _, test := range [][2]string{
+		{`POST /v1/queues {"name":"a"}`, ``},
+		{`POST /v1/queues {"name":"b","max_per_period":5,"rate_period":1,"keep_finished":9}`, `["max_per_period","rate_period"]`},
+		{`POST /v1/queues {"name":"c","rate_period":0,"freshAttempts":true}`, `["freshAttempts","rate_period"]`},
+		{`PATCH /v1/queues/q {"max_length":99}`, ``},
+		{`PATCH /v1/queues/q {"max_per_period_per_group":1,"fresh_attempts":false}`, `["fresh_attempts","max_per_period_per_group"]`},
+		{send + `"MessageDeduplicationId":"k","IfExists":"replace","KeepSeconds":5}`, `["IfExists"]`},
+		{send + `"IfExists":"ignore"}`, `["IfExists"]`},
+		{send + `"IfExists":7}`, `["IfExists"]`},
+		{`POST /v1/queue/q {"Action":"ReceiveMessage","History":true}`, `["History"]`},
+		{finish + `"MessageDeduplicationId":"$K"}`, ``},
+		{finish + `"MessageDeduplicationId":"$K","Ended":true}`, `["Ended"]`},
+		{finish + `"ReceiptHandle":"$H","Ended":true,"Result":"r"}`, `["Ended"]`},
+		{finish + `"ReceiptHandle":"$H",` + next + `}`, ``},
+		{finish + `"ReceiptHandle":"$H","Overflow":true,` + next + `}`, `["Overflow"]`},
+		{`GET /v1/workers`, ``},
+	} {
+		if r := try(test[0]); r.status >= 300 || r.header.Get(ignoredHeader) != test[1] {
+			t.Errorf("%s: %d %s, ignored %s; want %s", test[0], r.status, r.body, r.header.Get(ignoredHeader), test[1])
+		}
+	}
+	a.shows(a.do("GET", "/v1/queues/b", ""), `{"keep_finished":9,"max_per_period":0,"rate_period":60}`)
+	const act, unique = `POST /v1/queue/q {"Action":`, `"MessageBody":"x","MessageDeduplicationId":"k","IfExists":"ignore"`
+	for _, request := range []string{
+		act + `"SendMessageBatch","Entries":[{"Id":"a",` + unique + `}]}`,
+		act + `"DeleteMessageBatch","Entries":[{"Id":"a","MessageDeduplicationId":"k","Ended":true}]}`,
+		act + `"ReturnMessage","MessageDeduplicationId":"k","Ended":true}`,
+		act + `"PeekMessage","MessageDeduplicationId":"k","Ended":true}`,
+		act + `"PeekMessage","Filter":{"SentAfter":"2026-01-01T00:00:00Z"}}`,
+		act + `"DeleteMessage","Filter":{"SentAfter":"2026-01-01T00:00:00Z"}}`,
+		finish + `"ReceiptHandle":"$H","Send":[{"Queue":"q",` + unique + `}]}`,
+		`POST /v1/schedules {"name":"s","cron":"0 0 * * *","queue":"q","message":{` + unique + `}}`,
+		`GET /v1/jobs?key=k`,
+	} {
+		a.expectError(try(request), 409, fsm.CodeUpgradeUnfinished)
+	}
+	a.expectStored("q", 5)
+	a.expectStored("running", 1)
 }
 
 func TestSettingsHaveTheirLevels(t *testing.T) {

@@ -36,7 +36,7 @@ type Metrics struct {
 	replays                prometheus.Counter
 
 	sent, duplicates, received, deleted, failed, redelivered, empty prometheus.Counter
-	undelivered                                                     prometheus.Counter
+	undelivered, blocked                                            prometheus.Counter
 	timeInQueue                                                     prometheus.Histogram
 }
 
@@ -85,6 +85,7 @@ func NewMetrics(registry *prometheus.Registry) *Metrics {
 		failed:      counter("messages_failed_total", "Messages returned by consumers through this node with an error or as dead."),
 		redelivered: counter("messages_redelivered_total", "Received messages that had been received before."),
 		empty:       counter("receive_empty_total", "Receives that returned no message."),
+		blocked:     counter("follow_ups_blocked_total", "Deletes that were rejected, because the queue of a follow-up job was full."),
 		timeInQueue: f.NewHistogram(prometheus.HistogramOpts{
 			Name: "fastqueue_time_in_queue_seconds", Help: "Time from sending a message to its first receive, including its delay.",
 			Buckets: []float64{.001, .005, .01, .05, .1, .5, 1, 5, 10, 30, 60, 300, 900, 3_600, 21_600, 86_400},
@@ -167,6 +168,9 @@ func (m *Metrics) failedOperation(by auth.Method, status int, e *fsm.Error) {
 func (m *Metrics) countRejection(by auth.Method, e *fsm.Error) {
 	if c := m.rejected[e.PublicCode()]; c != nil {
 		c.Inc()
+	}
+	if e.Code == fsm.CodeQueueFull && e.FollowUp > 0 {
+		m.blocked.Inc()
 	}
 	if e.Code == codeBodyUnreadable && errors.Is(e, os.ErrDeadlineExceeded) {
 		m.slowClients.Inc()

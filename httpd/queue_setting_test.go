@@ -12,13 +12,15 @@ import (
 // TestSettingsAreStored sets each setting at the creation and again later.
 func TestSettingsAreStored(t *testing.T) {
 	const first = `"max_attempts":3,"retry_delay":4,"max_retry_delay":5,"dead_letter_queue":"d","delay":6,"retention":60,"wait_time":7,` +
-		`"max_message_bytes":1024,"paused":true,"max_leased":8,"max_leased_per_group":9,"max_per_second":10,"fifo":true,` +
+		`"max_message_bytes":1024,"paused":true,"max_leased":8,"max_leased_per_group":9,"max_per_second":10,` +
+		`"max_per_period":15,"max_per_period_per_group":14,"rate_period":86400,"fifo":true,` +
 		`"deduplication_window":11,"deduplicate_content":true,"deduplicate_per_group":true,"keep_finished":12,"max_finished":13,` +
-		`"tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
+		`"fresh_attempts":true,"tags":{"a":"1","b":""},"sqs_attributes":{"Policy":"{}"}`
 	const changed = `"max_attempts":0,"retry_delay":0,"max_retry_delay":0,"dead_letter_queue":"","delay":0,"retention":0,"wait_time":0,` +
-		`"max_message_bytes":1048576,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,"fifo":true,` +
+		`"max_message_bytes":1048576,"paused":false,"max_leased":1,"max_leased_per_group":0,"max_per_second":0,` +
+		`"max_per_period":0,"max_per_period_per_group":0,"rate_period":60,"fifo":true,` +
 		`"deduplication_window":0,"deduplicate_content":false,"deduplicate_per_group":false,"keep_finished":0,"max_finished":1000000,` +
-		`"tags":{"b":"2","c":"3"},"sqs_attributes":{}`
+		`"fresh_attempts":false,"tags":{"b":"2","c":"3"},"sqs_attributes":{}`
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q",`+first+`}`)
 	if r := a.must("GET", "/v1/queues/q", ""); !strings.Contains(r.body, first) {
@@ -123,6 +125,9 @@ func TestDefaultDoesNotCutRetryDelay(t *testing.T) {
 		{`"retry_delay":3600`, `"retention":600`, 3600, "expire before their second attempt"},
 		{`"retry_delay":3600,"max_attempts":1`, `"retention":600`, 3600, ""},
 		{`"max_leased":5,"max_leased_per_group":6`, ``, 300, "max_leased (5) cuts max_leased_per_group (6)"},
+		{`"rate_period":3600`, ``, 300, "rate_period (3600 s) has no effect"},
+		{`"rate_period":3600`, `"max_per_period_per_group":1`, 300, ""},
+		{`"max_per_period":5,"max_per_period_per_group":6`, ``, 300, "max_per_period (5) cuts max_per_period_per_group (6)"},
 	} {
 		path := fmt.Sprint("/v1/queues/q", i)
 		changed := a.must("POST", "/v1/queues", fmt.Sprintf(`{"name":"q%d",%s}`, i, c.create))

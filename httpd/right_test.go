@@ -78,6 +78,8 @@ var permissions = []permission{
 	{"POST /v1/queues/:name/purge", "manage q", "", allowed},
 	{"GET /v1/queues/:name/groups", "look q", "", allowed},
 	{"GET /v1/queues/:name/workers", "look q", "", allowed},
+	{"GET /v1/workers", "look q", "", known},
+	{"GET /v1/jobs", "receive q", "", known},
 
 	{"GET /v1/tasks", "look q", "", known},
 	{"PATCH /v1/tasks/:id", "manage q", `{"paused":true}`, hidden},
@@ -106,6 +108,7 @@ var permissions = []permission{
 	{"DeleteMessage", "receive q", message + `,"Result":"a"`, allowed},
 	{"DeleteMessage", "manage q", `"MessageId":"{id}"`, allowed},
 	{"DeleteMessage", "send q", `"MessageDeduplicationId":"k"`, allowed},
+	{"DeleteMessage", "manage q", `"MessageDeduplicationId":"k","Ended":true`, allowed},
 	{"DeleteMessage", "manage p", `"Filter":{"State":"any"}`, accepted},
 	{"DeleteMessageBatch", "receive q", `"Entries":[{"Id":"a",` + message + `}]`, allowed},
 	{"ChangeMessageVisibility", "receive q", message + `,"VisibilityTimeout":5`, allowed},
@@ -117,6 +120,7 @@ var permissions = []permission{
 	{"ReturnMessageBatch", "receive q", `"Entries":[{"Id":"a",` + message + `}]`, allowed},
 	{"PeekMessage", "receive q", `"MessageId":"{id}"`, allowed},
 	{"PeekMessage", "receive q", `"MessageDeduplicationId":"k"`, allowed},
+	{"PeekMessage", "receive q", `"MessageDeduplicationId":"k","Ended":true`, allowed},
 	{"PeekMessage", "receive q", `"Filter":{"State":"finished"}`, allowed},
 
 	{"GET /v1/stream", "", "", statuses{401, 401, 401, 401, 426, 426, 426}}, // each operation checks its right
@@ -203,6 +207,8 @@ func (a *api) pathOf(path string) string {
 		id = "3"
 	case strings.Contains(path, "tasks"):
 		id = "6"
+	case path == "/v1/jobs":
+		path += "?key=k"
 	}
 	return strings.NewReplacer(":name", name, ":id", id, ":file", "swagger-ui.css").Replace(path)
 }

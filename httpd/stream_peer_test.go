@@ -29,6 +29,8 @@ type peerResult struct {
 	Number    int
 	MessageID string `json:"MessageId"`
 	Lost      []int
+	State     string
+	Sent      []any
 	Messages  []any
 	Error     struct {
 		Status                int
@@ -39,6 +41,7 @@ type peerResult struct {
 type peerJob struct {
 	ReceiptHandle    string
 	Confirm, Alone   bool
+	Failures         []struct{ Error string }
 	SystemAttributes map[string]string
 }
 

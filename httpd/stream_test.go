@@ -41,6 +41,10 @@ func TestStream(t *testing.T) {
 		{"forged handles", (*rig).forgedHandles},
 		{"repeats", (*rig).repeats},
 		{"full queue", (*rig).fullQueue},
+		{"many follow-up jobs", (*rig).manyFollowUps},
+		{"replaced job", (*rig).replacedJob},
+		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
+		{"processes", (*rig).processes},
 		{"metrics", (*rig).countedOperations},
 		{"credit", (*rig).credit},
 		{"lowered credit", (*rig).loweredCredit},
@@ -120,6 +124,7 @@ func noError(t *testing.T, err error) {
 type hinderedNode struct {
 	*cluster.Node
 	starting, stopping, old, broken atomic.Bool
+	upgrading                       atomic.Bool  // its leader rejects each part with a field of level 3
 	ahead                           atomic.Int64 // of its clock
 	election                        atomic.Int64 // how long one can take
 	silence                         atomic.Int64 // of its leader; unless it is 0, reads wait
@@ -151,11 +156,18 @@ func (n *hinderedNode) Level() uint32 {
 	if n.old.Load() {
 		return 1
 	}
+	if n.upgrading.Load() {
+		return 2
+	}
 	return n.Node.Level()
 }
 
 func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
 	n.merged.Add(int64(len(part.Operations)))
+	if n.upgrading.Load() && cluster.TooNew(2, part.Operations...) {
+		go done(nil, false, &fsm.Error{Code: fsm.CodeUpgradeUnfinished})
+		return
+	}
 	n.Node.Merge(by, part, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		go func() {
 			n.slow.RLock()

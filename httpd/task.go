@@ -112,6 +112,7 @@ type filterView struct {
 	Text        string     `json:"Text,omitempty"`
 	MinAttempts uint32     `json:"MinAttempts,omitzero"`
 	SentBefore  *timestamp `json:"SentBefore,omitempty"`
+	SentAfter   *timestamp `json:"SentAfter,omitempty"`
 	Set         string     `json:"Set,omitempty"`
 }
 
@@ -124,6 +125,7 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	filter := filterView{
 		State: anyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
 		MinAttempts: f.GetMinAttempts(), SentBefore: timestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
+		SentAfter: timestampOrNull(f.GetSentAfterMs()),
 	}
 	if f != nil && f.State != nil {
 		filter.State = stateName(f.GetState())

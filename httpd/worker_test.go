@@ -2,7 +2,10 @@ package httpd
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,5 +62,54 @@ func TestRunningJobsOfAWorker(t *testing.T) {
 		if got := s.workers("q"); len(got) != 1 || got[0].Running != c.running {
 			t.Errorf("%+v: %v", c, got)
 		}
+	}
+}
+
+func (r *rig) processes() {
+	const other = "processes-2"
+	r.must("POST", "/v1/queues", `{"name":"`+other+`"}`)
+	r.fill(1)
+	key, _ := r.newKey()
+	subscribe := func(p *peer, number int, queue, fields string) {
+		p.send(`{"Subscribe":[{"Number":%d,"QueueName":%q,"VisibilityTimeout":60,%s}]}`, number, queue, fields)
+		p.roundTrip()
+	}
+	expect := func(want ...string) {
+		r.t.Helper()
+		var list struct{ Workers []cluster.Process }
+		noError(r.t, json.Unmarshal([]byte(r.must("GET", "/v1/workers", "").body), &list))
+		var got []string
+		for _, w := range list.Workers {
+			got = append(got, fmt.Sprintf("%s %v %d/%d %v", w.Name, w.Nodes, w.Running, w.Slots, w.Queues))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			r.t.Errorf("the processes are %q, want %q", got, want)
+		}
+	}
+	const shared = `"Worker":"a/1","Slots":4,"Pool":"1","PoolSlots":4`
+	p := r.dial()
+	subscribe(p, 1, r.queue, shared+`,"Credit":1`)
+	subscribe(p, 2, other, shared+`,"Credit":0`)
+	p.expectJobs(1)
+	p.send(`{"Heartbeat":[{"Number":3,$Q,"ReceiptHandles":[%q]}]}`, p.jobs[0].ReceiptHandle)
+	p.expect(3, "")
+	expect("a/1 [n1] 1/4 [{processes 4 1} {processes-2 4 0}]")
+	p.send(`{"Heartbeat":[{"Number":4,$Q}]}`)
+	p.expect(4, "")
+
+	subscribe(r.dial(), 1, other, `"Worker":"a/1","Slots":2`)           // another client of that process
+	subscribe(r.dialAs(key, rand.Text()), 1, r.queue, `"Worker":"a/1"`) // another caller
+	subscribe(r.dial(), 1, other, `"Slots":7`)
+	subscribe(r.dial(), 1, other, `"Slots":8`)
+	expect(" [n1] 0/7 [{processes-2 7 0}]", " [n1] 0/8 [{processes-2 8 0}]",
+		"a/1 [n1] 0/1 [{processes 1 0}]", "a/1 [n1] 0/6 [{processes 4 0} {processes-2 6 0}]")
+	if pages := r.follow("/v1/workers?limit=3", "workers", "id"); len(pages) != 2 {
+		r.t.Errorf("the pages are %q", pages)
+	}
+	r.as(key, func() { expect("a/1 [n1] 0/1 [{processes 1 0}]", "a/1 [n1] 0/4 [{processes 4 0}]") })
+
+	for i, wrong := range []string{`"Pool":"1"`, `"PoolSlots":1`, `"Pool":"1","PoolSlots":0`, `"PoolSlots":1,"Pool":"` + strings.Repeat("x", 65) + `"`} {
+		subscribe(p, 10+i, r.queue, wrong)
+		p.expect(10+i, fsm.CodeInvalid)
 	}
 }
