@@ -48,6 +48,12 @@ const (
 	SetCounts       Kind = "I23 wrong counts of a set"
 	BeganExpired    Kind = "I24 began after its lease"
 	BeganDeleted    Kind = "I24 began after its delete"
+	WrongJob        Kind = "I25 key does not name its newest job"
+	ReplacedRan     Kind = "I26 replaced job delivered"
+	NewestLost      Kind = "I26 newest payload never finished"
+	RanBeside       Kind = "I26 delivered during the lease of another version"
+	GroupRate       Kind = "I27 group above its rate"
+	HeldUp          Kind = "I27 held up by another group"
 )
 
 // Finding is one violation of a guarantee.
@@ -94,7 +100,10 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkResults()
 	c.checkSets()
 	c.checkBegins()
+	c.checkReplacements()
+	c.checkGroupRates()
 	c.checkOperations()
+	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided
 }
 
@@ -112,6 +121,7 @@ type check struct {
 
 	deletedBy map[*Task]int // missing messages that a task may have deleted
 	undecided []string
+	cases     Cases
 }
 
 // message contains all that is known about one message ID.

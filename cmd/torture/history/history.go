@@ -3,6 +3,8 @@ package history
 import (
 	"sync"
 	"time"
+
+	"github.com/fastqueue/fastqueue/client"
 )
 
 // History records requests and responses. All methods are safe for concurrent use. Call Findings
@@ -23,6 +25,7 @@ type History struct {
 	inventories []*Inventory
 	queues      map[string]Queue
 	cancels     []*Cancel
+	lookups     []*Lookup
 	limits      []*Limits
 	schedules   []*Schedule
 
@@ -36,6 +39,7 @@ type History struct {
 	handled map[string]*handled // by message ID
 
 	sendsOK, deletesOK, begins int
+	cases                      Cases // of the last call of Findings
 }
 
 // New returns an empty history.
@@ -78,7 +82,8 @@ type Send struct {
 	Priority               int
 	Group                  string // empty: none
 	Job                    string // deduplication key; empty: none
-	Duplicate              bool   // the cluster stored nothing, and MessageID is that of the first message with the key
+	IfExists               client.IfExists
+	Duplicate              bool // the cluster stored nothing, and MessageID is that of the first message with the key
 	Outcome                Outcome
 	Code                   string // error code
 	Key                    *Key
@@ -103,8 +108,9 @@ type Delivery struct {
 	Of                      *Receive
 	Body, MessageID, Handle string
 	Lease                   time.Duration
-	Count                   int  // receive count in the response, or 0 if it has none
-	Confirm                 bool // it is a pushed last attempt, which the worker must confirm
+	Count                   int       // receive count in the response, or 0 if it has none
+	Confirm                 bool      // it is a pushed last attempt, which the worker must confirm
+	First                   time.Time // of its first attempt, by the cluster's clock; zero: unknown
 }
 
 // Delete is an attempt to delete a message with the receipt handle of a delivery.
@@ -187,7 +193,12 @@ type Queue struct {
 	KeyWindow   time.Duration // how long a deduplication key is taken
 	Unique      bool          // a deduplication key is taken while its message exists
 	OnlyPushed  bool          // nobody receives with requests, or returns dead messages, before the last inventory
+	Named       bool          // jobs outlast KeyWindow, and clients find, cancel and ignore them by their keys
+	Replaced    bool          // each send replaces or updates the job with its key
 }
+
+// cancelsJobs reports whether a job can end without a delete by its worker.
+func (q Queue) cancelsJobs() bool { return q.Unique || q.Named || q.Replaced }
 
 // SetQueue records the settings of a queue.
 func (h *History) SetQueue(name string, q Queue) {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -26,6 +27,20 @@ func (h *History) AddCancel(c *Cancel) {
 	h.cancels = append(h.cancels, c)
 }
 
+// Lookup is the response to a peek by deduplication key.
+type Lookup struct {
+	Span
+	Queue, Job string
+	Body       string // empty: the key named no job
+}
+
+// AddLookup records a peek by deduplication key.
+func (h *History) AddLookup(l *Lookup) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lookups = append(h.lookups, l)
+}
+
 // jobName names a deduplication key of a queue.
 type jobName struct{ queue, job string }
 
@@ -34,7 +49,7 @@ type jobName struct{ queue, job string }
 func (c *check) checkKeyWindows() {
 	byKey := map[jobName][]*Send{}
 	for _, s := range c.h.sends {
-		if c.h.queues[s.Queue].KeyWindow > 0 && s.Job != "" && s.Outcome != Rejected {
+		if q := c.h.queues[s.Queue]; q.KeyWindow > 0 && !q.Named && s.Job != "" && s.Outcome != Rejected {
 			name := jobName{s.Queue, s.Job}
 			byKey[name] = append(byKey[name], s)
 		}
@@ -76,7 +91,7 @@ func (c *check) checkDuplicate(s *Send, sends []*Send) {
 	c.add(Unique, "a send %s with the key %s of %s returned %s, which did not have this key", s.Span, s.Job, s.Queue, s.MessageID)
 }
 
-// jobStep is a request about a unique job. At most one message has the key of the job.
+// jobStep is a request about the jobs with one key. Only a key with a window can have several open jobs.
 type jobStep struct {
 	Span
 	action  jobAction
@@ -87,48 +102,62 @@ type jobStep struct {
 type jobAction string
 
 const (
-	storeJob  jobAction = "send"
-	findJob   jobAction = "found"     // a receive or a duplicate showed the message
+	storeJob  jobAction = "send"      // only if no job is open
+	addJob    jobAction = "add"       // a send after the window, whatever is open
+	findJob   jobAction = "found"     // a receive showed the message
+	nameJob   jobAction = "named"     // a peek or a duplicate showed the message
 	deleteJob jobAction = "delete"    // by receipt
 	missJob   jobAction = "not found" // by receipt
 	cancelJob jobAction = "cancel"    // by key
-	noJob     jobAction = "no job"    // a cancel found nothing, or all queues are empty
+	noJob     jobAction = "no job"    // a cancel or peek found nothing, or all queues are empty
 )
 
 func (s *jobStep) String() string {
 	return fmt.Sprintf("%s %s %s %s", s.Span, s.action, shorten(s.body), s.outcome)
 }
 
-// apply returns the body of the message that has the key after a step, and reports whether the response is correct.
-func (s *jobStep) apply(holder string) (ok bool, next string) {
+// apply returns the bodies of the open jobs after a step, and reports whether the response is correct. The bodies
+// are ordered from oldest to newest.
+func (s *jobStep) apply(open []string) (ok bool, next []string) {
+	at, newest := slices.Index(open, s.body), len(open)-1
 	switch s.action {
 	case storeJob:
-		if holder != "" {
-			return s.outcome == Unknown, holder
+		if len(open) > 0 {
+			return s.outcome == Unknown, open
 		}
-		return true, s.body
+		return true, []string{s.body}
+	case addJob:
+		return true, append(slices.Clip(open), s.body)
 	case findJob:
-		return holder != "" && (s.body == "" || s.body == holder), holder
+		return at >= 0, open
+	case nameJob:
+		return len(open) > 0 && (s.body == "" || at == newest), open
 	case deleteJob:
-		if holder == s.body {
-			return true, ""
+		if at >= 0 {
+			return true, slices.Concat(open[:at], open[at+1:])
 		}
-		return true, holder // an earlier attempt has deleted it
+		return true, open // an earlier attempt has deleted it
 	case missJob:
-		return holder != s.body, holder
+		return at < 0, open
 	case cancelJob:
-		return holder != "" || s.outcome == Unknown, ""
+		return len(open) > 0 || s.outcome == Unknown, open[:max(0, newest)]
 	}
-	return holder == "", ""
+	return len(open) == 0, nil
 }
 
-// checkUniqueJobs searches for an order of the requests about each unique job that explains all
-// responses (I16). It also finds lost jobs, because no message has a key when all queues are empty.
+// checkUniqueJobs searches for an order of the requests about each key that explains all
+// responses (I16, I25). It also finds lost jobs, because no message has a key when all queues are empty.
 func (c *check) checkUniqueJobs() {
 	for name, steps := range c.jobSteps() {
+		kind := Unique
+		if c.h.queues[name.queue].Named {
+			kind = WrongJob
+			c.countNamed(steps, c.h.queues[name.queue].KeyWindow)
+		}
 		model := porcupine.Model{
-			Init: func() any { return "" },
-			Step: func(state, input, _ any) (bool, any) { return input.(*jobStep).apply(state.(string)) },
+			Init:  func() any { return []string(nil) },
+			Equal: func(a, b any) bool { return slices.Equal(a.([]string), b.([]string)) },
+			Step:  func(state, input, _ any) (bool, any) { return input.(*jobStep).apply(state.([]string)) },
 		}
 		var events []porcupine.Operation
 		for _, s := range steps {
@@ -145,14 +174,24 @@ func (c *check) checkUniqueJobs() {
 			for _, s := range steps {
 				fmt.Fprintf(&text, "\n    %s", s)
 			}
-			c.add(Unique, "no order explains the responses about the key %s of %s:%s", name.job, name.queue, text.String())
+			c.add(kind, "no order explains the responses about the key %s of %s:%s", name.job, name.queue, text.String())
 		case porcupine.Unknown:
 			c.undecided = append(c.undecided, "key "+name.job)
 		}
 	}
 }
 
-// jobSteps returns all requests about the keys of unique jobs.
+// countNamed counts the responses in which a key has named a job after its window.
+func (c *check) countNamed(steps []*jobStep, window time.Duration) {
+	for _, s := range steps {
+		if sent := c.sendOf(s.body); s.action == nameJob && sent.stored() && s.body != "" && sent.IfExists == "" &&
+			s.Start.Sub(sent.End) > window {
+			c.cases.Named++
+		}
+	}
+}
+
+// jobSteps returns all requests about the keys of unique and named jobs.
 func (c *check) jobSteps() map[jobName][]*jobStep {
 	steps := map[jobName][]*jobStep{}
 	add := func(queue, job string, s Span, action jobAction, body string, a Outcome) {
@@ -169,17 +208,21 @@ func (c *check) jobSteps() map[jobName][]*jobStep {
 		bodies[id] = m.body
 	}
 	for _, s := range c.h.sends {
-		switch {
-		case !c.h.queues[s.Queue].Unique || s.Outcome == Rejected:
+		q := c.h.queues[s.Queue]
+		switch byWindow := q.Named && s.IfExists == ""; {
+		case !q.Unique && !q.Named || s.Outcome == Rejected:
+		case byWindow && s.Duplicate: // its job may have ended
+		case byWindow:
+			add(s.Queue, s.Job, s.Span, addJob, s.Body, s.Outcome)
 		case s.Duplicate:
-			add(s.Queue, s.Job, s.Span, findJob, bodies[s.MessageID], OK)
+			add(s.Queue, s.Job, s.Span, nameJob, bodies[s.MessageID], OK)
 		default:
 			add(s.Queue, s.Job, s.Span, storeJob, s.Body, s.Outcome)
 		}
 	}
 	for _, m := range c.messages {
 		s := c.sendOf(m.body)
-		if !c.h.queues[s.Queue].Unique {
+		if q := c.h.queues[s.Queue]; !q.Unique && !q.Named {
 			continue
 		}
 		for _, d := range m.deliveries {
@@ -200,6 +243,13 @@ func (c *check) jobSteps() map[jobName][]*jobStep {
 			add(x.Queue, x.Job, x.Span, cancelJob, "", x.Outcome)
 		case x.Code == client.CodeMessageNotFound:
 			add(x.Queue, x.Job, x.Span, noJob, "", OK)
+		}
+	}
+	for _, l := range c.h.lookups {
+		if l.Body == "" {
+			add(l.Queue, l.Job, l.Span, noJob, "", OK)
+		} else {
+			add(l.Queue, l.Job, l.Span, nameJob, l.Body, OK)
 		}
 	}
 	for name, all := range steps {

@@ -13,9 +13,14 @@ type Limits struct {
 	MaxLeased int  // 0: no limit
 	PerSecond int  // 0: no limit
 	Sliding   bool // PerSecond holds in every second, as from level 2 on. Otherwise only in those of the clock
+
+	PerGroup int // deliveries of each group in Period; 0: no limit
+	Period   time.Duration
 }
 
-func (l *Limits) none() bool { return !l.Paused && l.MaxLeased == 0 && l.PerSecond == 0 }
+func (l *Limits) none() bool {
+	return !l.Paused && l.MaxLeased == 0 && l.PerSecond == 0 && l.PerGroup == 0
+}
 
 // contains reports whether a receive began and ended while the queue had these limits.
 func (l *Limits) contains(r *Receive) bool {

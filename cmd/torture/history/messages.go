@@ -9,7 +9,7 @@ import (
 // checkLost finds acknowledged messages that are missing although no delete can have removed them
 // (I1).
 func (c *check) checkLost(s *Send) {
-	if !s.stored() || c.h.queues[s.Queue].Unique || c.mayHaveExpired(s, c.emptiedAt(s.Queue)) {
+	if !s.stored() || c.h.queues[s.Queue].cancelsJobs() || c.mayHaveExpired(s, c.emptiedAt(s.Queue)) {
 		return
 	}
 	for _, m := range c.byBody[s.Body] {

@@ -68,7 +68,7 @@ func (c *check) destination(d *Delivery, r *Return) string {
 
 // mayHaveLeft reports whether a message may have moved out of a queue, or another client may have canceled it.
 func (c *check) mayHaveLeft(m *message, queue string) bool {
-	return c.h.queues[queue].Unique || slices.ContainsFunc(m.deliveries, func(d *Delivery) bool { return d.Of.Queue != queue }) ||
+	return c.h.queues[queue].cancelsJobs() || slices.ContainsFunc(m.deliveries, func(d *Delivery) bool { return d.Of.Queue != queue }) ||
 		slices.ContainsFunc(m.restarts, func(r *Restart) bool { return r.ByTask || r.Queue != queue })
 }
 

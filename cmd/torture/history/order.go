@@ -15,6 +15,9 @@ import (
 func (c *check) checkOrder() {
 	queues, groups := map[string][]*Receive{}, map[groupName][]*Receive{}
 	for _, r := range c.h.receives {
+		if q := c.h.queues[r.Queue]; q.Named || q.Replaced {
+			continue // a job can inherit a position, wait for a lease, or end while a receive reads its body
+		}
 		queues[r.Queue] = append(queues[r.Queue], r)
 		for name, part := range c.byGroup(r) {
 			groups[name] = append(groups[name], part)

@@ -10,6 +10,11 @@
 //	pushed      send, get pushed jobs, and often vanish while they hold some
 //	backlog     keep hundreds of messages waiting, and delete them out of order
 //	unique      send, receive and cancel unique jobs through all nodes at the same time
+//	named       do the same, and peek by key, at jobs that outlast the deduplication window; some sends use ignore
+//	replaced    replace and update jobs, while others finish them, fail or let their leases expire
+//	rated-*     send more than the rate of some groups allows, and single messages in other groups
+//	died-*      let a job die, and die again in a dead-letter queue with fresh attempts
+//	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
 //	purged-*    fill a queue and purge it
@@ -33,6 +38,8 @@
 //
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
+//
+// The queues named, replaced, rated-*, died-* and full-* are used only when the cluster has level 3.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

@@ -1,7 +1,10 @@
 package load
 
 import (
+	"bytes"
 	"context"
+	"io"
+	"net/http"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/history"
@@ -20,6 +23,9 @@ func (w *worker) deleteAndSend(ctx context.Context, d *history.Delivery) {
 		record.Jobs = append(record.Jobs, s)
 		followUps = append(followUps, client.FollowUp{Queue: queue, Message: messageOf(s)})
 	}
+	if w.Level() >= JobsLevel && w.random.IntN(2) == 0 {
+		ctx = withOverflow(ctx)
+	}
 	var err error
 	record.Span, err = w.request(ctx, func(ctx context.Context) error {
 		return w.api.Delete(ctx, d.Of.Queue, d.Handle, followUps...)
@@ -30,4 +36,24 @@ func (w *worker) deleteAndSend(ctx context.Context, d *history.Delivery) {
 		w.history.AddSend(s)
 	}
 	w.history.AddDelete(record)
+}
+
+// overflowing is the context key of deletes with the field Overflow.
+type overflowing struct{}
+
+// withOverflow lets the recorder add Overflow to a delete over HTTP. The client sets it only inside Work.
+func withOverflow(ctx context.Context) context.Context {
+	return context.WithValue(ctx, overflowing{}, true)
+}
+
+// addOverflow changes the body of a request if its context is from withOverflow.
+func addOverflow(r *http.Request) error {
+	if r.Context().Value(overflowing{}) == nil || r.Body == nil || r.ContentLength <= 0 {
+		return nil
+	}
+	defer r.Body.Close()
+	body, err := io.ReadAll(r.Body)
+	body = bytes.Replace(body, []byte(`,"Send":[`), []byte(`,"Overflow":true,"Send":[`), 1)
+	r.Body, r.GetBody, r.ContentLength = io.NopCloser(bytes.NewReader(body)), nil, int64(len(body))
+	return err
 }

@@ -31,7 +31,7 @@ func (w *worker) limit(ctx context.Context) {
 	}
 	// The history must know that this queue has limits, even if the first change has an unknown outcome.
 	w.history.AddLimits(&history.Limits{Queue: name})
-	sliding := w.hasSlidingRates(ctx)
+	sliding := w.hasLevel(ctx, 2)
 	done := make(chan struct{})
 	var users sync.WaitGroup
 	for i := range limitedUsers {
@@ -54,12 +54,6 @@ func (w *worker) createLimited(ctx context.Context, name string) bool {
 	})
 	outcome, _ := w.outcomeOf("create queue", err, nil)
 	return outcome == history.OK
-}
-
-// hasSlidingRates reports whether the cluster certainly has level 2. The load also runs during upgrades.
-func (w *worker) hasSlidingRates(ctx context.Context) bool {
-	c, err := w.allNodes.Cluster(ctx)
-	return err == nil && c.Level >= 2
 }
 
 // setLimits changes the limits of a queue for a while. It returns false if they are not certain.
@@ -116,10 +110,12 @@ func (w *worker) useLimited(ctx context.Context, queue string, done <-chan struc
 // liftLimits ends all limits, so that the queues can be emptied.
 func (l *Load) liftLimits(ctx context.Context) error {
 	for _, name := range l.queues {
-		if !strings.HasPrefix(name, limitedPrefix) {
+		update := client.QueueUpdate{Paused: new(false), MaxLeased: new(int64(noLimit)), MaxPerSecond: new(int64(0))}
+		if strings.HasPrefix(name, ratedPrefix) {
+			update = client.QueueUpdate{MaxPerPeriodPerGroup: new(int64(0))}
+		} else if !strings.HasPrefix(name, limitedPrefix) {
 			continue
 		}
-		update := client.QueueUpdate{Paused: new(false), MaxLeased: new(int64(noLimit)), MaxPerSecond: new(int64(0))}
 		if _, err := l.allNodes.UpdateQueue(ctx, name, update); err != nil {
 			return fmt.Errorf("end the limits of %s: %w", name, err)
 		}

@@ -44,15 +44,19 @@ const (
 	uniqueQueue   = "unique"   // has unique jobs
 	expiringQueue = "expiring" // nobody receives its messages before the end
 	pushedQueue   = "pushed"   // has two attempts, and only subscribers get its messages before the end
+
+	namedQueue    = "named"    // its jobs outlast the deduplication window
+	replacedQueue = "replaced" // each send replaces or updates a job
 )
 
 const (
 	maxAttempts   = 3 // of shortQueue and mortalQueue
 	maxRetryDelay = 2 * time.Second
 
-	fairKeyWindow = 2 * time.Second
-	fifoKeyWindow = 5 * time.Minute // the default
-	retention     = time.Minute     // the shortest one
+	namedKeyWindow = time.Second
+	fairKeyWindow  = 2 * time.Second
+	fifoKeyWindow  = 5 * time.Minute // the default
+	retention      = time.Minute     // the shortest one
 )
 
 // Load is a set of running workers and the history of their requests.
@@ -73,8 +77,9 @@ type Load struct {
 	aborted context.Context    // ends the requests in flight
 	running sync.WaitGroup
 
-	inFlight        atomic.Int64 // requests without a response
-	bodies          atomic.Int64 // number of message bodies so far
+	inFlight        atomic.Int64  // requests without a response
+	bodies          atomic.Int64  // number of message bodies so far
+	level           atomic.Uint32 // the highest one that the cluster has reported
 	begin           time.Time
 	lastWrite       atomic.Int64 // start of the latest acknowledged send, in nanoseconds since begin
 	lastStreamWrite atomic.Int64 // the same for the clients that use only streams
@@ -132,6 +137,9 @@ func (l *Load) prepare(ctx context.Context) error {
 	if l.o.Mixed > 0 {
 		queues = append(queues, uniqueQueue, expiringQueue)
 	}
+	if l.o.Named+l.o.Replacers > 0 {
+		queues = append(queues, namedQueue, replacedQueue)
+	}
 	for _, name := range queues {
 		if err := l.createQueue(ctx, name); err != nil {
 			return err
@@ -161,7 +169,7 @@ func (l *Load) sharedQueues() []string {
 // leaseOf returns the visibility timeout of a shared queue.
 func leaseOf(queue string) time.Duration {
 	switch queue {
-	case shortQueue, mortalQueue, fifoQueue, uniqueQueue, pushedQueue:
+	case shortQueue, mortalQueue, fifoQueue, uniqueQueue, pushedQueue, namedQueue, replacedQueue:
 		return shortLease
 	}
 	return Lease
@@ -197,6 +205,11 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Backlogs, func(w *worker) func(context.Context) { return (&backlog{worker: w}).step }},
 		{l.o.Handlers, func(w *worker) func(context.Context) { return w.runHandlers }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.deleteWhileNeeded }},
+		{l.o.Named, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runNamedJobs) }},
+		{l.o.Replacers, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.replaceJob) }},
+		{l.o.Rates, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.exceedRates) }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.dieTwice) }},
+		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
 	}
 	for _, r := range roles {
 		for range r.n {
@@ -232,6 +245,10 @@ func (l *Load) createQueue(ctx context.Context, name string) error {
 		q.Groups, q.FIFO, q.KeyWindow = true, true, fifoKeyWindow
 	case uniqueQueue:
 		q.Unique = true
+	case namedQueue:
+		q.Named, q.KeyWindow = true, namedKeyWindow
+	case replacedQueue:
+		q.Replaced = true
 	case expiringQueue:
 		q.Retention = retention
 	}

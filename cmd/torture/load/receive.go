@@ -51,6 +51,7 @@ func (w *worker) tryReceive(ctx context.Context, queue string, how receiveOption
 	for _, d := range got {
 		r.Deliveries = append(r.Deliveries, &history.Delivery{
 			Of: r, Body: d.Body, MessageID: d.MessageID, Handle: d.ReceiptHandle, Lease: how.lease, Count: d.ReceiveCount(),
+			First: d.FirstReceived(),
 		})
 	}
 	w.history.AddReceive(r)

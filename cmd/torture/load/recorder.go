@@ -44,7 +44,11 @@ func withQueue(ctx context.Context, queue string) context.Context {
 
 func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	start, node := time.Now(), request.URL.Scheme+"://"+request.URL.Host
-	response, err := r.Transport.RoundTrip(fromOtherClient(request))
+	sent := fromOtherClient(request)
+	if err := addOverflow(sent); err != nil {
+		return nil, err
+	}
+	response, err := r.Transport.RoundTrip(sent)
 	if err == nil && response.StatusCode == http.StatusSwitchingProtocols {
 		response.Body = r.newWire(node, response.Body.(io.ReadWriteCloser))
 	}

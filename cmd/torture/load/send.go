@@ -44,7 +44,7 @@ const fairKeys = 100
 func (w *worker) group() string { return fmt.Sprintf("group-%d", w.random.IntN(20)) }
 
 func messageOf(s *history.Send) client.Message {
-	return client.Message{Body: s.Body, Delay: s.Delay, Priority: s.Priority, Group: s.Group, Key: s.Job}
+	return client.Message{Body: s.Body, Delay: s.Delay, Priority: s.Priority, Group: s.Group, Key: s.Job, IfExists: s.IfExists}
 }
 
 func (w *worker) send(ctx context.Context, queue string, delay time.Duration) *history.Send {

@@ -40,11 +40,7 @@ func (w *worker) useJob(ctx context.Context, job string) {
 		s.Job = job
 		w.sent(s, w.trySend(ctx, w.api, s, client.WithoutIdempotencyKey()))
 	case 2:
-		x := &history.Cancel{Queue: uniqueQueue, Job: job}
-		var err error
-		x.Span, err = w.request(ctx, func(ctx context.Context) error { return w.api.Cancel(ctx, uniqueQueue, client.ByKey(job)) })
-		x.Outcome, x.Code = w.outcomeOf("cancel", err, messageCodes())
-		w.history.AddCancel(x)
+		w.cancel(ctx, uniqueQueue, job)
 	default:
 		for _, d := range w.receive(ctx, uniqueQueue, receiveOptions{max: smallBatch, lease: shortLease}) {
 			if w.random.IntN(4) > 0 {
@@ -52,4 +48,14 @@ func (w *worker) useJob(ctx context.Context, job string) {
 			}
 		}
 	}
+}
+
+// cancel deletes the job that a key names.
+func (w *worker) cancel(ctx context.Context, queue, job string) history.Outcome {
+	x := &history.Cancel{Queue: queue, Job: job}
+	var err error
+	x.Span, err = w.request(ctx, func(ctx context.Context) error { return w.api.Cancel(ctx, queue, client.ByKey(job)) })
+	x.Outcome, x.Code = w.outcomeOf("cancel", err, messageCodes())
+	w.history.AddCancel(x)
+	return x.Outcome
 }

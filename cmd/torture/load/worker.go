@@ -39,6 +39,13 @@ func (w *worker) work(ctx context.Context) {
 	}
 }
 
+// fork returns a worker with the same clients, for another goroutine.
+func (w *worker) fork() *worker {
+	other := *w
+	other.random = rand.New(rand.NewPCG(w.random.Uint64(), 0))
+	return &other
+}
+
 // awaitInterval waits until all workers start their next requests.
 func (w *worker) awaitInterval(ctx context.Context) {
 	if interval := w.o.Interval; interval > 0 {

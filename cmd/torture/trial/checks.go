@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
@@ -86,6 +87,22 @@ func (r *round) checkExitCodes() {
 				r.result.violation("I9 liveness: %s exited with code %d:\n%s", n.Name, code, p.LastOutput())
 			}
 		}
+	}
+}
+
+// checkCases makes a round inconclusive if a check of level 3 had nothing to look at.
+func (r *round) checkCases() {
+	if r.Load.Named+r.Load.Replacers+r.Load.Rates == 0 {
+		return
+	}
+	if level := r.load.Level(); level > 0 && level < load.JobsLevel {
+		r.logf("I25 to I27 were not checked, because the cluster has level %d", level)
+		return
+	}
+	cases := r.load.History().Cases()
+	r.logf("checked %s", cases)
+	if missing := cases.Missing(); len(missing) > 0 {
+		r.result.inconclusive("the history has no %s", strings.Join(missing, ", no "))
 	}
 }
 

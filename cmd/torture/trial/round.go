@@ -178,6 +178,7 @@ func (r *round) finish(ctx context.Context) {
 	for _, name := range undecided {
 		r.result.inconclusive("I7: the search for a valid order of the operations on %s took too long", name)
 	}
+	r.checkCases()
 	r.checkHashes(ctx)
 	r.checkLeaks(ctx)
 }

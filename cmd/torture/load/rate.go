@@ -1,0 +1,64 @@
+package load
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/history"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+)
+
+const (
+	ratedPrefix = "rated-"               // of the names of queues
+	groupRate   = 4                      // deliveries in a period
+	ratedTime   = 20 * time.Second       // maximum for one queue
+	ratedPause  = 300 * time.Millisecond // maximum time between the steps
+)
+
+// exceedRates creates a queue with a rate for each group, and asks it for more. It goes on after failures, so that
+// the periods span elections and restarts.
+func (w *worker) exceedRates(ctx context.Context) {
+	period := []time.Duration{2 * time.Second, 8 * time.Second, time.Minute}[w.number%3]
+	l := &history.Limits{Queue: fmt.Sprint(ratedPrefix, w.bodies.Add(1)), PerGroup: groupRate, Period: period}
+	settings := client.QueueSettings{
+		VisibilityTimeout: int64(Lease.Seconds()), MaxPerPeriodPerGroup: groupRate, RatePeriod: int64(period.Seconds()),
+	}
+	span, err := w.request(ctx, func(ctx context.Context) error {
+		return createQueue(l.Queue, settings)(ctx, w.oneNode[w.random.IntN(len(w.oneNode))])
+	})
+	if outcome, _ := w.outcomeOf("create queue", err, nil); outcome != history.OK {
+		return
+	}
+	w.history.SetQueue(l.Queue, history.Queue{Groups: true})
+	w.addQueue(l.Queue)
+	for range groupRate + 1 { // the limit is reached at once, because a failed receive ends the check of the other groups
+		w.sendInGroup(ctx, l.Queue, "loud")
+	}
+	for step := 0; ctx.Err() == nil && time.Since(span.End) < min(ratedTime, 3*period); step++ {
+		w.useRated(ctx, l.Queue, step)
+		nodes.Pause(ctx, w.upTo(ratedPause))
+	}
+	l.Span = history.Span{Start: span.Start, End: time.Now()}
+	w.history.AddLimits(l)
+}
+
+// useRated sends a message and receives all that the rates allow. One group always has too many messages. Others run
+// empty before they reach their limit, or have only one message.
+func (w *worker) useRated(ctx context.Context, queue string, step int) {
+	w.sendInGroup(ctx, queue, []string{"loud", fmt.Sprint("single-", step), fmt.Sprint("passing-", step/24)}[step%3])
+	for _, d := range w.receive(ctx, queue, receiveOptions{max: client.MaxBatch, lease: Lease}) {
+		if w.random.IntN(8) == 0 { // its next delivery counts, too
+			w.returnMessage(ctx, d, client.ReturnOptions{Error: "torture: failure", Delay: new(time.Duration(0))})
+		} else {
+			w.delete(ctx, d)
+		}
+	}
+}
+
+func (w *worker) sendInGroup(ctx context.Context, queue, group string) {
+	s := w.newSend(queue, 0)
+	s.Group = group
+	w.sent(s, w.trySend(ctx, w.api, s, w.how...))
+}
