@@ -83,6 +83,7 @@ type field struct {
 	Name, Label, Hint, Value string
 	Type                     string // of the input, or textarea
 	Choices                  []pair // of radio buttons: value and label
+	Options                  []pair // of a list, likewise
 }
 
 // ask adds a field and returns what the user has entered, or the field's default.

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"net/url"
@@ -15,7 +17,7 @@ import (
 // A filter is a list of conditions in the parameter q. For messages, a condition is NAME:VALUE, a state, ATTRIBUTE=VALUE or a part
 // of the body. For other lists, it is a part of a row.
 
-var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "queue", "set"}
+var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set"}
 
 // stateOf reads a state that a filter can name.
 func stateOf(text string) (state fsmpb.MessageState, ok bool) {
@@ -97,7 +99,7 @@ type filter struct {
 // filterOf reads conditions. A later one replaces an earlier one with the same name.
 func filterOf(conditions []string, now time.Time) (*filter, error) {
 	f := &filter{query: &fsmpb.MessageFilter{}, json: object{"State": "any"}}
-	attributes := map[string]string{}
+	attributes, times := map[string]string{}, map[string]string{}
 	for _, text := range conditions {
 		name, value := parseCondition(text)
 		switch name {
@@ -130,14 +132,9 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 				return nil, invalid("Write the smallest number of attempts like this: attempts:2")
 			}
 			name, f.query.MinAttempts, f.json["MinAttempts"] = "min-attempts", uint32(n), n
-		case "age":
-			age, err := input.Duration(value)
-			if err != nil || age < 0 {
-				return nil, invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
-			}
-			before := now.Add(-age).Truncate(time.Second).UTC()
-			name, value = "sent-before", before.Format(time.RFC3339)
-			f.query.SentBeforeMs, f.json["SentBefore"] = max(1, before.UnixMilli()), value
+		case "age", "after", "before":
+			times[name] = value
+			continue
 		}
 		f.flags = append(f.flags, "--"+name, value)
 	}
@@ -147,7 +144,55 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 	if f.query.State == nil {
 		f.flags = append(f.flags, "--state", "any")
 	}
-	return f, nil
+	return f, f.limitTimes(times, now)
+}
+
+// limitTimes adds the conditions on the time of the send. With both age and before, the earlier time counts.
+func (f *filter) limitTimes(conditions map[string]string, now time.Time) error {
+	var after, before time.Time
+	for _, name := range slices.Sorted(maps.Keys(conditions)) {
+		at, err := pastTime(conditions[name], now, name == "age")
+		switch {
+		case err != nil && name == "age":
+			return invalid("Write the lowest age like this: age:90s, age:15m, age:2h or age:7d")
+		case err != nil:
+			return invalid(fmt.Sprintf("Write the time like this: %[1]s:09:00, %[1]s:2030-12-24 18:00, or %[1]s:2h for two hours ago", name))
+		case name == "after":
+			after = at
+		case before.IsZero() || at.Before(before):
+			before = at
+		}
+	}
+	if !after.IsZero() && !before.IsZero() && !after.Before(before) {
+		return invalid("The time range is empty, because it does not end after its start.")
+	}
+	add := func(at time.Time, field, flag string) int64 {
+		if at.IsZero() {
+			return 0
+		}
+		text := at.UTC().Format(time.RFC3339)
+		f.json[field], f.flags = text, append(f.flags, flag, text)
+		return max(1, at.Unix()*1000)
+	}
+	f.query.SentAfterMs = add(after, "SentAfter", "--sent-after")
+	f.query.SentBeforeMs = add(before, "SentBefore", "--sent-before")
+	return nil
+}
+
+// pastTime reads how long ago something was. Unless isAge, it also reads a date, or a time of today, in the zone of now.
+func pastTime(text string, now time.Time, isAge bool) (time.Time, error) {
+	text = strings.TrimSpace(text)
+	if !isAge && strings.ContainsAny(text, "-:") {
+		if at, err := input.Time(now.Format(time.DateOnly)+" "+text, now.Location()); err == nil {
+			return at, nil
+		}
+		return input.Time(text, now.Location())
+	}
+	age, err := input.Duration(text)
+	if age < 0 {
+		err = errors.New("negative age")
+	}
+	return now.Add(-age), err
 }
 
 // matching counts the messages that a filter selects. If it has to read more than limit, the number is only a lower bound.

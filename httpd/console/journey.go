@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -55,62 +54,6 @@ func (l *lanes) add(lane int, class, label string, fromMS, toMS int64) {
 	l.Lanes[lane].Bars = append(l.Lanes[lane].Bars, b)
 }
 
-// step is a moment in the life of a message.
-type step struct {
-	Ms                 int64
-	Class, Icon, Title string // without a title, only the lanes show the step
-	Error, Text, Who   string
-
-	state, attempt string // from this step on
-}
-
-// steps returns what is known about the past of a message: its last failures and its current state.
-func (m *message) steps(sender string) []step {
-	steps := []step{{Ms: m.Message.SentMs, Class: "sent", Icon: "sent", Title: "Sent", Text: "by", Who: sender, state: "ready"}}
-	known := len(m.Failures)
-	if m.State == fsmpb.MessageState_LEASED || m.ReceivedMs != 0 {
-		known++
-	}
-	attempt := max(0, int(m.Attempts)-known)
-	received := func(ms int64, worker string) {
-		attempt++
-		if worker == "" {
-			worker = "a worker without a name"
-		}
-		steps = append(steps, step{Ms: ms, Class: "leased", Icon: "leased", Title: fmt.Sprint("Attempt ", attempt), Text: "received by", Who: worker,
-			state: "leased", attempt: fmt.Sprint(attempt)})
-	}
-	for i, f := range m.Failures {
-		received(f.ReceivedMs, f.Worker)
-		s := step{Ms: f.FailedMs, Class: "failed", Icon: "failed", Title: "Failed", Error: reasonOf(f.Error).Kind, state: "ready"}
-		next := m.SinceMs
-		if i+1 < len(m.Failures) {
-			next = m.Failures[i+1].ReceivedMs
-		}
-		switch {
-		case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
-			s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
-		case f.Error == fsm.LeaseExpired:
-			s.Class, s.Icon, s.Error, s.Text = "warn", "silent", "", "the lease expired"
-		case f.UntilMs != 0:
-			s.Text, s.state = "ready again after "+span(time.Duration(f.UntilMs-f.FailedMs)*time.Millisecond), "delayed"
-		}
-		if steps = append(steps, s); f.UntilMs != 0 && f.UntilMs < next {
-			steps = append(steps, step{Ms: f.UntilMs, state: "ready"})
-		}
-	}
-	if m.ReceivedMs != 0 { // the attempt during which the job was finished
-		received(m.ReceivedMs, m.Worker)
-	}
-	switch last, state := steps[len(steps)-1], m.StateName(); {
-	case m.State == fsmpb.MessageState_LEASED:
-		received(m.SinceMs, m.Worker)
-	case last.state != state || last.Ms != m.SinceMs:
-		steps = append(steps, step{Ms: m.SinceMs, Class: state, Icon: state, Title: capital(state), state: state})
-	}
-	return steps
-}
-
 func journey(p *page) (any, error) {
 	if err := p.openQueue(); err != nil {
 		return nil, err
@@ -123,10 +66,16 @@ func journey(p *page) (any, error) {
 		return map[string]any{"Moved": m}, nil
 	}
 	sender, err := p.senderOf(m.Message.Sender)
-	steps, end := m.steps(sender), p.Now.UnixMilli()
+	death := p.deathOf(m)
+	steps, end := m.steps(sender, death), p.Now.UnixMilli()
 	states := []string{"delayed", "ready", "leased", "dead"}
 	if m.State == fsmpb.MessageState_DEAD || m.IsFinished() { // the time since then would squeeze the attempts
-		end, states[3] = m.SinceMs+max(1, (m.SinceMs-m.Message.SentMs)/18), m.StateName()
+		end = m.SinceMs + max(1, (m.SinceMs-m.Message.SentMs)/18)
+	}
+	if m.IsFinished() && death != nil {
+		states = append(states, m.StateName())
+	} else if m.IsFinished() {
+		states[3] = m.StateName()
 	}
 	l := newLanes(p.Time(m.Message.SentMs), p.Time(end), states...)
 	for i, s := range steps {
@@ -141,7 +90,7 @@ func journey(p *page) (any, error) {
 		}
 		l.add(lane, class, s.attempt, s.Ms, until)
 	}
-	return map[string]any{"Message": m, "Steps": steps, "Lanes": l}, err
+	return map[string]any{"Message": m, "Steps": steps, "Lanes": l, "Death": death}, err
 }
 
 // senderOf names who sent a message. Only admins may know the names of others.

@@ -295,7 +295,7 @@ var journeys = []struct {
 		b.sees("1 schedule.")
 	}},
 	{"run, pause and change a schedule", func(b *browser) {
-		b.click("Run now", "Run digest", "More for digest", "Pause", "Pause digest", "More for digest", "Change the times")
+		b.click("Run now", "Run digest", "More for digest", "Pause", "Pause digest", "More for digest", "Change times or key")
 		b.fill("cron", "15 2 * * 1")
 		b.click("Save digest")
 		b.sees("Paused", "Every Monday at 02:15 Europe/Berlin")
@@ -326,23 +326,7 @@ var journeys = []struct {
 		b.open("/access?right=look&on=orders")
 		b.sees("ada and admin")
 	}},
-	{"a user with fewer rights", func(b *browser) {
-		b.logIn("ada")
-		b.until("!document.body.innerHTML.includes('payments')")
-		b.open("/queue/workers?name=payments")
-		b.until("!$('.tabs')")
-		b.open("/queue/workers?name=orders")
-		b.sees("No worker is connected.", "does not show who holds leases")
-		b.open("/queue?name=orders")
-		b.sees(`This needs the right "manage orders". Ask admin.`, `"receive orders"`)
-		b.until("$('[value^=pause]').disabled")
-		b.eval("(e => { e.disabled = false; e.click() })($('[value^=pause]'))")
-		b.click("Pause orders")
-		b.sees("Nothing was changed.")
-		b.check(!b.details("orders").Paused, "paused without the right")
-		b.open("/access")
-		b.sees(`This needs the right "admin"`)
-	}},
+	{"a user with fewer rights", fewerRights},
 	{"log out", func(b *browser) {
 		b.click("Log out")
 		b.sees("Username")
@@ -368,6 +352,12 @@ var journeys = []struct {
 	{"keep a job, and see its progress and result", keptJob},
 	{"list finished jobs", finishedJobs},
 	{"a job moves to its dead-letter queue", movedJob},
+	{"find the failed shipment of an order", failedShipment},
+	{"replace a running job", replacedJob},
+	{"a schedule with IfExists", uniqueSchedule},
+	{"delete the messages of a time range", deleteInATimeRange},
+	{"a queue waits for a rate", queuesAtTheirRate},
+	{"a process is one worker", workerProcesses},
 	{"follow and seal a set", sealedSet},
 	{"a set cannot send its message", stuckSet},
 	{"only a manager cancels the jobs of a set", cancelledSet},

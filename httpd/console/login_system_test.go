@@ -294,3 +294,21 @@ func providerFails(s *signOn) {
 	s.sees("or with a password")
 	s.logIn("admin")
 }
+
+func fewerRights(b *browser) {
+	b.logIn("ada")
+	b.until("!document.body.innerHTML.includes('payments')")
+	b.open("/queue/workers?name=payments")
+	b.until("!$('.tabs')")
+	b.open("/queue/workers?name=orders")
+	b.sees("No worker is connected.", "does not show who holds leases")
+	b.open("/queue?name=orders")
+	b.sees(`This needs the right "manage orders". Ask admin.`, `"receive orders"`)
+	b.until("$('[value^=pause]').disabled")
+	b.eval("(e => { e.disabled = false; e.click() })($('[value^=pause]'))")
+	b.click("Pause orders")
+	b.sees("Nothing was changed.")
+	b.check(!b.details("orders").Paused, "paused without the right")
+	b.open("/access")
+	b.sees(`This needs the right "admin"`)
+}

@@ -46,7 +46,12 @@ func (q *queue) readMessages(query *fsmpb.PeekMessages) (all []*message, next *f
 // peek returns up to limit messages. It gives up after a few queries, and next then says where to continue.
 func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit int) (all []*message, next *fsmpb.PeekPosition, err error) {
 	if f.GetSet() != "" || isFinished(f.GetState()) {
-		if err := q.page.needResults(); err != nil {
+		if err := q.page.needLevel(fsm.ResultsLevel); err != nil {
+			return nil, nil, err
+		}
+	}
+	if f.GetSentAfterMs() != 0 {
+		if err := q.page.needLevel(fsm.JobsLevel); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -77,7 +82,9 @@ func (q *queue) message(id string) (*message, error) {
 }
 
 // ID returns the message ID without leading zeros.
-func (m *message) ID() string { return strconv.FormatUint(m.Number, 16) }
+func (m *message) ID() string { return shortID(m.Number) }
+
+func shortID(number uint64) string { return strconv.FormatUint(number, 16) }
 
 // Link returns the address of the message's journey.
 func (m *message) Link() string { return m.Queue.Link("/message", "id", m.ID()) }
@@ -87,6 +94,24 @@ func (m *message) StateName() string { return strings.ToLower(m.State.String()) 
 
 // IsFinished reports whether the job is done, cancelled or expired. Nobody can return or delete it.
 func (m *message) IsFinished() bool { return isFinished(m.State) }
+
+// IsReplaced reports whether a newer job with the same key has cancelled this one.
+func (m *message) IsReplaced() bool {
+	return m.ReplacedBy != 0 && m.State == fsmpb.MessageState_CANCELLED
+}
+
+// Remark says in a few words what the state alone would hide. It is empty for most messages.
+func (m *message) Remark() string {
+	switch {
+	case m.Source != "":
+		return "died in " + m.Source
+	case m.WaitsFor != 0:
+		return "waits for " + shortID(m.WaitsFor)
+	case m.ReplacedBy != 0:
+		return "replaced by " + shortID(m.ReplacedBy)
+	}
+	return ""
+}
 
 // MovedTo returns the queue in which a kept job is now. It is empty if the job is still in its Queue.
 func (m *message) MovedTo() string { return m.PeekedMessage.Queue }

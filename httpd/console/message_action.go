@@ -86,10 +86,10 @@ func (c change) ofSelection(a *action, q *queue) error {
 // ofFilter starts a task. The dialog counts the messages once, and the task handles no more than it has said.
 func (c change) ofFilter(a *action, q *queue) error {
 	conditions := a.in["q"]
-	if !a.in.Has("asked") { // a condition on the age must not select more while the dialog is open
+	if !a.in.Has("asked") { // a condition on the time must not select more while the dialog is open
 		a.in.Set("asked", fmt.Sprint(a.page.Now.Unix()))
 	}
-	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0))
+	f, err := filterOf(conditions, time.Unix(int64(whole(a.in.Get("asked"))), 0).In(a.page.Now.Location()))
 	if err != nil {
 		return err
 	}
@@ -150,6 +150,12 @@ func inWords(conditions []string) string {
 			words[name] = "any error that begins with " + clip(80, value)
 		case name == "attempts" || name == "age":
 			words[name] = "at least the " + name + " " + value
+		case (name == "after" || name == "before") && strings.ContainsAny(value, "-:"):
+			words[name] = "a send " + name + " " + value
+		case name == "after":
+			words[name] = "a send in the last " + value
+		case name == "before":
+			words[name] = "a send more than " + value + " ago"
 		default:
 			words[name] = "the " + name + " " + clip(80, strings.TrimSuffix(value, ":"))
 		}

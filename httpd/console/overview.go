@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"slices"
-	"strconv"
 
-	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -29,6 +27,7 @@ func overview(p *page) (any, error) {
 		notes = append(notes, n)
 	}
 	waiting := p.chart("Ready", minutes, wholeNumber, line{Class: "ready", Shape: "area", values: s.values(ready)})
+	p.Total.workers = p.processes()
 	return map[string]any{
 		"Notes": notes, "Charts": []*chart{jobs, waiting, p.failuresChart(s, minutes)},
 		"Columns": columns, "Table": table[*queue]{Rows: first(10, p.Queues)},
@@ -49,6 +48,8 @@ func (q *queue) note() (n note, err error) {
 		n.Text, n.Button, n.Link = "It has "+count(q.Length(), "message")+" and rejects sends.", "Change its limit", q.Link("/settings")
 	case q.Flag == isPaused:
 		n.Text = "Workers receive nothing until you resume the queue. " + n.Text
+	case q.Flag == isLimited:
+		n.Text = plural(q.Ready, "ready message waits", "ready messages wait") + " because of a rate."
 	case q.Flag == hasNoWorker:
 		n.Text = "Nobody receives from it, and the oldest message has waited " + span(q.Wait) + ". " + n.Text
 	case q.Flag == isBehind:
@@ -123,44 +124,4 @@ func queueList(p *page) (any, error) {
 		problems = append(problems, q.Name+" "+q.Problem())
 	}
 	return map[string]any{"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems, "Paused": len(p.queuesWith(paused))}, nil
-}
-
-// result is a row of the search.
-type result struct{ Icon, Text, Kind, Keys, Link string }
-
-var mainPages = []result{
-	{"overview", "Overview", "", "g o", link("")},
-	{"queues", "Queues", "", "g q", link("/queues")},
-	{"dead-letters", "Dead letters", "", "g d", link("/dead-letters")},
-	{"schedule", "Schedules", "", "g t", link("/schedules")},
-	{"sets", "Sets", "", "g e", link("/sets")},
-	{"send", "Send a message", "", "g s", link("/send")},
-	{"cluster", "Cluster", "", "g c", link("/cluster")},
-	{"access", "Access", "", "g a", link("/access")},
-}
-
-// search finds queues, pages, and a message by its ID.
-func search(p *page) (any, error) {
-	var results []result
-	for _, q := range first(8, p.queuesWith(func(q *queue) bool { return p.matches(q.Name) })) {
-		results = append(results, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
-	}
-	for _, r := range mainPages {
-		if p.matches(r.Text) {
-			results = append(results, r)
-		}
-	}
-	id, isID := fsm.ParseMessageID(p.Query.Get("q"))
-	for _, q := range p.queuesWith(func(q *queue) bool { return isID && q.Length()+q.Finished > 0 && p.Lacks("receive", q.Name) == "" }) {
-		found, err := p.Caller.ReadStale(p.ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: &fsmpb.PeekMessages{Queue: q.Name, Number: id}}})
-		if err == nil && found.GetPeek().GetMessages()[0].Queue != "" {
-			continue // it has moved
-		}
-		if text := strconv.FormatUint(id, 16); err == nil {
-			return append(results, result{Icon: "link", Text: text, Kind: "message in " + q.Name, Link: q.Link("/message", "id", text)}), nil
-		} else if !fsm.HasCode(err, fsm.CodeMessageNotFound, fsm.CodeQueueNotFound, fsm.CodeForbidden) {
-			return nil, err
-		}
-	}
-	return results, nil
 }

@@ -22,6 +22,10 @@ type queue struct {
 	Wait         time.Duration
 	Idle         uint32 // long polls
 	Flag         flag
+	IsLimited    bool // a rate holds the ready messages back
+	IsLate       bool // a message has waited for long, and not because of a rate
+
+	workers *processes // only of the sum on the overview
 }
 
 // flag is the worst problem of a queue, or a property worth knowing.
@@ -38,6 +42,7 @@ var (
 	hasDead     = flag{"Dead letters", "warn", 4}
 	isRetrying  = flag{"Retrying", "info", 3}
 	isPaused    = flag{"Paused", "off", 2}
+	isLimited   = flag{"At its rate", "off", 1}
 	isFIFO      = flag{"FIFO", "off", 0}
 )
 
@@ -74,6 +79,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	if q.OldestMs != 0 && !strings.HasSuffix(q.Name, "celery.results") {
 		q.Wait = p.Since(q.OldestMs)
 	}
+	q.IsLimited = q.waitsForRate()
+	q.IsLate = q.Wait > behindAfter && !q.IsLimited
 	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
 	switch {
 	case q.Length() >= q.Settings.GetMaxLength():
@@ -84,12 +91,14 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isRetrying
 	case q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
 		q.Flag = isFailing
-	case q.Wait > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale:
+	case q.Wait > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
 		q.Flag = hasNoWorker
-	case q.Wait > behindAfter:
+	case q.IsLate:
 		q.Flag = isBehind
 	case q.Dead > 0:
 		q.Flag = hasDead
+	case q.IsLimited:
+		q.Flag = isLimited
 	case q.Settings.GetFifo() != 0:
 		q.Flag = isFIFO
 	}
@@ -100,7 +109,7 @@ func (q *queue) add(other *queue) {
 	q.names = append(q.names, other.Name)
 	q.Delayed, q.Ready, q.Leased, q.Dead = q.Delayed+other.Delayed, q.Ready+other.Ready, q.Leased+other.Leased, q.Dead+other.Dead
 	q.In, q.Out, q.Failed, q.Died = q.In+other.In, q.Out+other.Out, q.Failed+other.Failed, q.Died+other.Died
-	q.Idle, q.Wait = q.Idle+other.Idle, max(q.Wait, other.Wait)
+	q.Idle, q.Wait, q.IsLate = q.Idle+other.Idle, max(q.Wait, other.Wait), q.IsLate || other.IsLate
 }
 
 // Find returns a queue that the page has loaded, or nil.
@@ -153,9 +162,6 @@ func (q *queue) samples(minutes int) samples {
 // Length returns the number of messages in all states.
 func (q *queue) Length() uint64 { return q.Delayed + q.Ready + q.Leased + q.Dead }
 
-// IsLate reports whether a message has waited for long.
-func (q *queue) IsLate() bool { return q.Wait > behindAfter }
-
 // Link returns the address of a page about the queue.
 func (q *queue) Link(tab string, pairs ...string) string {
 	return link("/queue"+tab, append([]string{"name", q.Name}, pairs...)...)
@@ -201,10 +207,16 @@ func (q *queue) Life() []stage {
 		{Name: "done", Number: rate(q.Out), Unit: "/s", Note: short(all.sum(deleted)) + during},
 		{Name: "dead", Number: number(q.Dead), Note: number(q.Died) + " in the last minute"},
 	}
+	if q.workers != nil {
+		life[3].Note = q.workers.note(q.Idle)
+	}
 	if q.Ready > 0 {
 		life[2].Note = "oldest waits " + span(q.Wait)
 	}
-	if q.IsLate() {
+	if q.IsLimited {
+		life[2].Note = "waits for a rate"
+	}
+	if q.IsLate {
 		life[2].Tone = "warn"
 	}
 	if median := cmp.Or(all[max(0, len(all)-2)].RunP50, all[len(all)-1].RunP50); q.Name != "" && median > 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/internal/input"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // setting is a row of the settings page.
@@ -28,6 +29,9 @@ var settingRows = []setting{
 	{Name: "retry_delay", Label: "Retry delay", Unit: "seconds", Help: "After the first failed attempt. It doubles with each further one."},
 	{Name: "max_retry_delay", Label: "Longest retry delay", Unit: "seconds", Help: "The delay stops doubling here. The default rises with a longer retry delay."},
 	{Section: "Limits", Name: "max_per_second", Label: "Deliveries per second", Help: "0 means no limit."},
+	{Name: "max_per_period", Label: "Deliveries per period", Help: "Of the whole queue. 0 means no limit."},
+	{Name: "max_per_period_per_group", Label: "Deliveries per period and group", Help: "A group at its rate holds up no other one. 0 means no limit."},
+	{Name: "rate_period", Label: "Period", Unit: "seconds", Help: "No stretch of this length has more deliveries than these two rates allow."},
 	{Name: "max_leased", Label: "Leased messages", Unit: "messages", Help: "How many jobs can run at the same time."},
 	{Name: "max_leased_per_group", Label: "Leased in each group", Unit: "messages", Help: "0 means no limit."},
 	{Name: "max_length", Label: "Maximum length", Unit: "messages", Help: "A full queue rejects sends."},
@@ -39,6 +43,12 @@ var settingRows = []setting{
 	{Section: "Finished jobs", Name: "keep_finished", Label: "Keep finished jobs", Unit: "seconds", Help: "How long a job stays with its result. 0 deletes it at once."},
 	{Name: "max_finished", Label: "Most finished jobs", Unit: "jobs", Help: "Above this number, the oldest ones are deleted."},
 	{Section: "Dead letters", Name: deadLetterQueue, Label: "Dead-letter queue", Help: "Empty: dead messages stay in this queue."},
+	{Name: "fresh_attempts", Label: "Fresh attempts", Help: "Dead letters that arrive here from other queues begin with their first attempt."},
+}
+
+// IsSwitch reports whether the value is true or false.
+func (s setting) IsSwitch() bool {
+	return s.Name != deadLetterQueue && fsm.QueueSettingOf(s.Name).Switch
 }
 
 // settingsOfForm returns the rows with what the user has entered. The form also has the values that it first showed, so that
@@ -50,10 +60,13 @@ func (p *page) settingsOfForm() []setting {
 		if s.Was = p.Queue.Settings.GetDeadLetterQueue(); s.Name != deadLetterQueue {
 			s.Was = fmt.Sprint(fsm.QueueSettingOf(s.Name).Of(p.Queue.Settings))
 		}
+		if s.IsSwitch() {
+			s.Was = fmt.Sprint(s.Was != "0")
+		}
 		if s.Value = s.Was; p.Form.Has("was." + s.Name) {
 			s.Was, s.Value = p.Form.Get("was."+s.Name), strings.TrimSpace(p.Form.Get(s.Name))
 		}
-		if s.Name != deadLetterQueue {
+		if s.Name != deadLetterQueue && !s.IsSwitch() {
 			limits := fsm.QueueSettingOf(s.Name)
 			if n, ok := s.forAPI().(int64); !ok || n < limits.Min || n > limits.Max {
 				s.Allowed = fmt.Sprintf("A whole number from %d to %d.", limits.Min, limits.Max)
@@ -72,6 +85,8 @@ func (s setting) forAPI() any {
 	switch {
 	case s.Name == deadLetterQueue:
 		return s.Value
+	case s.IsSwitch() && (s.Value == "true" || s.Value == "false"):
+		return s.Value == "true"
 	case fsm.QueueSettingOf(s.Name).Seconds:
 		parse = input.Seconds
 	case strings.HasSuffix(s.Name, "_bytes"):
@@ -117,6 +132,8 @@ func (q *queue) effect(s setting) string {
 		return "The " + count(q.Leased, "running job") + " can finish."
 	case s.Name == "retention" && n > 0:
 		return "Messages older than " + span(time.Duration(n)*time.Second) + " are deleted at once, and nobody can bring them back."
+	case s.Name == "fresh_attempts":
+		return "Dead letters that are here already keep their attempts."
 	case s.Name == "keep_finished":
 		return "Jobs that are finished already keep their time."
 	case s.Name == "max_finished" && n < q.Finished:
@@ -131,12 +148,20 @@ func updateQueue(a *action) error {
 		return err
 	}
 	body, command := object{}, []string{"queue", "update", p.Queue.Name}
+	var level uint32
 	for _, s := range changed(p.settingsOfForm()) {
-		body[s.Name] = s.forAPI()
-		command = append(command, "--"+strings.ReplaceAll(s.Name, "_", "-"), s.Value)
+		body[s.Name], level = s.forAPI(), max(level, since.Setting[s.Name])
+		if flag := "--" + strings.ReplaceAll(s.Name, "_", "-"); s.IsSwitch() {
+			command = append(command, flag+"="+s.Value)
+		} else {
+			command = append(command, flag, s.Value)
+		}
 	}
 	if a.Button = "Save"; len(body) == 0 {
 		return invalid("You have not changed a setting.")
+	}
+	if err := p.needLevel(level); err != nil { // the API would ignore the setting
+		return err
 	}
 	a.sends(http.MethodPatch, apiPath("queues", p.Queue.Name), body, command...)
 	a.done.Text = count(len(body), "setting") + " of " + p.Queue.Name + " changed"
@@ -157,6 +182,13 @@ func QueueWarning(setting func(name string) int64) string {
 	}
 	if all, each := setting("max_leased"), setting("max_leased_per_group"); all > 0 && each > all {
 		add("max_leased (%d) cuts max_leased_per_group (%d). Raise max_leased, or lower max_leased_per_group.", all, each)
+	}
+	all, each, period := setting("max_per_period"), setting("max_per_period_per_group"), setting("rate_period")
+	if all > 0 && each > all {
+		add("max_per_period (%d) cuts max_per_period_per_group (%d). Raise the first one, or lower the second one.", all, each)
+	}
+	if all <= 0 && each <= 0 && period > 0 && period != fsm.QueueSettingOf("rate_period").Default {
+		add("rate_period (%d s) has no effect without a limit. Set max_per_period or max_per_period_per_group.", period)
 	}
 	return strings.Join(sentences, " ")
 }

@@ -51,7 +51,7 @@ func keptJob(b *browser) {
 	b.sees("Done after 1 attempt.", "kept until", "received by resizer-1", `"url": "/img/a-640.png"`)
 	b.until("!$('[value^=retry], [value^=delete], #progress')")
 	b.open("/search?q=" + job.MessageID)
-	b.sees("message in resize")
+	b.sees("in resize done")
 }
 
 func finishedJobs(b *browser) {

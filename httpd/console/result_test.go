@@ -21,7 +21,7 @@ func TestStepsOfAFinishedJob(t *testing.T) {
 	} {
 		job.Message, job.SinceMs = &fsmpb.Message{SentMs: 1}, 5
 		var titles []string
-		for _, s := range (&message{PeekedMessage: job}).steps("ada") {
+		for _, s := range (&message{PeekedMessage: job}).steps("ada", nil) {
 			titles = append(titles, s.Title)
 		}
 		if got := strings.Join(titles, ", "); got != want {

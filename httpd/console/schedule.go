@@ -104,6 +104,20 @@ func (a *action) askPlan() (body object, flags []string) {
 	return object{"cron": expression, "time_zone": zone, "queue": queue}, []string{"--cron", expression, "--time-zone", zone, "--queue", queue}
 }
 
+// askKey adds the fields for the key of a schedule's message, and changes the message to what the user has entered.
+func (a *action) askKey(m object) (key, ifExists string) {
+	ask := func(name string, f field) string {
+		f.Value, _ = m[name].(string)
+		if m[name] = a.ask(f); m[name] == "" {
+			delete(m, name)
+		}
+		value, _ := m[name].(string)
+		return value
+	}
+	key = ask("MessageDeduplicationId", field{Name: "key", Label: "Deduplication key", Hint: "Optional. With Ignore, a run is skipped while the last job has not ended."})
+	return key, ask("IfExists", field{Name: "if_exists", Label: "If a job with this key has not ended", Options: ifExistsChoices})
+}
+
 func createSchedule(a *action) error {
 	name := a.ask(field{Name: "name", Label: "Name"})
 	body, flags := a.askPlan()
@@ -111,6 +125,13 @@ func createSchedule(a *action) error {
 	m := object{"MessageBody": text}
 	if group := a.ask(field{Name: "group", Label: "Group", Hint: "Only FIFO queues need one."}); group != "" {
 		m["MessageGroupId"], flags = group, append(flags, "--group", group)
+	}
+	key, ifExists := a.askKey(m)
+	if key != "" {
+		flags = append(flags, "--key", key)
+	}
+	if ifExists != "" {
+		flags = append(flags, "--if-exists", ifExists)
 	}
 	body["name"], body["message"] = name, m
 	a.Title, a.Button, a.done.Text = "New schedule", "Create the schedule", name+" is created"
@@ -120,7 +141,18 @@ func createSchedule(a *action) error {
 
 func editSchedule(a *action) error {
 	name := a.in.Get("name")
+	var stored struct {
+		Message object `json:"message"`
+	}
+	got := a.page.call(call{method: http.MethodGet, path: apiPath("schedules", name)})
+	if got.status != http.StatusOK || json.Unmarshal(got.body.Bytes(), &stored) != nil {
+		return invalid(got.problem())
+	}
 	body, flags := a.askPlan()
+	before := fmt.Sprint(stored.Message)
+	if key, ifExists := a.askKey(stored.Message); fmt.Sprint(stored.Message) != before { // the API replaces the whole message
+		body["message"], flags = stored.Message, append(flags, "--key", key, "--if-exists", ifExists)
+	}
 	a.Title, a.Button, a.done.Text = "Change "+name, "Save "+name, name+" is changed"
 	a.sends(http.MethodPatch, apiPath("schedules", name), body, append([]string{"schedule", "update", name}, flags...)...)
 	return nil

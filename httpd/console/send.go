@@ -17,6 +17,16 @@ import (
 // maxFollowed is the number of sent messages that the send page follows.
 const maxFollowed = 5
 
+// ifExistsChoices are the values of IfExists with their labels.
+var ifExistsChoices = []pair{
+	{"", "The deduplication window decides"},
+	{"ignore", "Ignore: send nothing"},
+	{"replace", "Replace it, and start the delay again"},
+	{"update", "Update it, and keep its time"},
+}
+
+var errNoKey = invalid("Enter a deduplication key, because only a key finds the job to ignore, replace or update.")
+
 // followed is a message that was sent from the page.
 type followed struct {
 	ID      string
@@ -33,10 +43,11 @@ type sendPage struct {
 	Queue      *queue
 	Original   *message
 	Followed   []followed
+	IfExists   []pair
 }
 
 func sendForm(p *page) (data any, err error) {
-	d := &sendPage{Action: p.Action}
+	d := &sendPage{Action: p.Action, IfExists: ifExistsChoices}
 	if q := p.Find(p.Query.Get("name")); q != nil && p.Lacks("receive", q.Name) == "" {
 		if d.Original, err = q.message(p.Query.Get("copy")); err != nil {
 			return nil, err
@@ -107,6 +118,8 @@ func sendMessages(a *action) error {
 		return invalid("Enter the name of a queue.")
 	case err != nil:
 		return err
+	case a.in.Get("if_exists") != "" && a.in.Get("key") == "":
+		return errNoKey
 	case keepErr != nil:
 		return keepErr
 	case times < 1 || times > fsm.MaxBatchEntries || int(times)*size > fsm.MaxMessageBytes:
@@ -174,6 +187,7 @@ func (a *action) describeSend(when delivery, times int) {
 	option("Priority", "--priority", integer(a.in.Get("priority")))
 	option("MessageGroupId", "--group", a.in.Get("group"))
 	option("MessageDeduplicationId", "--key", a.in.Get("key"))
+	option("IfExists", "--if-exists", a.in.Get("if_exists"))
 	if keep, _ := a.keep(); keep != nil {
 		m["KeepSeconds"], command = *keep, append(command, "--keep", fmt.Sprint(*keep))
 	}

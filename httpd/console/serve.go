@@ -28,6 +28,7 @@ type Node interface {
 	Level() uint32
 	Now() time.Time
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
+	Processes(ctx context.Context, can []*fsmpb.Right, after string, limit uint32) cluster.ProcessList
 }
 
 // Caller is the user of a login cookie.
@@ -74,6 +75,7 @@ var routes = map[string]route{
 	"/queue/settings": {"Settings", "settings", settings},
 	"/queue/message":  {"Message", "journey", journey},
 	"/dead-letters":   {"Dead letters", "dead_letters", deadLetters},
+	"/workers":        {"Workers", "processes", processList},
 	"/schedules":      {"Schedules", "schedules", schedules},
 	"/sets":           {"Sets", "sets", setList},
 	"/set":            {"Set", "set", oneSet},

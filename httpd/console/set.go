@@ -74,17 +74,9 @@ func (s set) Parts() []part {
 	return []part{{"done", s.Done}, {"dead", s.Dead}, {"cancelled", s.Cancelled}, {"expired", s.Expired}, {"open", s.OpenJobs()}}
 }
 
-// needResults returns an error during an upgrade, because an older leader would misread queries for finished jobs and sets.
-func (p *page) needResults() error {
-	if p.Node.Level() < fsm.ResultsLevel {
-		return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
-	}
-	return nil
-}
-
 // setList shows the sets that cannot send first, then the running ones, and the newest first among equals.
 func setList(p *page) (any, error) {
-	if err := p.needResults(); err != nil {
+	if err := p.needLevel(fsm.ResultsLevel); err != nil {
 		return nil, err
 	}
 	all, err := collect(func(last *fsmpb.Set) ([]*fsmpb.Set, bool, error) {
@@ -110,7 +102,7 @@ func setList(p *page) (any, error) {
 }
 
 func (p *page) setNamed(name string) (set, error) {
-	if err := p.needResults(); err != nil {
+	if err := p.needLevel(fsm.ResultsLevel); err != nil {
 		return set{}, err
 	}
 	found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_GetSet{GetSet: &fsmpb.GetSet{Name: name}}})

@@ -30,6 +30,19 @@ func (b *browser) subscribe(node int, queue, name string, slots int) *websocket.
 	return ws
 }
 
+func workerProcesses(b *browser) {
+	b.queue("labels", 2)
+	b.queue("letters", 0)
+	ws := b.subscribe(0, "labels", "shop-1/17", 4)
+	b.must(wsjson.Write(b.Context(), ws, object{"Subscribe": []object{{"Number": 1_000, "QueueName": "letters", "Worker": "shop-1/17", "Slots": 2}}}))
+	b.open("")
+	b.sees("1 worker")
+	b.press("g", "w")
+	b.sees("1 worker. 2 of 6 slots in use.", "shop-1/17 at n0 for", "labels 2 jobs letters idle")
+	b.click("2 jobs")
+	b.sees("worker shop-1/17", "2 of 2")
+}
+
 func connectedWorkers(b *browser) {
 	b.queue("invoices", 4)
 	b.lease("invoices", 1, "cron-3")

@@ -1,0 +1,135 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/history"
+)
+
+// fakeNode has a level and an empty history.
+type fakeNode struct {
+	Node
+	level uint32
+}
+
+func (n fakeNode) Level() uint32           { return n.level }
+func (fakeNode) History() *history.History { return new(history.History) }
+
+// fakeCaller answers the queries of a page that has no leader.
+type fakeCaller struct {
+	Caller
+	answer func(*fsmpb.Query) (*fsmpb.QueryResult, error)
+}
+
+func (c fakeCaller) ReadStale(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+	return c.answer(q)
+}
+
+func fakePage(level uint32, answer func(*fsmpb.Query) (*fsmpb.QueryResult, error)) *page {
+	r := &Request{HTTP: httptest.NewRequest("GET", Path, nil), Node: fakeNode{level: level}, Caller: fakeCaller{answer: answer}}
+	return &page{Request: r, Stale: true, Now: time.Now(), Query: url.Values{}, Form: url.Values{}}
+}
+
+func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {
+	p := fakePage(fsm.JobsLevel, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+		found := &fsmpb.FoundJobs{Next: "m"}
+		if c := q.GetFindJobs(); c.After == "m" && c.Key == "order" && c.Group == "" {
+			found = &fsmpb.FoundJobs{Jobs: []*fsmpb.PeekedMessage{{Number: 31, Queue: "refund", Source: "ship", State: fsmpb.MessageState_DONE}}}
+		} else if c.After != "" {
+			found.Next = ""
+		}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Found{Found: found}}, nil
+	})
+	p.Queues = []*queue{{QueueInfo: &fsmpb.QueueInfo{Name: "orders"}}}
+	for text, want := range map[string]string{
+		"order":         "[{dead Job 1f in refund died in ship  /console/queue/message?id=1f&name=refund} {queues orders",
+		"order group:a": "[] [No queue or page has this name, and no job that you may see has exactly this key or ID. A finished job",
+	} {
+		p.Query.Set("q", text)
+		if d, err := search(p); err != nil || !strings.Contains(fmt.Sprint(d), want) {
+			t.Errorf("%s gives %v, %v", text, d, err)
+		}
+	}
+}
+
+func TestAnUnfinishedUpgrade(t *testing.T) {
+	p := fakePage(fsm.JobsLevel-1, func(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
+		if c := q.GetPeekMessages(); c.GetKey() != "order-4711" || c.GetEnded() {
+			t.Errorf("an older node may not know %v", q)
+		}
+		return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{{Number: 1}}}}}, nil
+	})
+	q := &queue{page: p, QueueInfo: &fsmpb.QueueInfo{Name: "q", Ready: 1, Settings: &fsmpb.QueueSettings{}}}
+	p.Queues, p.Query = []*queue{q}, url.Values{"q": {"order-4711"}, "name": {"q"}}
+	d, err := search(p)
+	if got := fmt.Sprint(d); err != nil || !strings.Contains(got, "Job 1 in q") || !strings.Contains(got, "upgrade of the cluster is unfinished") {
+		t.Errorf("the search gives %s, %v", got, err)
+	}
+	p.Form = url.Values{"was.fresh_attempts": {"false"}, "fresh_attempts": {"true"}}
+	for name, err := range map[string]error{
+		"a new setting": updateQueue(&action{page: p}),
+		"a bulk delete": changeMessages(&action{page: p, Kind: "delete", in: url.Values{"queue": {"q"}, "all": {"yes"}, "q": {"after:1h"}}}),
+	} {
+		if !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
+			t.Errorf("%s gives %v", name, err)
+		}
+	}
+}
+
+func TestTimeRangeInAFilter(t *testing.T) {
+	now := time.Date(2030, 12, 24, 12, 0, 0, 0, time.FixedZone("", 3600))
+	for conditions, want := range map[string]string{
+		"after:09:00,before:13:00":  "map[SentAfter:2030-12-24T08:00:00Z SentBefore:2030-12-24T12:00:00Z State:any]",
+		"after:2030-12-20 18:00":    "--sent-after 2030-12-20T17:00:00Z",
+		"after:2h":                  "SentAfter:2030-12-24T09:00:00Z",
+		"age:1h,before:2030-12-23":  "SentBefore:2030-12-22T23:00:00Z",
+		"age:9d,before:2030-12-23":  "SentBefore:2030-12-15T11:00:00Z",
+		"after:11:00,before:10:00":  "The time range is empty",
+		"after:yesterday at eleven": "like this: after:09:00",
+		"before:-1h":                "like this: before:09:00",
+		"age:10:00":                 "lowest age",
+	} {
+		f, err := filterOf(strings.Split(conditions, ","), now)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(f.json, f.flags)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s gives %s, want %s", conditions, got, want)
+		}
+	}
+}
+
+func TestAQueueAtItsRateIsNotStuck(t *testing.T) {
+	old := time.Now().Add(-time.Hour).UnixMilli()
+	limited, other := &fsmpb.GroupInfo{Ready: 5, OldestMs: old, LimitedUntilMs: 1}, &fsmpb.GroupInfo{Ready: 5, OldestMs: old}
+	for name, c := range map[string]struct {
+		settings  *fsmpb.QueueSettings
+		longPolls uint32
+		groups    []*fsmpb.GroupInfo
+		want      flag
+	}{
+		"workers wait":        {&fsmpb.QueueSettings{MaxPerPeriod: 5}, 1, nil, isLimited},
+		"nobody receives":     {&fsmpb.QueueSettings{MaxPerPeriod: 5}, 0, nil, isBehind},
+		"no rate":             {&fsmpb.QueueSettings{}, 1, nil, isBehind},
+		"a group at its rate": {&fsmpb.QueueSettings{MaxPerPeriodPerGroup: 5}, 0, []*fsmpb.GroupInfo{limited}, isLimited},
+		"another group waits": {&fsmpb.QueueSettings{MaxPerPeriodPerGroup: 5}, 0, []*fsmpb.GroupInfo{limited, other}, isBehind},
+	} {
+		p := fakePage(fsm.JobsLevel, func(*fsmpb.Query) (*fsmpb.QueryResult, error) {
+			return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Groups{Groups: &fsmpb.GroupList{Groups: c.groups}}}, nil
+		})
+		c.settings.MaxLength, c.settings.MaxLeased = 100, 100
+		q := p.newQueue(&fsmpb.QueueInfo{Name: "q", Settings: c.settings, Ready: 10, OldestMs: old, LongPolls: &c.longPolls})
+		if q.Flag != c.want || q.IsLate != (c.want == isBehind) {
+			t.Errorf("%s: the flag is %q, want %q", name, q.Flag.Text, c.want.Text)
+		}
+	}
+}

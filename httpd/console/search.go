@@ -1,0 +1,148 @@
+package console
+
+import (
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// result is a row of the search.
+type result struct{ Icon, Text, Kind, Keys, Link string }
+
+var mainPages = []result{
+	{"overview", "Overview", "", "g o", link("")},
+	{"queues", "Queues", "", "g q", link("/queues")},
+	{"dead-letters", "Dead letters", "", "g d", link("/dead-letters")},
+	{"workers", "Workers", "", "g w", link("/workers")},
+	{"schedule", "Schedules", "", "g t", link("/schedules")},
+	{"sets", "Sets", "", "g e", link("/sets")},
+	{"send", "Send a message", "", "g s", link("/send")},
+	{"cluster", "Cluster", "", "g c", link("/cluster")},
+	{"access", "Access", "", "g a", link("/access")},
+}
+
+// searchPage is the data of the search.
+type searchPage struct {
+	Results []result
+	Notes   []string // what the search cannot find
+}
+
+// search finds jobs by their key or ID, queues and pages. Enter opens the first result, so jobs come first unless the text is
+// the whole name of a queue.
+func search(p *page) (any, error) {
+	text := strings.TrimSpace(p.Query.Get("q"))
+	jobs, err := p.findJobs(text)
+	if err != nil {
+		return nil, err
+	}
+	var found, named []result
+	for _, m := range first(pageRows, jobs) {
+		found = append(found, m.result())
+	}
+	for _, q := range first(8, p.queuesWith(func(q *queue) bool { return p.matches(q.Name) })) {
+		named = append(named, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
+	}
+	for _, r := range mainPages {
+		if p.matches(r.Text) {
+			named = append(named, r)
+		}
+	}
+	d := &searchPage{Results: append(found, named...)}
+	if p.Find(text) != nil {
+		d.Results = append(named, found...)
+	}
+	if len(jobs) > 0 || len(named) == 0 {
+		d.Notes = p.limitsOfSearch(text, len(jobs))
+	}
+	return d, nil
+}
+
+// result returns a job that findJobs has found. One that has died says so, whatever has become of its dead letter.
+func (m *message) result() result {
+	queue := m.PeekedMessage.Queue
+	r := result{Icon: m.StateName(), Text: "Job " + m.ID() + " in " + queue, Kind: m.StateName()}
+	switch {
+	case m.Source != "":
+		r.Icon, r.Kind = "dead", "died in "+m.Source
+	case m.IsReplaced():
+		r.Kind = "replaced"
+	}
+	r.Link = link("/queue/message", "name", queue, "id", m.ID())
+	return r
+}
+
+func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
+	switch {
+	case jobs == 0:
+		notes = append(notes, "No queue or page has this name, and no job that you may see has exactly this key or ID.")
+	case jobs > pageRows:
+		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
+	}
+	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.")
+	if p.Node.Level() < fsm.JobsLevel {
+		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
+	}
+	keysOfGroups := p.queuesWith(func(q *queue) bool { return q.Settings.GetDeduplicatePerGroup() != 0 })
+	if len(keysOfGroups) > 0 && !strings.Contains(text, groupOfKey) {
+		notes = append(notes, "Keys in "+keysOfGroups[0].Name+" belong to groups. Search like this: order-4711 group:shop-17")
+	}
+	return notes
+}
+
+// groupOfKey separates a key from its group.
+const groupOfKey = " group:"
+
+// findJobs returns the jobs with this key, and then the one with this ID. Each has its queue in PeekedMessage.Queue. It stops
+// when it has more than a page can show.
+func (p *page) findJobs(text string) (jobs []*message, err error) {
+	var queries []*fsmpb.FindJobs
+	if key, group, _ := strings.Cut(text, groupOfKey); key != "" && len(key) <= fsm.MaxKeyBytes {
+		queries = append(queries, &fsmpb.FindJobs{Key: key, Group: group})
+	}
+	if id, ok := fsm.ParseMessageID(text); ok && id != 0 {
+		queries = append(queries, &fsmpb.FindJobs{Number: id})
+	}
+	seen := map[uint64]bool{}
+	for _, query := range queries {
+		for more := true; more && len(jobs) <= pageRows; more = query.After != "" {
+			found, err := p.findSome(query)
+			if err != nil {
+				return nil, err
+			}
+			for _, job := range found.GetJobs() {
+				if !seen[job.Number] {
+					seen[job.Number], jobs = true, append(jobs, &message{PeekedMessage: job})
+				}
+			}
+			query.After = found.GetNext()
+		}
+	}
+	return jobs, nil
+}
+
+// findSome returns a page of jobs. During an upgrade, the leader may not know the query, so this node looks into each queue.
+func (p *page) findSome(query *fsmpb.FindJobs) (*fsmpb.FoundJobs, error) {
+	if p.Node.Level() >= fsm.JobsLevel {
+		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_FindJobs{FindJobs: query}})
+		return found.GetFound(), err
+	}
+	out := &fsmpb.FoundJobs{}
+	for _, q := range p.queuesWith(func(q *queue) bool { return q.Length()+q.Finished > 0 }) {
+		peek := &fsmpb.PeekMessages{Queue: q.Name, Number: query.Number, Key: query.Key, Group: query.Group}
+		found, err := p.Caller.ReadStale(p.ctx, &fsmpb.Query{Op: &fsmpb.Query_PeekMessages{PeekMessages: peek}})
+		if fsm.HasCode(err, fsm.CodeMessageNotFound, fsm.CodeKeyNotTaken, fsm.CodeKeyWithoutGroup, fsm.CodeQueueNotFound, fsm.CodeForbidden) {
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		job := found.GetPeek().GetMessages()[0]
+		if job.Queue == "" {
+			job.Queue = q.Name
+		} else if query.Key == "" { // it has moved, and its ID finds it there
+			continue
+		}
+		out.Jobs = append(out.Jobs, job)
+	}
+	return out, nil
+}
