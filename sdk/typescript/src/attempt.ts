@@ -2,17 +2,18 @@ import { AsyncResource } from "node:async_hooks";
 import { checkName } from "./check.js";
 import type { Codec } from "./codec.js";
 import { FastQueueError, InvalidError, invalid } from "./errors.js";
-import { GiveUp, type Job, RetryAfter } from "./job.js";
-import type { SetCounts } from "./job-set.js";
+import { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
+import { noteFollowUp, type SetCounts } from "./job-set.js";
 import { type Entry, maxMessageBytes, type SendOptions, sizeOf, toEntry } from "./message.js";
-import { Progress } from "./progress.js";
-import type { Cause, Ending, Pushed } from "./protocol.js";
+import type { Call, Cause, Ending, Pushed } from "./protocol.js";
 import { reasonOf } from "./reason.js";
 import { Trace } from "./trace.js";
 import { verdictOf } from "./verdict.js";
 
 const maxResultBytes = 256 << 10;
-const maxFollowUps = 10;
+const maxFollowUps = 500;
+/** Covers the type names that a node counts for the attributes of a follow-up job. */
+const spareBytes = 128;
 
 const explanations: Record<Cause, string> = {
   lease_lost: "The job was cancelled, or another worker can get it.",
@@ -23,16 +24,25 @@ const explanations: Record<Cause, string> = {
 /** What a worker does with the jobs of a queue. */
 export interface Task {
   queue: string;
-  payload: Codec;
-  result: Codec;
+  payload: Pick<Codec, "decode" | "withoutSchema">;
+  result: Pick<Codec, "encode" | "hasSchema">;
   handler: (job: Job) => unknown;
   /** The values of each AsyncLocalStorage at the call of work. */
   context: AsyncResource;
 }
 
+/** The only way from a job to its worker, whether that is in the same thread, the parent process or a test. */
+export type Channel = (call: Call) => unknown;
+
+/** An attempt in this thread or in a child process. */
+export type Running = Pick<Attempt, "hasReturned" | "tell" | "run">;
+
 const copyContext = () => new AsyncResource("fastqueue.job");
 
-type FollowUp = Entry & { Queue: string };
+/** Only testing.run reads this field, which no message or frame contains. */
+export const origin = Symbol("origin");
+
+export type FollowUp = Entry & { Queue: string; [origin]: { codec: Codec; options: SendOptions } };
 
 /** Runs a handler once, and decides what happens to the message. Most fields are computed on demand, because most jobs read few. */
 export class Attempt implements Job {
@@ -41,24 +51,23 @@ export class Attempt implements Job {
   data: unknown;
   readonly #task: Task;
   readonly #message: Pushed;
-  readonly #share: (progress: Progress) => void;
+  readonly #channel: Channel;
   /** A copy, so that enterWith does not reach the next job. */
   readonly #context: AsyncResource;
   #attributes: Record<string, string> | undefined;
   #controller: AbortController | undefined;
   #told: FastQueueError | undefined;
-  #progress: Progress | undefined;
+  #thrown: unknown;
   #followUps: Promise<FollowUp>[] | undefined;
   #trace: Trace | undefined;
   #hasReturned = false;
 
-  /** share gets the progress at its first report. */
-  constructor(task: Task, message: Pushed, share: (progress: Progress) => void) {
+  constructor(task: Task, message: Pushed, channel: Channel) {
     this.id = message.MessageId;
     this.queue = task.queue;
     this.#task = task;
     this.#message = message;
-    this.#share = share;
+    this.#channel = channel;
     this.#context = task.context.runInAsyncScope(copyContext);
   }
 
@@ -74,6 +83,20 @@ export class Attempt implements Job {
 
   get attempt(): number {
     return Number(this.#message.SystemAttributes.ApproximateReceiveCount);
+  }
+
+  get lastAttempt(): boolean {
+    return this.#message.Confirm === true;
+  }
+
+  get failures(): JobFailure[] {
+    return (this.#message.Failures ?? []).map((one) => {
+      return { error: one.Error ?? "", worker: one.Worker ?? "", received: new Date(one.Received), failed: new Date(one.Failed) };
+    });
+  }
+
+  get diedIn(): string | undefined {
+    return this.#message.SystemAttributes.DeadLetterQueueSource;
   }
 
   get group(): string | undefined {
@@ -121,27 +144,35 @@ export class Attempt implements Job {
   }
 
   #report(text: string): void {
-    if (!this.#progress) {
-      this.#progress = new Progress();
-      this.#share(this.#progress);
-    }
-    this.#progress.write(String(text));
+    this.#channel({ type: "progress", text: String(text) });
   }
 
   #addFollowUp(queue: string | { name: string; payload?: Codec }, data: unknown, options: SendOptions = {}): void {
     if (this.#hasReturned) throw invalid("job.send works only until the handler returns. Await the code that calls it.");
     this.#followUps ??= [];
-    if (this.#followUps.length === maxFollowUps)
-      throw invalid(`A job can have ${maxFollowUps} follow-up jobs. Use queue.sendMany for more.`);
     const { name, payload } = typeof queue === "string" ? { name: queue, payload: undefined } : queue;
-    const Queue = checkName("The name of a queue", name);
-    const followUp = toEntry(payload ?? this.#task.payload.withoutSchema(), data, options).then((entry) => ({ ...entry, Queue }));
+    try {
+      if (this.#followUps.length === maxFollowUps) {
+        throw invalid(`A job can have ${maxFollowUps} follow-up jobs. Use queue.sendMany for more.`);
+      }
+      checkName("The name of a queue", name);
+    } catch (error) {
+      throw Object.assign(error as Error, { cause: final(error) });
+    }
+    const set = typeof options?.set === "object" ? options.set?.name : options?.set;
+    if (set && set !== this.set) noteFollowUp(this, set);
+    const codec = payload ?? this.#task.payload.withoutSchema();
+    const followUp = toEntry(codec, data, options).then((entry) => ({ ...entry, Queue: name, [origin]: { codec, options } }));
     followUp.catch(() => {}); // its error fails the attempt when the handler has returned
     this.#followUps.push(followUp);
   }
 
   get hasReturned(): boolean {
     return this.#hasReturned;
+  }
+
+  get thrown(): unknown {
+    return this.#thrown;
   }
 
   /** Aborts the signal. The first cause counts. */
@@ -174,6 +205,7 @@ export class Attempt implements Job {
       return { action: "DeleteMessage", fields: { Result, Send: await this.#encodeFollowUps() } };
     } catch (thrown) {
       this.#hasReturned = true;
+      this.#thrown = thrown;
       const error = verdictOf(thrown) ?? thrown;
       const fields = this.#returnFields(error);
       if (fields.Error) trace?.fail(thrown);
@@ -197,12 +229,18 @@ export class Attempt implements Job {
 
   async #encodeFollowUps(): Promise<FollowUp[] | undefined> {
     if (!this.#followUps) return undefined;
-    const followUps = await Promise.all(this.#followUps);
-    const size = followUps.reduce((sum, entry) => sum + sizeOf(entry), 0);
-    if (size > maxMessageBytes)
-      throw invalid(`The follow-up jobs have ${size} bytes, and the limit is ${maxMessageBytes}.`, "message_too_long");
-    for (const entry of followUps) this.#trace?.inject(entry);
-    return followUps;
+    try {
+      const followUps = await Promise.all(this.#followUps);
+      const size = totalSize(followUps);
+      if (size > maxMessageBytes)
+        throw invalid(`The follow-up jobs have ${size} bytes, and the limit is ${maxMessageBytes}.`, "message_too_long");
+      if (!this.#trace) return followUps;
+      const traced = followUps.map((entry) => ({ ...entry }));
+      for (const entry of traced) this.#trace.inject(entry);
+      return totalSize(traced) + spareBytes * traced.length > maxMessageBytes ? followUps : traced;
+    } catch (error) {
+      throw final(error);
+    }
   }
 
   #returnFields(error: unknown): { Error?: string; DelaySeconds?: number; Dead?: boolean } {
@@ -214,7 +252,17 @@ export class Attempt implements Job {
   }
 }
 
-/** Another attempt cannot repair an invalid payload or result. An exception inside a schema is an ordinary failure. */
-function final(error: unknown): unknown {
+function totalSize(entries: Entry[]): number {
+  return entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
+}
+
+/** Returns the end of an attempt whose child process was killed. */
+export function stoppedEnding(cause: Cause): Ending {
+  const text = `${cause}: ${explanations[cause]} Its child process was killed.`;
+  return { action: "ReturnMessage", fields: cause === "worker_stopping" ? {} : { Error: text } };
+}
+
+/** Another attempt cannot repair an invalid payload, result or follow-up job. An exception inside a schema is an ordinary failure. */
+export function final(error: unknown): unknown {
   return error instanceof InvalidError ? new GiveUp(error.message) : error;
 }

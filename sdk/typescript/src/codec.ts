@@ -37,6 +37,10 @@ export class Codec {
     return this.#schema !== undefined;
   }
 
+  get isText(): boolean {
+    return this.#isText;
+  }
+
   withoutSchema(): Codec {
     return new Codec(this.#what, this.#isText);
   }

@@ -1,6 +1,8 @@
-import { Attempt, type Task } from "./attempt.js";
+import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
+import type { Children } from "./children.js";
 import { clearTimeout, nextTurn, performance, setTimeout } from "./clock.js";
 import { Gate } from "./gate.js";
+import { Progress } from "./progress.js";
 import {
   type Cause,
   type Cell,
@@ -11,6 +13,7 @@ import {
   type Notice,
   type Plan,
   type Pushed,
+  type Sharing,
   State,
 } from "./protocol.js";
 
@@ -20,12 +23,21 @@ const longestRunMs = 4;
 const handlerMicrotasks = 10;
 const endingMicrotasks = 200;
 
-/** One call of work, in the application's thread. */
+/** The slots of a Worker. A job that has finished and waits for a full queue keeps only the slot of its own queue. */
+export interface SharedSlots extends Sharing {
+  inUse: number;
+  runners: Runner[];
+}
+
+/** One queue of a worker, in the application's thread. */
 export class Runner {
   /** Jobs without a slot, in their order, from the index `next`. */
   waiting: Offer[] = [];
   next = 0;
   slotsInUse = 0;
+  /** How many jobs have begun. */
+  begun = 0;
+  children: Children | undefined;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -38,7 +50,17 @@ export class Runner {
     readonly id: number,
     readonly task: Task,
     readonly plan: Plan,
+    readonly shared: SharedSlots | undefined,
   ) {}
+
+  get hasFreeSlot(): boolean {
+    if (this.shared && this.shared.inUse >= this.shared.slots) return false;
+    return this.slotsInUse < (this.children ? this.children.usable : this.plan.concurrency) && this.canBegin;
+  }
+
+  get canBegin(): boolean {
+    return !this.children || this.children.hasIdle;
+  }
 }
 
 interface Offer extends Cell {
@@ -49,7 +71,9 @@ interface Offer extends Cell {
   beginBy: number;
   isActive: boolean;
   /** Only while it runs. */
-  attempt: Attempt | undefined;
+  attempt: Running | undefined;
+  /** It has finished, and waits until its follow-up jobs fit. */
+  isParked?: boolean;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -78,7 +102,7 @@ export class Dispatcher {
     },
     resume: () => {
       this.resume();
-      void this.#dispatch();
+      this.wake();
     },
   });
   #turn = 0;
@@ -136,6 +160,21 @@ export class Dispatcher {
     if (offer) this.#release(offer);
   }
 
+  park(id: number): void {
+    const offer = this.#withSlot.get(id);
+    if (!offer || offer.isParked) return;
+    offer.isParked = true;
+    offer.isActive = false;
+    if (offer.runner.shared) offer.runner.shared.inUse--;
+    this.#gate.leave();
+    this.wake();
+  }
+
+  /** Begins the jobs that can begin. */
+  wake(): void {
+    void this.#dispatch();
+  }
+
   /** Lets paused workers fetch again, unless their jobs could not begin. */
   resume(): void {
     if (!this.#gate.wantsJobs) return;
@@ -166,20 +205,36 @@ export class Dispatcher {
 
   /** Returns the next job, whose state is now "begun". */
   #take(now: number): Offer | undefined {
-    for (let offer = this.#confirmed.shift(); offer; offer = this.#confirmed.shift()) {
+    for (let i = 0; i < this.#confirmed.length; ) {
+      const offer = this.#confirmed[i] as Offer;
+      if (!offer.runner.canBegin && this.#withSlot.has(offer.id)) {
+        i++;
+        continue;
+      }
+      this.#confirmed.splice(i, 1);
       if (!offer.runner.isStopping && now <= offer.beginBy && changeState(offer, State.confirmed, State.begun)) return offer;
     }
     if (this.#gate.isClosed) return undefined;
     for (let i = 0; i < this.#runners.length; i++) {
       this.#turn = (this.#turn + 1) % this.#runners.length;
-      const offer = this.#takeFrom(this.#runners[this.#turn] as Runner, now);
+      const runner = this.#runners[this.#turn] as Runner;
+      const offer = runner.shared ? this.#takeShared(runner.shared, now) : this.#takeFrom(runner, now);
+      if (offer) return offer;
+    }
+    return undefined;
+  }
+
+  #takeShared({ runners, isOrdered }: SharedSlots, now: number): Offer | undefined {
+    for (let i = 0; i < runners.length; i++) {
+      const offer = this.#takeFrom(runners[i] as Runner, now);
+      if (offer && !isOrdered) runners.push(...runners.splice(i, 1));
       if (offer) return offer;
     }
     return undefined;
   }
 
   #takeFrom(runner: Runner, now: number): Offer | undefined {
-    while (!runner.isStopping && runner.slotsInUse < runner.plan.concurrency) {
+    while (!runner.isStopping && runner.hasFreeSlot) {
       const offer = runner.waiting[runner.next];
       if (!offer) break;
       const { Confirm } = offer.message;
@@ -197,11 +252,13 @@ export class Dispatcher {
 
   #giveSlot(offer: Offer): void {
     offer.runner.slotsInUse++;
+    if (offer.runner.shared) offer.runner.shared.inUse++;
     this.#withSlot.set(offer.id, offer);
   }
 
   #freeSlot(offer: Offer): void {
     offer.runner.slotsInUse--;
+    if (offer.runner.shared && !offer.isParked) offer.runner.shared.inUse--;
     this.#withSlot.delete(offer.id);
   }
 
@@ -216,11 +273,19 @@ export class Dispatcher {
     this.#post({ type: "confirm", worker: offer.runner.id, id: offer.id });
   }
 
-  #begin(offer: Offer, began: number): Attempt {
-    const { id, runner } = offer;
-    const attempt = new Attempt(runner.task, offer.message, ({ memory }) =>
-      this.#post({ type: "progress", worker: runner.id, id, memory }),
-    );
+  #begin(offer: Offer, began: number): Running {
+    const { id, runner, message } = offer;
+    let progress: Progress | undefined;
+    const channel: Channel = (call) => {
+      if (call.type !== "progress") return;
+      if (!progress) {
+        progress = new Progress();
+        this.#post({ type: "progress", worker: runner.id, id, memory: progress.memory });
+      }
+      progress.write(call.text);
+    };
+    const attempt = runner.children ? runner.children.take().attempt(message, offer, channel) : new Attempt(runner.task, message, channel);
+    runner.begun++;
     offer.attempt = attempt;
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);
     void attempt.run().then((ending) => this.#end(offer, ending, performance.now() - began));
@@ -232,6 +297,7 @@ export class Dispatcher {
     offer.attempt = undefined;
     if (!this.#withSlot.has(id)) {
       this.#post({ type: "late", worker: runner.id, id, ending }); // the other thread has given up on it
+      this.wake();
       return;
     }
     clearTimeout(offer.timer);

@@ -14,13 +14,17 @@ export {
   UpgradeError,
   WaitTimeoutError,
 } from "./errors.js";
-export { GiveUp, type Job, RetryAfter } from "./job.js";
+export { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
 export { JobHandle, type JobState, type JobStatus } from "./job-handle.js";
 export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
-export type { Message, SendOptions } from "./message.js";
+export type { IfExists, Message, SendOptions } from "./message.js";
+export type { Middleware } from "./middleware.js";
+export type { Module } from "./module.js";
 export { Queue, type QueueOptions } from "./queue.js";
 export type { QueueDetails, QueueSettings } from "./queue-settings.js";
+export type { FoundJob } from "./search.js";
 export type { ClientOptions, Logger } from "./settings.js";
 export { VERSION } from "./version.js";
 export type { WaitOptions } from "./wait.js";
-export type { WorkOptions } from "./work.js";
+export type { HandlerOptions, RunOptions, WorkerOptions, WorkOptions } from "./work-options.js";
+export { Worker } from "./worker.js";

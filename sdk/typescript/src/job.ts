@@ -11,6 +11,12 @@ export interface Job<In = unknown> {
   readonly attributes: Record<string, string>;
   /** Counts from 1. */
   readonly attempt: number;
+  /** Whether a failure makes the job dead. It is never true in a queue without maxAttempts. */
+  readonly lastAttempt: boolean;
+  /** The latest failed attempts, oldest first, also those in the queue in which it died. Empty below cluster level 3. */
+  readonly failures: readonly JobFailure[];
+  /** The queue in which the job died, if it has moved to this dead-letter queue. */
+  readonly diedIn: string | undefined;
   readonly group: string | undefined;
   readonly key: string | undefined;
   /** The set of which the job is a member. */
@@ -25,10 +31,20 @@ export interface Job<In = unknown> {
   progress(text: string): void;
 
   /**
-   * Adds one of up to 10 follow-up jobs. The cluster sends them in the step that finishes this job, and only if the handler succeeds.
+   * Adds one of up to 500 follow-up jobs. The cluster sends them in the step that finishes this job, and only if the handler succeeds.
+   * If their queue is full, the finished job waits. If one can never be sent, the job is dead.
    * A queue that is given by name uses the option text of this job's queue.
    */
   send<Data>(queue: string | Target<Data>, data: NoInfer<Data>, options?: SendOptions): void;
+}
+
+/** A failed attempt. */
+export interface JobFailure {
+  readonly error: string;
+  /** The name of the worker that had the job. */
+  readonly worker: string;
+  readonly received: Date;
+  readonly failed: Date;
 }
 
 /** A Queue that takes Data. */

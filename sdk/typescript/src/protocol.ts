@@ -30,6 +30,31 @@ export function changeState(cell: Cell, from: number, to: number): boolean {
   return Atomics.compareExchange(cell.states, cell.index, from, to) === from;
 }
 
+const causes: Cause[] = ["lease_lost", "time_limit", "worker_stopping"];
+
+/**
+ * A job in a child process has a second number: the ID of that process, or a negative one for the cause of its kill.
+ * So the stream's thread can kill the child while the event loop is blocked, but never during its next job.
+ */
+function processIndex({ states, index }: Cell): number {
+  return states.length / 2 + index;
+}
+
+export function lendProcess(cell: Cell, pid: number): void {
+  Atomics.store(cell.states, processIndex(cell), pid);
+}
+
+/** Returns the ID of the process that the caller must kill, if there is one. */
+export function claimProcess(cell: Cell, cause: Cause): number | undefined {
+  const pid = Atomics.load(cell.states, processIndex(cell));
+  return pid > 0 && Atomics.compareExchange(cell.states, processIndex(cell), pid, ~causes.indexOf(cause)) === pid ? pid : undefined;
+}
+
+/** Returns the cause if the process has been claimed. */
+export function takeBackProcess(cell: Cell): Cause | undefined {
+  return causes[~Atomics.exchange(cell.states, processIndex(cell), 0)];
+}
+
 /** Times pass between the threads as milliseconds since 1970. Date.now() would not do, because tests fake it in one thread. */
 export function toWall(monotonic: number): number {
   return performance.timeOrigin + monotonic;
@@ -48,20 +73,41 @@ export interface Pushed {
   SystemAttributes: Record<string, string | undefined>;
   Confirm?: boolean;
   Alone?: boolean;
+  Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];
 }
 
-/** One call of work. Times are milliseconds. */
+/** One queue of a worker. Times are milliseconds. */
 export interface Plan {
   queue: string;
   concurrency: number;
   leaseMs: number;
   timeLimitMs: number;
   drainMs: number;
+  children: ChildPlan | undefined;
 }
+
+/** The modules are URLs. */
+export interface ChildPlan {
+  module: string;
+  middleware: string | undefined;
+  maxJobs: number;
+  importMs: number;
+}
+
+/** The slots that the queues of a Worker share. */
+export interface Sharing {
+  id: number;
+  slots: number;
+  isOrdered: boolean;
+}
+
+/** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
+export type Call =
+  { type: "progress"; text: string } | { type: "decode"; text: string } | { type: "checkResult"; text: string | undefined };
 
 /** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */
 export type Ending =
-  | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[] } }
+  | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[]; Overflow?: true } }
   | { action: "ReturnMessage"; fields: { Error?: string; DelaySeconds?: number; Dead?: boolean }; isUnexpected?: boolean };
 
 /** Why a job is told to end. It is the code of the error in job.signal.reason. */
@@ -69,7 +115,8 @@ export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
 
 /** To the stream's thread. */
 export type Command =
-  | { type: "start"; worker: number; client: number; settings: Settings; plan: Plan }
+  | { type: "start"; worker: number; client: number; settings: Settings; plan: Plan; sharing: Sharing | undefined }
+  | { type: "capacity"; worker: number; slots: number }
   | { type: "done"; worker: number; ids: number[]; jobMs: number }
   | { type: "end"; worker: number; id: number; ending: Ending; keepsSlot: boolean; jobMs: number }
   | { type: "late"; worker: number; id: number; ending: Ending | undefined }
@@ -87,6 +134,7 @@ export type Notice =
   | { type: "confirmed"; id: number; leased: number }
   | { type: "tell"; id: number; cause: Cause }
   | { type: "release"; id: number }
+  | { type: "parked"; id: number }
   | { type: "paused"; worker: number }
   | { type: "log"; worker: number; text: string }
   | { type: "ended"; worker: number; failure: Failure | undefined };

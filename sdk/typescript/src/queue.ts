@@ -1,16 +1,18 @@
 import { BatchError, sendEntries } from "./batch.js";
 import { checkKey, checkName, checkOptions } from "./check.js";
 import { Codec, type Schema } from "./codec.js";
-import { FastQueueError, hasCode, invalid } from "./errors.js";
+import { FastQueueError, hasCode, invalid, UnavailableError } from "./errors.js";
 import { camelCase, type Http, pathOf, snakeCase } from "./http.js";
 import type { Job } from "./job.js";
 import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
-import { type QueueDetails, type QueueSettings, settingNames } from "./queue-settings.js";
+import type { Module } from "./module.js";
+import { differences, level3Settings, type QueueDetails, type QueueSettings, settingNames } from "./queue-settings.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
-import { type WorkOptions, work } from "./work.js";
+import { type QueueParts, workOn } from "./work.js";
+import type { WorkOptions } from "./work-options.js";
 
 export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /**
@@ -40,6 +42,8 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   readonly name: string;
   /** @internal */
   readonly payload: Codec;
+  /** @internal */
+  readonly result: Codec;
   readonly #connection: Connection;
   readonly #source: JobSource;
 
@@ -49,23 +53,29 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     const isText = Boolean(options.text);
     this.name = checkName("The name of a queue", name);
     this.payload = new Codec("payload", isText, options.payload);
+    this.result = new Codec("result", isText, options.result);
     this.#connection = connection;
-    this.#source = { http: connection.http, path: pathOf("queue", name), result: new Codec("result", isText, options.result) };
+    this.#source = { http: connection.http, path: pathOf("queue", name), result: this.result };
   }
 
   /**
-   * Creates the queue. An existing queue stays as it is, even if its settings differ.
+   * Creates the queue. An existing queue stays as it is, and any right on it is enough.
+   * If the given settings differ from those of that queue, it logs a warning. `update` changes them.
    * By default, a queue holds 10,000 jobs, retries them forever, and keeps no results.
    */
   async create(settings: QueueSettings = {}): Promise<this> {
-    checkOptions(settings, settingNames);
     try {
-      const body = { ...snakeCase(settings), name: this.name };
-      const { warning } = await this.#source.http.call<{ warning?: string }>({ method: "POST", path: "/queues", body, expect: "name" });
-      if (warning) this.#connection.logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
+      await this.#configure("POST", "/queues", settings, this.name);
     } catch (error) {
-      if (!hasCode(error, "queue_exists")) throw error;
+      if (!hasCode(error, "queue_exists") && !hasCode(error, "forbidden")) throw error;
+      if (error.code === "forbidden" || Object.keys(settings).length > 0) await this.#compare(settings, error);
     }
+    return this;
+  }
+
+  /** Changes the given settings, and leaves the others. Tags are added to the existing ones. It needs the right manage. */
+  async update(settings: Omit<QueueSettings, "fifo">): Promise<this> {
+    await this.#configure("PATCH", pathOf("queues", this.name), settings);
     return this;
   }
 
@@ -115,15 +125,18 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   job(id: string): JobHandle<Out>;
   /** Returns the handle of the job with a deduplication key, without a request. */
   job(name: {
-    /** It names its job only while it is taken. */
+    /** It names its newest job that has not ended, whatever the deduplication window. */
     key: string;
     /** The group of the job, which a queue with deduplicatePerGroup needs. Default: none. */
     group?: string;
+    /** If no such job exists, the key names a dead or kept one, which `cancel` then deletes. Default: false. */
+    ended?: boolean;
   }): JobHandle<Out, undefined>;
-  job(name: string | { key: string; group?: string }): JobHandle<Out, string | undefined> {
+  job(name: string | { key: string; group?: string; ended?: boolean }): JobHandle<Out, string | undefined> {
     if (typeof name !== "object") return new JobHandle(this.#source, { MessageId: checkName("The ID of a job", name) });
-    checkOptions(name, ["key", "group"]);
-    return new JobHandle(this.#source, { MessageDeduplicationId: checkKey(name.key), MessageGroupId: name.group });
+    checkOptions(name, ["key", "group", "ended"]);
+    const Ended = name.ended ? true : undefined;
+    return new JobHandle(this.#source, { MessageDeduplicationId: checkKey(name.key), MessageGroupId: name.group, Ended });
   }
 
   /**
@@ -146,7 +159,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
       await this.#source.http.call({ method: "POST", path: "/schedules", body: { name, ...body }, expect: "name" });
     } catch (error) {
       if (!hasCode(error, "schedule_exists")) throw error;
-      await this.#update(path, body);
+      await this.#updateSchedule(path, body);
     }
   }
 
@@ -160,24 +173,57 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
    * Creates a set that sends `data` to this queue at its end, even if members have failed. Without data, it only counts.
    * Seal it after the last member, or it expires after a day. Its name stays taken for 7 days after its end.
    */
-  async createSet(name: string, data?: Sent, options: Omit<SendOptions, "at" | "set" | "key"> = {}): Promise<JobSet> {
+  async createSet(
+    name: string,
+    data?: Sent,
+    options: Omit<SendOptions, "at" | "set" | "key" | "ifExists"> & {
+      /**
+       * A retried handler continues with the set of its earlier attempt. If that is sealed, this client skips its members until
+       * `seal`. If it is still open, members join again unless their key is taken, so give each one a key. Default: false.
+       */
+      existOk?: boolean;
+    } = {},
+  ): Promise<JobSet> {
     const set = new JobSet(this.#source.http, name);
-    const message = data === undefined ? undefined : await toEntry(this.payload, data, options);
-    try {
-      await this.#source.http.call({ method: "POST", path: "/sets", body: { name, queue: this.name, message }, expect: "name" });
-    } catch (error) {
-      if (!hasCode(error, "set_exists") || error.outcome !== "unknown") throw error; // else an earlier attempt has created it
-    }
+    const { existOk = false, ...others } = options ?? {};
+    if ((others as SendOptions).ifExists != null) throw invalid("A set sends its job exactly once, so it has no ifExists. Use existOk.");
+    const message = data === undefined ? undefined : await toEntry(this.payload, data, others);
+    await set.create({ name, queue: this.name, message }, existOk, this.#connection.logger);
     return set;
   }
 
   /**
    * Runs jobs until SIGTERM, SIGINT or options.signal. It fails if the credential is rejected or the queue is missing.
    * A job can run twice. If the handler throws, the settings of the queue decide on the next attempt.
+   * The handler is a function, or a module that exports one as default. A module runs in child processes.
    */
-  work(handler: (job: Job<In>) => Returned | PromiseLike<Returned>, options: WorkOptions = {}): Promise<void> {
-    const task = { queue: this.name, payload: this.payload, result: this.#source.result, handler: handler as (job: Job) => unknown };
-    return work(this.#connection, task, options);
+  work(handler: ((job: Job<In>) => Returned | PromiseLike<Returned>) | Module, options: WorkOptions = {}): Promise<void> {
+    return workOn(this.parts, handler, options);
+  }
+
+  /** @internal */
+  get parts(): QueueParts {
+    return { queue: this.name, connection: this.#connection, payload: this.payload, result: this.#source.result };
+  }
+
+  async #configure(method: "POST" | "PATCH", path: string, settings: QueueSettings, name?: string): Promise<void> {
+    checkOptions(settings, settingNames);
+    const { http, logger } = this.#connection;
+    const newSetting = level3Settings.find((setting) => settings[setting] != null);
+    if (newSetting) await http.requireLevel3(newSetting);
+    const { warning } = await http.call<{ warning?: string }>({ method, path, body: { ...snakeCase(settings), name }, expect: "name" });
+    if (warning) logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
+  }
+
+  /** Any right on a queue is enough to see that it exists. */
+  async #compare(settings: QueueSettings, rejected: FastQueueError): Promise<void> {
+    const actual = await this.details().catch((error) => {
+      if (rejected.code === "forbidden") throw error instanceof UnavailableError ? error : rejected;
+      return {};
+    });
+    const found = differences(settings, actual).join("; ");
+    if (found)
+      this.#connection.logger.warn(`fastqueue: queue ${this.name} exists with other settings: ${found}. queue.update() changes them.`);
   }
 
   async #traced<T>(send: (trace: Trace | undefined) => Promise<T>): Promise<T> {
@@ -194,7 +240,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   }
 
   /** Processes that start together update the same schedule at the same time. */
-  async #update(path: string, body: object): Promise<void> {
+  async #updateSchedule(path: string, body: object): Promise<void> {
     for (let left = 10; ; left--) {
       try {
         await this.#source.http.call({ method: "PATCH", path, body, expect: "name" });

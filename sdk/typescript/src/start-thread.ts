@@ -4,10 +4,13 @@ const preload = /^"?(-r|--require|--import|--loader|--experimental[-_]loader)\b/
 /** Under Yarn Plug'n'Play, the thread finds its files only with these two. */
 const yarnFile = /\.pnp\.(c?js|loader\.mjs)"?$/;
 
-/** Starts the stream's thread without the preloads of the application, which would open their ports and exporters again. */
-export function startThread(): Worker {
+/** These choose the program, or open a port that the worker has. */
+const notForChild = /^"?(-[eipc]|-pe|--(eval|print|interactive|check|run|input[-_]type|(inspect|debug|watch|test)[\w-]*))($|[="\s])/;
+
+/** Starts a thread without the preloads of the application, which would open their ports and exporters again. */
+export function startThread(entry: string): Worker {
   const quoted = process.execArgv.map((word) => `"${word.replace(/["\\]/g, "\\$&")}"`);
-  const inherited = flagsOf(process.env.NODE_OPTIONS?.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/g) ?? []);
+  const inherited = flagsOfVariable();
   let flags = [
     ...inherited.filter((flag) => (preload.test(flag) ? yarnFile.test(flag) : !/^"?--input[-_]type/.test(flag))),
     ...flagsOf(quoted).filter((flag) => preload.test(flag) && yarnFile.test(flag)),
@@ -15,7 +18,7 @@ export function startThread(): Worker {
   for (;;) {
     try {
       const env = { ...process.env, NODE_OPTIONS: flags.join(" ") };
-      return new Worker(new URL("./thread/main.js", import.meta.url), { execArgv: [], env, name: "fastqueue" });
+      return new Worker(new URL(entry, import.meta.url), { execArgv: [], env, name: "fastqueue" });
     } catch (error) {
       // A thread rejects flags for the whole process, such as --use-openssl-ca. They apply to it anyway.
       const { code, message } = error as NodeJS.ErrnoException;
@@ -24,6 +27,21 @@ export function startThread(): Worker {
       flags = allowed;
     }
   }
+}
+
+/** Returns the flags of this process that a child process needs, too, such as loaders and limits. */
+export function flagsOfChild(): { execArgv: string[]; NODE_OPTIONS: string } {
+  let isKept = true;
+  const execArgv = process.execArgv.filter((word) => {
+    if (word.startsWith("-")) isKept = !notForChild.test(word);
+    return isKept;
+  });
+  const inherited = flagsOfVariable().filter((flag) => !notForChild.test(flag));
+  return { execArgv, NODE_OPTIONS: inherited.join(" ") };
+}
+
+function flagsOfVariable(): string[] {
+  return flagsOf(process.env.NODE_OPTIONS?.match(/(?:"(?:\\.|[^"\\])*"|[^ "])+/g) ?? []);
 }
 
 /** Joins each flag with its value. */

@@ -11,6 +11,8 @@ import { FastQueueError } from "./errors.js";
 import { Http } from "./http.js";
 import { readSettings } from "./settings.js";
 
+export { run, type TestRun, type TestRunOptions } from "./test-run.js";
+
 export interface NodeOptions {
   /** The path of the server, which this package does not contain. Default: fastqueue in the PATH. */
   program?: string | undefined;

@@ -53,6 +53,13 @@ export class Trace {
     return new Trace(api, "process", job.queue, parent ?? rootContext, { "messaging.message.id": job.id });
   }
 
+  /** Asks the SDK to export its spans, because the process is about to exit. */
+  static flush(): void {
+    const proxy = registered()?.trace as { getDelegate?(): { forceFlush?(): Promise<void> } } | undefined;
+    const provider = proxy?.getDelegate?.();
+    provider?.forceFlush?.().catch(() => {});
+  }
+
   private constructor(api: Registered, operation: "send" | "process", queue: string, parent: Context, more?: Attributes) {
     const attributes = {
       "messaging.system": "fastqueue",

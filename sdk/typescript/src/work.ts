@@ -1,52 +1,50 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Worker } from "node:worker_threads";
-import { checkSignal, onAbort } from "./abort.js";
+import { onAbort } from "./abort.js";
 import type { Task } from "./attempt.js";
-import { checkNumber, checkOptions, longestTimer } from "./check.js";
-import { Dispatcher, Runner } from "./dispatcher.js";
-import { FastQueueError, invalid, toError } from "./errors.js";
+import { checkOptions } from "./check.js";
+import { Children, rejectInChild } from "./children.js";
+import type { Codec } from "./codec.js";
+import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
+import { FastQueueError, toError } from "./errors.js";
+import { type Middleware, wrap } from "./middleware.js";
+import { importFunction, isModule, moduleUrl } from "./module.js";
 import type { Command, Notice, Plan } from "./protocol.js";
 import type { Connection } from "./queue.js";
-import type { Logger } from "./settings.js";
 import { onStopSignal } from "./signals.js";
 import { startThread } from "./start-thread.js";
-
-/** Times are seconds. */
-export interface WorkOptions {
-  /** How many jobs run at a time. They share the event loop, so CPU-bound jobs need more processes instead. Default: 1. */
-  concurrency?: number | undefined;
-  /**
-   * Seconds until other workers get the jobs of a worker that has died, from 2 to 43,200. Jobs can take longer.
-   * Default: 30, whatever the setting of the queue is.
-   */
-  visibilityTimeout?: number | undefined;
-  /**
-   * Seconds after which `job.signal` aborts. Two seconds later, the attempt has failed.
-   * Nothing interrupts the handler, so pass the signal on to what it awaits. Default: no limit.
-   */
-  timeLimit?: number | undefined;
-  /**
-   * Seconds that running jobs get after a stop. Then their signals abort, and they use no attempt.
-   * Keep it below the time after which your platform kills the process. Default: 30.
-   */
-  drainTime?: number | undefined;
-  /** Stops the worker, like SIGTERM. Await `work` afterwards, because its running jobs continue. Default: none. */
-  signal?: AbortSignal | undefined;
-  /**
-   * Whether SIGTERM and SIGINT stop the worker. Default: true.
-   * Set it to false in an application with its own shutdown, which then aborts `signal` and awaits `work` before it exits.
-   */
-  handleSignals?: boolean | undefined;
-  /** Gets warnings, such as failed jobs and lost connections. Default: that of the client. */
-  logger?: Logger | undefined;
-}
+import { untilEmpty } from "./until-empty.js";
+import {
+  checkWorkerOptions,
+  type HandlerOptions,
+  handlerOptionNames,
+  planOf,
+  runOptionNames,
+  type WorkerOptions,
+  type WorkOptions,
+} from "./work-options.js";
 
 /** How long an exit of the process waits for the last writes. */
 const exitMs = 2000;
 
+/** @internal What a worker needs of a Queue. */
+export interface QueueParts {
+  queue: string;
+  connection: Connection;
+  payload: Codec;
+  result: Codec;
+}
+
+/** @internal A queue with its handler. */
+export interface Assignment extends QueueParts {
+  handler: unknown;
+  plan: Plan;
+}
+
 interface Member {
   runner: Runner;
-  logger: Logger;
+  connection: Connection;
+  log: (text: string) => void;
   finish: (error: Error | undefined) => void;
 }
 
@@ -54,40 +52,111 @@ let current: StreamThread | undefined;
 let workers = 0;
 
 /** @internal */
-export async function work(connection: Connection, what: Omit<Task, "context">, options: WorkOptions): Promise<void> {
-  const task = { ...what, context: new AsyncResource("fastqueue.work") };
-  const runner = new Runner(++workers, task, planOf(task, options));
-  const { signal, handleSignals = true, logger: target = connection.logger } = options;
-  const logger = { warn: AsyncResource.bind((text: string) => target.warn(text)) };
-  if (signal?.aborted) return;
-  current ??= new StreamThread();
-  const thread = current;
-  const stop = (drainMs: number, isSignal: boolean) => {
-    runner.isStopping = true;
-    thread.post({ type: "stop", worker: runner.id, drainMs, isSignal });
-  };
-  // An application that handles the stop signal passes it on in this way.
-  const ignoreAbort = signal && onAbort(signal, () => stop(runner.plan.drainMs, !handleSignals));
-  const ignoreSignals = handleSignals ? onStopSignal((isRepeated) => stop(isRepeated ? 0 : runner.plan.drainMs, true)) : undefined;
-  const error = await new Promise<Error | undefined>((finish) => thread.start(connection, { runner, logger, finish }));
-  ignoreSignals?.();
-  ignoreAbort?.();
-  if (error) throw error;
+export function assign(parts: QueueParts, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Assignment {
+  return { ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
 }
 
-function planOf(task: Task, options: WorkOptions): Plan {
-  if (typeof task.handler !== "function") throw invalid("The first argument of work must be the function that runs a job.");
-  checkOptions(options, ["concurrency", "visibilityTimeout", "timeLimit", "drainTime", "signal", "handleSignals", "logger"]);
-  const { concurrency = 1, visibilityTimeout = 30, timeLimit = Infinity, drainTime = 30, signal, handleSignals = true } = options;
-  checkSignal(signal);
-  if (typeof handleSignals !== "boolean") throw invalid("handleSignals must be true or false.");
-  return {
-    queue: task.queue,
-    concurrency: Math.floor(checkNumber("concurrency", concurrency, 1, 100_000)),
-    leaseMs: 1000 * Math.ceil(checkNumber("visibilityTimeout", visibilityTimeout, 2, 43_200)),
-    timeLimitMs: timeLimit === Infinity ? Infinity : 1000 * checkNumber("timeLimit", timeLimit, 0.001, longestTimer),
-    drainMs: 1000 * checkNumber("drainTime", drainTime, 0, Infinity),
-  };
+/** @internal */
+export async function workOn(parts: QueueParts, handler: unknown, options: WorkOptions): Promise<void> {
+  checkOptions(options, [...handlerOptionNames, ...runOptionNames]);
+  const worker = { ...options, concurrency: undefined };
+  checkWorkerOptions(worker);
+  return work([assign(parts, handler, options, worker)], worker);
+}
+
+/** @internal */
+export async function work(assignments: Assignment[], options: WorkerOptions): Promise<void> {
+  rejectInChild();
+  const { signal, handleSignals = true } = options;
+  if (signal?.aborted) return;
+  const run = new Run(options);
+  const { drainMs } = (assignments[0] as Assignment).plan;
+  // An application that handles the stop signal passes it on in this way.
+  const ignoreAbort = signal && onAbort(signal, () => run.stop(drainMs, !handleSignals));
+  const ignoreSignals = handleSignals ? onStopSignal((isRepeated) => run.stop(isRepeated ? 0 : drainMs, true)) : undefined;
+  try {
+    await run.start(assignments);
+  } finally {
+    ignoreSignals?.();
+    ignoreAbort?.();
+  }
+}
+
+/** One call of work or run. No queue gets a job before all modules are imported, and the first error stops them all. */
+class Run {
+  readonly #options: WorkerOptions;
+  readonly #members: Omit<Member, "finish">[] = [];
+  readonly #stopped = new AbortController();
+  #thread: StreamThread | undefined;
+  #error: Error | undefined;
+
+  constructor(options: WorkerOptions) {
+    this.#options = options;
+  }
+
+  async start(assignments: Assignment[]): Promise<void> {
+    const { concurrency, order } = this.#options;
+    const { signal } = this.#stopped;
+    const stopped = new Promise<undefined>((resolve) => signal.addEventListener("abort", () => resolve(undefined)));
+    let { middleware } = this.#options;
+    if (isModule(middleware)) {
+      const isNeeded = assignments.some(({ plan }) => !plan.children);
+      middleware = isNeeded ? (await Promise.race([importFunction<Middleware>(moduleUrl(middleware)), stopped]))?.default : undefined;
+    }
+    if (signal.aborted) return;
+    const sharing = concurrency ? { id: ++workers, slots: Math.floor(concurrency), isOrdered: order === "added" } : undefined;
+    const shared = sharing && { ...sharing, inUse: 0, runners: [] };
+    for (const assignment of assignments) this.#add(assignment, middleware, shared);
+    const pools = this.#members.flatMap(({ runner }) => runner.children ?? []);
+    try {
+      if (pools.length > 0) await Promise.race([Promise.all(pools.map((children) => children.start())), stopped]);
+      if (!signal.aborted) await this.#runJobs();
+    } finally {
+      await Promise.all(pools.map((children) => children.close()));
+    }
+    if (this.#error) throw this.#error;
+  }
+
+  stop(drainMs: number, isSignal: boolean): void {
+    this.#stopped.abort();
+    for (const { runner } of this.#members) {
+      runner.isStopping = true;
+      if (runner.children) runner.children.isStopping = true;
+      this.#thread?.post({ type: "stop", worker: runner.id, drainMs, isSignal });
+    }
+  }
+
+  #end(error: Error | undefined): void {
+    this.#error ??= error;
+    if (!this.#stopped.signal.aborted) this.stop((this.#members[0] as Member).runner.plan.drainMs, false);
+  }
+
+  #add(assignment: Assignment, middleware: Middleware | undefined, shared: SharedSlots | undefined): void {
+    const { queue, connection, payload, result, plan } = assignment;
+    const handler = wrap(assignment.handler as Task["handler"], middleware);
+    const runner = new Runner(++workers, { queue, payload, result, handler, context: new AsyncResource("fastqueue.work") }, plan, shared);
+    const { logger = connection.logger } = this.#options;
+    const log = AsyncResource.bind((text: string) => logger.warn(`fastqueue: queue ${queue}: ${text}`));
+    const owner = { log, changed: () => this.#thread?.resize(runner), fail: (error: Error) => this.#end(error) };
+    if (plan.children) runner.children = new Children({ ...plan, ...plan.children }, assignment, owner);
+    shared?.runners.push(runner);
+    this.#members.push({ runner, connection, log });
+  }
+
+  async #runJobs(): Promise<void> {
+    current ??= new StreamThread();
+    const thread = current;
+    this.#thread = thread;
+    const ends = this.#members.map(async (member) => this.#end(await new Promise((finish) => thread.start({ ...member, finish }))));
+    if (this.#options.untilEmpty) {
+      const queues = this.#members.map(({ runner, connection, log }) => ({ runner, http: connection.http, log }));
+      untilEmpty(queues, this.#stopped.signal).then(
+        () => this.#end(undefined),
+        () => {},
+      );
+    }
+    await Promise.all(ends);
+  }
 }
 
 /** The thread that all workers of the process share. It ends with the last one. */
@@ -98,7 +167,7 @@ class StreamThread {
 
   constructor() {
     try {
-      this.#thread = startThread();
+      this.#thread = startThread("./thread/main.js");
     } catch (error) {
       throw threadError(error as Error);
     }
@@ -109,11 +178,21 @@ class StreamThread {
     process.on("exit", this.#onExit);
   }
 
-  start({ id: client, settings }: Connection, member: Member): void {
-    const { runner } = member;
-    this.#members.set(runner.id, member);
+  start(member: Member): void {
+    const { runner, connection } = member;
+    const { id: worker, plan, shared } = runner;
+    const sharing = shared && { id: shared.id, slots: shared.slots, isOrdered: shared.isOrdered };
+    this.#members.set(worker, member);
     this.#dispatcher.add(runner);
-    this.post({ type: "start", worker: runner.id, client, settings, plan: runner.plan });
+    this.post({ type: "start", worker, client: connection.id, settings: connection.settings, plan, sharing });
+    this.resize(runner);
+  }
+
+  /** A queue fetches no job for a child process that is still starting. */
+  resize({ id, children }: Runner): void {
+    if (!children) return;
+    this.post({ type: "capacity", worker: id, slots: children.usable });
+    this.#dispatcher.wake();
   }
 
   post(command: Command): void {
@@ -124,11 +203,12 @@ class StreamThread {
     if (notice.type === "confirmed") this.#dispatcher.confirmed(notice.id, notice.leased);
     else if (notice.type === "tell") this.#dispatcher.tell(notice.id, notice.cause);
     else if (notice.type === "release") this.#dispatcher.release(notice.id);
+    else if (notice.type === "parked") this.#dispatcher.park(notice.id);
     else {
       const member = this.#members.get(notice.worker);
       if (!member) return;
       if (notice.type === "jobs") this.#dispatcher.offer(member.runner, notice);
-      else if (notice.type === "log") member.logger.warn(`fastqueue: queue ${member.runner.plan.queue}: ${notice.text}`);
+      else if (notice.type === "log") member.log(notice.text);
       else if (notice.type === "ended") this.#finish(member, notice.failure && toError(notice.failure));
       else {
         member.runner.isPaused = true;
@@ -157,10 +237,10 @@ class StreamThread {
     const finished = new Int32Array(new SharedArrayBuffer(4));
     this.post({ type: "exit", finished });
     Atomics.wait(finished, 0, 0, exitMs);
-    for (const { runner, logger } of this.#members.values()) {
+    for (const { runner, log } of this.#members.values()) {
       if (runner.slotsInUse === 0) continue;
       const advice = "Stop the worker and await work before process.exit";
-      logger.warn(`fastqueue: queue ${runner.plan.queue}: the process exits while ${runner.slotsInUse} jobs run. ${advice}`);
+      log(`the process exits while ${runner.slotsInUse} jobs run. ${advice}`);
     }
   };
 }

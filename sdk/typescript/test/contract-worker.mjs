@@ -4,11 +4,13 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../dist/index.js";
+import { Client, Worker } from "../dist/index.js";
 
-const [name, ...numbers] = process.argv.slice(2);
-const [concurrency, visibilityTimeout, timeLimit, drainTime] = numbers.map((text) => Number(text) || undefined);
-const queue = new Client().queue(name, { text: true });
+const [names, ...words] = process.argv.slice(2);
+const [slots, visibilityTimeout, timeLimit, drainTime] = words.slice(0, 4).map((text) => Number(text) || undefined);
+const has = (option) => words.includes(option);
+const client = new Client();
+const queues = names.split(",").map((name) => client.queue(name, { text: true }));
 
 const print = (line) => writeSync(1, `${line}\n`);
 
@@ -47,8 +49,17 @@ const actions = {
   large: (_job, _name, size) => "x".repeat(Number(size)),
   binary: () => "\ud800",
   follow(job, name, text) {
-    job.send(queue, `${name}-next ok`);
+    job.send(queues[0], `${name}-next ok`);
     return text;
+  },
+  send(job, name, argument) {
+    const [queue, count] = argument.split(" ");
+    for (let i = 1; i <= Number(count); i++) job.send(queue, `${name}-${i} ok`);
+  },
+  history({ lastAttempt, failures, diedIn }, name) {
+    const error = failures.at(-1)?.error.match(/failure-\d+/)?.[0];
+    print(`history ${name} ${lastAttempt} ${failures.length} ${diedIn ?? "-"} ${error ?? "-"}`);
+    throw new Error(`failure-${failures.length + 1}`);
   },
   async report(job, name, file) {
     let count = 0;
@@ -63,11 +74,13 @@ const actions = {
   },
 };
 
-await queue.work(
-  (job) => {
-    const [name, action, ...argument] = job.data.split("\n", 1)[0].split(" ");
-    print(`begin ${name} ${process.pid}`);
-    return actions[action](job, name, argument.join(" "));
-  },
-  { concurrency, visibilityTimeout, timeLimit, drainTime },
-);
+function handler(job) {
+  const [name, action, ...argument] = job.data.split("\n", 1)[0].split(" ");
+  print(`begin ${name} ${process.pid}`);
+  return actions[action](job, name, argument.join(" "));
+}
+
+const [shared, own] = has("shared") ? [slots, undefined] : [undefined, slots];
+const worker = new Worker({ concurrency: shared, order: has("in-order") ? "added" : undefined, untilEmpty: has("until-empty"), drainTime });
+for (const queue of queues) worker.add(queue, handler, { concurrency: own, visibilityTimeout, timeLimit });
+await worker.run();

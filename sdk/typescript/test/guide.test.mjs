@@ -8,7 +8,7 @@ import { newFolder, root, startProcess } from "./helpers.mjs";
 
 const guide = readFileSync(join(root, "../../docs/typescript.md"), "utf8");
 const examples = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
-  return { code, output, name: code.includes('"vitest"') ? `example${i}.test` : `example${i}` };
+  return { code, output, name: code.match(/^\/\/ (\w+)\.mts/)?.[1] ?? `example${i}${code.includes('"vitest"') ? ".test" : ""}` };
 });
 
 function install(folder) {

@@ -41,9 +41,10 @@ export function startWorker(t, queue, handler, options) {
 }
 
 /** Runs Node.js until the end of the test. In the default folder, "fastqueue" is this package. */
-export function startProcess(t, args, { cwd = root, env } = {}) {
+export function startProcess(t, args, { cwd = root, env, detached } = {}) {
   const child = spawn(process.execPath, args, {
     cwd,
+    detached,
     env: { PATH: process.env.PATH, TMPDIR: tmpdir(), FASTQUEUE_URL: node.url, FASTQUEUE_API_KEY: node.apiKey, ...env },
   });
   const program = { child, stdout: "", stderr: "", hasEnded: false };

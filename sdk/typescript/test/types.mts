@@ -1,6 +1,7 @@
 // guide.test.mjs compiles this file, but does not run it.
 
-import { Client } from "fastqueue";
+import { Client, Worker } from "fastqueue";
+import { run } from "fastqueue/testing";
 import { z } from "zod";
 
 const client = new Client();
@@ -26,6 +27,18 @@ await checked.work((job) => {
   return job.data.when.getTime();
 });
 
+await typed.send({ image: "a" }, { key: "a", ifExists: "update" });
+// @ts-expect-error: there are only three values
+await typed.send({ image: "a" }, { key: "a", ifExists: "skip" });
+for await (const member of client.set("images").jobs(typed)) member.result?.toFixed();
+
 await client.queue("untyped").send({ any: ["thing"] });
 await client.queue("text", { text: true }).work(async (job) => job.data.toUpperCase());
 await client.queue("text", { text: true }).work(async (job) => console.log(job.data));
+
+const worker = new Worker({ concurrency: 4, middleware: (_job, next) => next() });
+worker.add(typed, (job) => job.data.image.length).add(checked, new URL("./handler.js", import.meta.url), { processes: 2 });
+// @ts-expect-error: the result has another type
+worker.add(typed, (job) => job.data.image);
+
+export const time: number | undefined = (await run((job) => job.data.when.getTime(), { when: "2030-01-01" }, { queue: checked })).result;

@@ -134,16 +134,16 @@ test("JSON values come back unchanged, and schemas can transform them", async (t
   t.expect(await (await dates.send("2030-01-02")).result()).toEqual(new Date("2030-01-02"));
 });
 
-test("follow-up jobs are sent only with a success", async (t) => {
-  const queue = await newQueue({ maxAttempts: 1 });
+test("follow-up jobs are sent only with a success, and a wrong one makes the job dead at once", async (t) => {
+  const queue = await newQueue();
   const next = await newQueue({}, { payload: z.number() });
   const cases = [
-    [() => Promise.reject("failed"), /^failed/],
+    [() => Promise.reject(new GiveUp("failed")), /^failed/],
     [(job) => job.send("missing", 1), /^follow_up_rejected: .*missing/],
     [(job) => job.send(next, "text"), /^invalid_payload/],
     [(job) => job.send(next, 1, { group: "\ud800" }), /surrogate/],
     [(job) => job.send(next.name, "x".repeat(2 ** 20 - 2)), /^message_too_long/],
-    [(job) => Array.from({ length: 10 }, () => job.send(next, 1)), /10 follow-up jobs/],
+    [(job) => Array.from({ length: 500 }, () => job.send(next, 1)), /500 follow-up jobs/],
   ];
   const jobs = await queue.sendMany([...cases, "success"].map((_, data) => ({ data })));
   startWorker(t, queue, (job) => {

@@ -5,6 +5,7 @@ import { backoff } from "../response.js";
 import type { Receipt } from "./frame.js";
 import { Leases } from "./leases.js";
 import type { Subscriber } from "./link.js";
+import type { Pool, Sharer } from "./pool.js";
 import type { Member, Stream } from "./stream.js";
 
 /** How often the times of all jobs are checked. It replaces timers for each job. */
@@ -12,6 +13,8 @@ export const tickMs = 100;
 /** A worker fetches the jobs that it can begin within this time. */
 const aheadMs = 100;
 const maxAhead = 1000;
+/** A queue with shared slots fetches ahead only if this many of its jobs end within a tick. */
+const leastFlow = 10;
 /** How long a worker that stops waits for the jobs that are on their way, to return them. */
 const unsubscribeMs = 2000;
 const idleHeartbeatSeconds = 20;
@@ -19,13 +22,16 @@ const idleHeartbeatSeconds = 20;
 const workerName = `${hostname().slice(0, 100)}/${process.pid}`;
 let nextJobId = 1;
 
-/** One call of work, in the stream's thread. It subscribes, sets the credit and stops. */
-export class Consumer implements Member, Subscriber {
+/** One queue of a worker, in the stream's thread. It subscribes, sets the credit and stops. */
+export class Consumer implements Member, Subscriber, Sharer {
   readonly #id: number;
   readonly #plan: Plan;
   readonly #stream: Stream;
   readonly #notify: (notice: Notice) => void;
   readonly #leases: Leases;
+  readonly #pool: Pool | undefined;
+  /** The concurrency without the child processes that are starting. */
+  #capacity: number;
   #subscription = 0;
   #subscribeAt = 0;
   #failures = 0;
@@ -39,17 +45,21 @@ export class Consumer implements Member, Subscriber {
   #failure: Failure | undefined;
   #hasEnded = false;
 
-  constructor(id: number, plan: Plan, stream: Stream, notify: (notice: Notice) => void) {
+  constructor(id: number, plan: Plan, stream: Stream, pool: Pool | undefined, notify: (notice: Notice) => void) {
     this.#id = id;
     this.#plan = plan;
     this.#stream = stream;
     this.#notify = notify;
+    this.#pool = pool;
+    this.#capacity = plan.concurrency;
+    pool?.join(this);
     this.#leases = new Leases(plan, stream.writes, {
       notify,
       log: (text) => this.log(text),
       notTaken: () => this.#pause(),
       settled: (hasFreedSlot) => {
         if (hasFreedSlot) stream.link?.flushSoon();
+        pool?.changed();
         this.#endIfIdle();
       },
     });
@@ -80,6 +90,9 @@ export class Consumer implements Member, Subscriber {
       case "progress":
         this.#leases.watchProgress(command.id, command.memory);
         break;
+      case "capacity":
+        this.#capacity = command.slots;
+        break;
       case "resume":
         this.#isPaused = false;
         break;
@@ -90,10 +103,29 @@ export class Consumer implements Member, Subscriber {
         }
         this.#beginStop(command.drainMs);
     }
+    this.#pool?.changed();
+    this.flush();
+  }
+
+  get held(): number {
+    return this.#leases.inUse - this.#leases.parked;
+  }
+
+  get room(): number {
+    const free = this.#capacity - this.#leases.inUse;
+    return this.#isPaused || this.#stop || !this.#subscription ? Math.min(free, 0) : free;
+  }
+
+  get flow(): number {
+    return this.#jobMs <= aheadMs && Math.max(this.#endedNow, this.#endedBefore) >= leastFlow ? this.#ahead() : 0;
+  }
+
+  flush(): void {
     this.#stream.link?.flushSoon();
   }
 
   tick(): void {
+    this.#pool?.changed();
     this.#endedBefore = this.#endedNow;
     this.#endedNow = 0;
     if (this.#endedBefore === 0) this.#stream.link?.flushSoon(); // Ahead may have fallen
@@ -115,10 +147,10 @@ export class Consumer implements Member, Subscriber {
     const { link } = this.#stream;
     if (this.#subscription || this.#stop || !link?.isUsable || performance.now() < this.#subscribeAt) return;
     const { queue, concurrency, leaseMs } = this.#plan;
-    this.#subscription = link.subscribe(
-      { QueueName: queue, Worker: workerName, Slots: concurrency, VisibilityTimeout: leaseMs / 1000 },
-      this,
-    );
+    const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
+    const slots = { Slots: concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
+    this.#subscription = link.subscribe({ QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 }, this);
+    this.#pool?.changed();
   }
 
   fail(failure: Failure): void {
@@ -130,21 +162,26 @@ export class Consumer implements Member, Subscriber {
     this.#notify({ type: "log", worker: this.#id, text });
   }
 
-  /** Ahead also depends on the jobs that have just ended, because those that compute share one thread and not all slots. */
   demand(): [number, number] {
-    const { concurrency } = this.#plan;
-    const free = concurrency - this.#leases.inUse;
-    if (this.#isPaused || this.#stop) return [Math.min(free, 0), 0];
-    const bySlots = Math.floor((concurrency * aheadMs) / Math.max(this.#jobMs, 0.001));
-    return [free, Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead)];
+    if (this.#pool) return this.#pool.demand(this);
+    const free = this.#capacity - this.#leases.inUse;
+    return [this.#isPaused || this.#stop ? Math.min(free, 0) : free, this.#ahead()];
+  }
+
+  /** It also depends on the jobs that have just ended, because those that compute share one thread and not all slots. */
+  #ahead(): number {
+    if (this.#isPaused || this.#stop || this.#leases.parked > 0) return 0;
+    const bySlots = Math.floor((this.#capacity * aheadMs) / Math.max(this.#jobMs, 0.001));
+    return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
 
   deliver(messages: Receipt[], frame: string, leased: number): void {
-    const states = new Int32Array(new SharedArrayBuffer(4 * messages.length));
+    const states = new Int32Array(new SharedArrayBuffer((this.#plan.children ? 8 : 4) * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;
     this.#failures = 0;
     this.#leases.add(messages, firstId, states, leased);
+    this.#pool?.delivered(this, messages.length);
     // These jobs will return. The next subscription corrects the clock of the link if it is wrong.
     if (performance.now() - leased > this.#plan.leaseMs / 2) this.#stream.link?.unsubscribe(this.#subscription);
     if (this.#stop) this.#leases.check();
@@ -153,6 +190,7 @@ export class Consumer implements Member, Subscriber {
 
   unsubscribed(failure: Failure | undefined): void {
     this.#subscription = 0;
+    this.#pool?.changed();
     if (failure && !isTemporary(failure) && failure.status !== 409) this.fail(failure);
     else if (failure && failure.code !== "move") {
       this.log(`no jobs, will try again: ${describe({ ...failure, outcome: undefined })}`);
@@ -205,7 +243,11 @@ export class Consumer implements Member, Subscriber {
 
   #endIfIdle(): void {
     const stop = this.#stop;
-    if (!stop || this.#hasEnded || this.#leases.held > 0) return;
+    if (!stop || this.#hasEnded) return;
+    if (this.#leases.held > 0) {
+      stop.writeUntil = Infinity; // a job that waits for a full queue is held again after each delete
+      return;
+    }
     const now = performance.now();
     const { unsettled } = this.#leases;
     stop.writeUntil = Math.min(stop.writeUntil, now + this.#stream.settings.timeoutMs);
@@ -213,6 +255,7 @@ export class Consumer implements Member, Subscriber {
     if (unsettled > 0) this.log(`no node has confirmed the end of ${unsettled} jobs, which can run again when their leases expire`);
     this.#hasEnded = true;
     this.#stream.leave(this);
+    this.#pool?.leave(this);
     this.#notify({ type: "ended", worker: this.#id, failure: this.#failure });
   }
 }

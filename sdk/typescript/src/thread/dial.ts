@@ -7,6 +7,8 @@ import type { Settings } from "../settings.js";
 export interface Opened {
   socket: WebSocket;
   time: number;
+  /** The highest cluster level that the node knows, or 0 for one of version 0.3. */
+  maxLevel: number;
   wire: { readonly bytesRead: number };
 }
 
@@ -40,7 +42,7 @@ export function dial(url: string, session: string, authorization: string, settin
       if (!time) return fail(notFastQueue(url));
       clearTimeout(timer);
       socket.pause();
-      resolve({ socket, time, wire });
+      resolve({ socket, time, wire, maxLevel: Number(/"MaxLevel": ?(\d+)/.exec(String(data))?.[1] ?? 0) });
     });
   });
 }

@@ -1,6 +1,18 @@
 import { describe, type Failure, isTemporary } from "../errors.js";
+import { killTree } from "../process-tree.js";
 import { Progress } from "../progress.js";
-import { type Cell, changeState, type Ending, type Notice, type Plan, State, stateOf, toWall } from "../protocol.js";
+import {
+  type Cause,
+  type Cell,
+  changeState,
+  claimProcess,
+  type Ending,
+  type Notice,
+  type Plan,
+  State,
+  stateOf,
+  toWall,
+} from "../protocol.js";
 import { reasonOf } from "../reason.js";
 import { sameStopMs } from "../signals.js";
 import type { Receipt } from "./frame.js";
@@ -10,6 +22,11 @@ import type { Writes } from "./writes.js";
 const longestWaitMs = 800;
 /** How long a job can go on after its time limit, a lost lease or the drain time. */
 const hangMs = 2000;
+/** How long a job in a child process can react to its signal. */
+const killMs = 500;
+/** Between the deletes of a job whose follow-up jobs do not fit. */
+const firstFullPauseMs = 100;
+const longestFullPauseMs = 5000;
 /** An unexpected error this close to the stop signal uses no attempt. */
 const nearSignalMs = 1000;
 const progressPauseMs = 1000;
@@ -44,6 +61,10 @@ export interface Lease extends Cell {
   unsent: string | undefined;
   isLost: boolean;
   lostAt?: number;
+  /** The cluster has rejected the field Overflow. */
+  lacksOverflow?: boolean;
+  /** The job has finished, and its delete is repeated until its follow-up jobs fit. */
+  full?: { ending: Ending; pauseMs: number; retryAt: number };
 }
 
 interface Owner {
@@ -57,6 +78,8 @@ interface Owner {
 export class Leases {
   /** Deletes and returns without a result. */
   unsettled = 0;
+  /** Finished jobs that wait for a full queue. They count as in use. */
+  parked = 0;
   readonly #plan: Plan;
   readonly #writes: Writes;
   readonly #owner: Owner;
@@ -157,6 +180,8 @@ export class Leases {
     job.lostAt = performance.now();
     this.#owner.notify({ type: "tell", id: job.id, cause: "lease_lost" });
     this.#owner.log(`job ${job.messageId} has lost its lease: ${why}`);
+    if (job.full) job.full.retryAt = 0;
+    else if (this.#plan.children) this.#killIfDue(job, job.lostAt);
   }
 
   beginNoMore(): void {
@@ -180,6 +205,7 @@ export class Leases {
     for (const job of this.#jobs.values()) {
       const state = stateOf(job);
       if (state === State.done) this.end(job.id);
+      else if (job.full) this.#checkParked(job, job.full, now);
       else if (state === State.begun) this.#checkRunning(job, now);
       else if (this.#isStopping) this.#returnUnused(job, state);
       else if (now - job.offered >= (state === State.reserved ? this.#plan.leaseMs / 2 : longestWaitMs)) {
@@ -198,6 +224,7 @@ export class Leases {
 
   #checkRunning(job: Lease, now: number): void {
     job.began ||= now;
+    if (this.#plan.children) this.#killIfDue(job, now);
     const isOverTime = now >= job.began + this.#plan.timeLimitMs + hangMs;
     if (job.lostAt !== undefined) {
       if (now >= job.lostAt + hangMs) this.#abandon(job);
@@ -208,11 +235,50 @@ export class Leases {
       this.end(job.id, isOverTime ? overTime : unused);
     } else if (now + leaseMarginMs >= job.leased + this.#plan.leaseMs) {
       this.lose(job, "no node has confirmed the renewal in time");
-    } else if (job.renewAt < Infinity) {
-      const progress = now - job.reported >= progressPauseMs ? (job.progress?.take() ?? job.unsent) : undefined;
-      if (progress !== undefined) [job.reported, job.unsent] = [now, progress];
-      if (progress !== undefined || now >= job.renewAt) this.#renew(job, progress, (failure) => this.#renewed(job, failure));
+    } else {
+      this.#renewIfDue(job, now);
     }
+  }
+
+  #renewIfDue(job: Lease, now: number): void {
+    if (job.renewAt === Infinity) return;
+    const progress = now - job.reported >= progressPauseMs ? (job.progress?.take() ?? job.unsent) : undefined;
+    if (progress !== undefined) [job.reported, job.unsent] = [now, progress];
+    if (progress !== undefined || now >= job.renewAt) this.#renew(job, progress, (failure) => this.#renewed(job, failure));
+  }
+
+  /** The application's thread reports the attempt when the child has exited. */
+  #killIfDue(job: Lease, now: number): void {
+    let cause: Cause;
+    if (now >= (job.lostAt ?? Infinity) + killMs || now + leaseMarginMs >= job.leased + this.#plan.leaseMs) cause = "lease_lost";
+    else if (now >= job.began + this.#plan.timeLimitMs + killMs) cause = "time_limit";
+    else if (now >= this.#giveUpAt - hangMs + killMs) cause = "worker_stopping";
+    else return;
+    const pid = claimProcess(job, cause);
+    if (pid) killTree(pid);
+  }
+
+  /** Keeps a finished job whose follow-up jobs do not fit. Only its own queue loses a slot. */
+  #park(job: Lease, ending: Ending, failure: Failure): void {
+    if (!job.full) {
+      const text = `finished, and waits for room for its follow-up jobs in ${queuesOf(ending)}`;
+      this.#owner.log(`job ${job.messageId} has ${text}: ${failure.detail}`);
+      this.#owner.notify({ type: "parked", id: job.id });
+      [job.progress, job.unsent, job.reported] = [undefined, [...text].slice(0, 250).join(""), -Infinity];
+      job.began ||= performance.now();
+      this.parked++;
+    }
+    const pauseMs = job.full ? Math.min(2 * job.full.pauseMs, longestFullPauseMs) : firstFullPauseMs;
+    job.full = { ending, pauseMs, retryAt: performance.now() + pauseMs };
+    this.unsettled--;
+    this.#keptSlots--;
+    this.#jobs.set(job.id, job);
+    this.#owner.settled(true);
+  }
+
+  #checkParked(job: Lease, { ending, retryAt }: NonNullable<Lease["full"]>, now: number): void {
+    if (now >= retryAt || this.#giveUpAt < Infinity) this.end(job.id, withOverflow(ending, true), true);
+    else this.#renewIfDue(job, now);
   }
 
   #abandon(job: Lease): void {
@@ -254,6 +320,7 @@ export class Leases {
   #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {
     const finish = () => {
       this.unsettled--;
+      if (job.full) this.parked--;
       if (keepsSlot) {
         this.#keptSlots--;
         this.#owner.notify({ type: "release", id: job.id });
@@ -266,17 +333,32 @@ export class Leases {
     }
     const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);
     this.#writes.add(ending.action, fields, performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs), (failure) => {
-      const followUps = ending.action === "DeleteMessage" && ending.fields.Send;
-      if (failure && followUps && rejectsFollowUps(failure)) {
-        const queues = [...new Set(followUps.map((followUp) => followUp.Queue))].join(" or ");
-        const reason = reasonOf(`follow_up_rejected: A follow-up job for ${queues} was rejected: ${describe(failure)}`);
-        return this.#settle(job, { action: "ReturnMessage", fields: { Error: reason } }, keepsSlot);
+      if (failure && ending.action === "DeleteMessage" && ending.fields.Send && rejectsFollowUps(failure)) {
+        const next = this.#afterRejection(job, ending, failure, keepsSlot);
+        return next ? this.#settle(job, next, keepsSlot) : this.#park(job, ending, failure);
       }
       if (failure && !job.isLost) {
         this.#owner.log(`job ${job.messageId} was not ${ending.action === "DeleteMessage" ? "deleted" : "returned"}: ${describe(failure)}`);
       }
       finish();
     });
+  }
+
+  /** Returns the next write of a job whose follow-up jobs were rejected, or undefined if it must wait. */
+  #afterRejection(job: Lease, ending: Ending & { action: "DeleteMessage" }, failure: Failure, canWait: boolean): Ending | undefined {
+    const { Overflow } = ending.fields;
+    if (Overflow && (failure.code === "upgrade_unfinished" || failure.detail.includes("Overflow is not a field"))) {
+      job.lacksOverflow = true;
+      return withOverflow(ending, false);
+    }
+    if (failure.code !== "queue_full") {
+      const reason = reasonOf(`follow_up_rejected: A follow-up job for ${queuesOf(ending)} was rejected: ${describe(failure)}`);
+      return { action: "ReturnMessage", fields: { Error: reason, Dead: true } };
+    }
+    if (!Overflow && !job.lacksOverflow) return withOverflow(ending, true);
+    if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
+    this.#owner.log(`job ${job.messageId} has finished, but will run again, because ${queuesOf(ending)} is still full`);
+    return unused;
   }
 
   /** Receipt handles are base64, so they need no escapes. */
@@ -290,6 +372,14 @@ const goneCodes = ["message_not_found", "receipt_superseded", "message_not_lease
 
 function isGone({ code }: Failure): boolean {
   return goneCodes.includes(code) || code === "queue_not_found";
+}
+
+function queuesOf({ action, fields }: Ending): string {
+  return [...new Set(action === "DeleteMessage" ? fields.Send?.map((followUp) => followUp.Queue) : [])].join(" or ");
+}
+
+function withOverflow(ending: Ending, isAsked: boolean): Ending {
+  return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: isAsked || undefined } };
 }
 
 function rejectsFollowUps(failure: Failure): boolean {

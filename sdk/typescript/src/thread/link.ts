@@ -36,6 +36,7 @@ type Heard = (lost: number[], failure: Failure | undefined) => void;
 /** One connection. Its subscriptions and heartbeats end with it. */
 export class Link {
   readonly ended: Promise<Failure>;
+  readonly maxLevel: number;
   readonly #url: string;
   readonly #socket: WebSocket;
   readonly #writes: Writes;
@@ -52,7 +53,8 @@ export class Link {
   /** Why the link takes no more operations. It closes when the earlier ones have results. */
   #leaving: Failure | undefined;
 
-  constructor({ url, socket, wire, asked, time }: Connection, writes: Writes, timeoutMs: number) {
+  constructor({ url, socket, wire, asked, time, maxLevel }: Connection, writes: Writes, timeoutMs: number) {
+    this.maxLevel = maxLevel;
     this.#url = url;
     this.#socket = socket;
     this.#wire = wire;

@@ -3,12 +3,14 @@
 import { type MessagePort, parentPort } from "node:worker_threads";
 import type { Command, Notice } from "../protocol.js";
 import { Consumer, tickMs } from "./consumer.js";
+import { Pool } from "./pool.js";
 import { Stream } from "./stream.js";
 
 const port = parentPort as MessagePort;
 const consumers = new Map<number, Consumer>();
 /** With their clients. A client has more than one only for very many workers. */
 const streams = new Map<Stream, number>();
+const pools = new Map<number, Pool>();
 let exit: Int32Array | undefined;
 
 function notify(notice: Notice): void {
@@ -23,10 +25,12 @@ function allowExit(): void {
   Atomics.notify(exit, 0);
 }
 
-function start({ worker, client, settings, plan }: Command & { type: "start" }): void {
+function start({ worker, client, settings, plan, sharing }: Command & { type: "start" }): void {
   const stream = [...streams.keys()].find((one) => streams.get(one) === client && one.hasRoom) ?? new Stream(settings);
   streams.set(stream, client);
-  const consumer = new Consumer(worker, plan, stream, notify);
+  const pool = sharing && (pools.get(sharing.id) ?? new Pool(sharing));
+  if (pool) pools.set(pool.sharing.id, pool);
+  const consumer = new Consumer(worker, plan, stream, pool, notify);
   consumers.set(worker, consumer);
   stream.join(consumer, plan.leaseMs);
 }
@@ -46,5 +50,6 @@ setInterval(() => {
     if (stream.isClosed) streams.delete(stream);
     else stream.tick(tickMs);
   }
+  for (const [id, pool] of pools) if (pool.isEmpty) pools.delete(id);
   for (const consumer of consumers.values()) consumer.tick();
 }, tickMs);

@@ -1,0 +1,223 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual } from "node:util";
+import { deserialize, serialize } from "node:v8";
+import { type Channel, final, type Running, stoppedEnding } from "./attempt.js";
+import { childVariable, type FromChild, lifelineFd, retireMs, type Setup, type ToChild } from "./child-protocol.js";
+import { clearTimeout, setTimeout } from "./clock.js";
+import type { Codec } from "./codec.js";
+import { invalid } from "./errors.js";
+import { killTree } from "./process-tree.js";
+import { type Call, type Cause, type Cell, type Ending, lendProcess, type Pushed, takeBackProcess } from "./protocol.js";
+import { reasonOf } from "./reason.js";
+import { flagsOfChild } from "./start-thread.js";
+import { verdictOf } from "./verdict.js";
+
+export interface Codecs {
+  payload: Codec;
+  result: Codec;
+}
+
+export interface ChildOwner {
+  /** The child can run a job: its first one, or another one. */
+  idle(child: Child): void;
+  /** The child has exited. The reason is undefined if the worker has caused that, or an attempt reports it. */
+  gone(child: Child, reason: string | undefined): void;
+}
+
+interface Current {
+  cell: Cell;
+  channel: Channel;
+  finish(ending: Ending | undefined): void;
+  told?: Cause;
+  /** What the handler has reported, while its process is being killed. */
+  reported?: { ending: Ending | undefined };
+}
+
+/** One child process, in the application's thread. The stream's thread kills it if its job goes on for too long. */
+export class Child {
+  readonly exited: Promise<void>;
+  /** How many jobs it has begun. */
+  jobs = 0;
+  isReady = false;
+  /** Why its modules cannot be used. */
+  unusable: string | undefined;
+  readonly #process: ChildProcess;
+  readonly #codecs: Codecs;
+  readonly #owner: ChildOwner;
+  #current: Current | undefined;
+  #timer: NodeJS.Timeout;
+  #uncaught: string | undefined;
+  #isDismissed = false;
+  #hasExited = false;
+
+  constructor(setup: Setup, importMs: number, codecs: Codecs, owner: ChildOwner) {
+    this.#codecs = codecs;
+    this.#owner = owner;
+    const { execArgv, NODE_OPTIONS } = flagsOfChild();
+    const entry = fileURLToPath(new URL("./child/main.js", import.meta.url));
+    this.#process = spawn(process.execPath, [...execArgv, entry, JSON.stringify(setup)], {
+      env: { ...process.env, NODE_OPTIONS, [childVariable]: "1" },
+      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
+      serialization: "advanced",
+      detached: true, // a process group of its own, which Ctrl-C does not reach
+      windowsHide: true,
+    });
+    this.#timer = setTimeout(() => {
+      const advice = "Remove what blocks at its top level, or raise importTimeout.";
+      this.#reject(`The module ${setup.module} was not imported within ${importMs / 1000} s. ${advice}`);
+    }, importMs);
+    this.exited = new Promise((resolve) => {
+      const onEnd = (how: string) => resolve(this.#onExit(how));
+      this.#process.on("exit", (code, signal) => onEnd(describeExit(code, signal, this.#uncaught)));
+      this.#process.on("error", (error) => this.#process.pid ?? onEnd(`has not started: ${error.message}`));
+    });
+    this.#process.on("message", (message: FromChild | null) => this.#handle(message));
+    const input = this.#process.stdio?.[lifelineFd] as Readable | undefined;
+    if (!input) return;
+    const lines = createInterface({ input }).on("error", () => {});
+    lines.on("line", (line) => this.#onProgress(line));
+  }
+
+  attempt(message: Pushed, cell: Cell, channel: Channel): Running {
+    let current: Current;
+    return {
+      hasReturned: false,
+      run: () =>
+        new Promise((finish) => {
+          current = this.#current = { cell, channel, finish };
+          lendProcess(cell, this.#process.pid as number);
+          this.#send({ fastqueue: "run", number: ++this.jobs, message });
+        }),
+      tell: (cause) => {
+        if (this.#current !== current) return;
+        current.told ??= cause;
+        this.#send({ fastqueue: "tell", cause });
+      },
+    };
+  }
+
+  /** Lets an idle child clean up and exit. Any other one is killed. */
+  dismiss(): void {
+    if (this.#isDismissed || this.#hasExited) return;
+    this.#isDismissed = true;
+    clearTimeout(this.#timer);
+    if (this.isReady && !this.#current && this.#process.connected) {
+      this.#process.disconnect();
+      this.#timer = setTimeout(() => this.#kill(), 2 * retireMs);
+    } else this.#kill();
+  }
+
+  #kill(): void {
+    if (this.#process.pid && !this.#hasExited) killTree(this.#process.pid);
+  }
+
+  #reject(detail: string): void {
+    this.unusable ??= detail;
+    this.#kill();
+  }
+
+  #send(message: ToChild): void {
+    this.#process.send(message, (error) => error && !this.#isDismissed && this.#kill());
+  }
+
+  #handle(message: FromChild | null): void {
+    if (this.#hasExited) return;
+    switch (message?.fastqueue) {
+      case "ready":
+        if (this.unusable || this.#isDismissed) return;
+        clearTimeout(this.#timer);
+        this.isReady = true;
+        this.#owner.idle(this);
+        break;
+      case "unusable":
+        this.#reject(message.detail);
+        break;
+      case "uncaught":
+        this.#uncaught = message.reason;
+        break;
+      case "call":
+        this.#serve(message.call).then(
+          (value) => this.#send({ fastqueue: "response", id: message.id, value }),
+          (error) => this.#send({ fastqueue: "response", id: message.id, thrown: portable(error) }),
+        );
+        break;
+      case "end":
+        this.#onEnd(message.ending);
+    }
+  }
+
+  async #serve(call: Call): Promise<unknown> {
+    const { payload, result } = this.#codecs;
+    if (call.type === "decode") return checkCopy(await payload.decode(call.text));
+    if (call.type !== "checkResult") return this.#current?.channel(call);
+    await (call.text === undefined ? result.encode(undefined) : result.decode(call.text));
+  }
+
+  #onProgress(line: string): void {
+    try {
+      const [number, text] = JSON.parse(line);
+      if (number === this.jobs) this.#current?.channel({ type: "progress", text });
+    } catch {
+      // The child was killed within a line.
+    }
+  }
+
+  /** A job that was told to end may have left timers or processes behind, so its child is not used again. */
+  #onEnd(ending: Ending | undefined): void {
+    const current = this.#current;
+    if (!current) return;
+    const killedFor = takeBackProcess(current.cell);
+    if (killedFor || current.told || this.unusable) {
+      current.reported = { ending };
+      this.#kill();
+    } else {
+      this.#current = undefined;
+      this.#owner.idle(this);
+      current.finish(ending);
+    }
+  }
+
+  #onExit(how: string): void {
+    this.#kill(); // what the child has started
+    this.#hasExited = true;
+    clearTimeout(this.#timer);
+    this.#process.stdio?.[lifelineFd]?.destroy();
+    const current = this.#current;
+    this.#current = undefined;
+    this.#owner.gone(this, current || this.#isDismissed ? undefined : how);
+    if (!current) return;
+    const cause = takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined);
+    const reason = reasonOf(`child_crashed: The child process ${how}`);
+    if (current.reported) current.finish(current.reported.ending);
+    else if (cause) current.finish(stoppedEnding(cause));
+    else current.finish({ action: "ReturnMessage", fields: { Error: reason }, isUnexpected: true });
+  }
+}
+
+function describeExit(code: number | null, signal: string | null, uncaught: string | undefined): string {
+  if (uncaught) return `had an uncaught exception: ${uncaught}`;
+  if (signal === "SIGKILL") return "was killed by SIGKILL, perhaps because the machine or container ran out of memory.";
+  if (signal === "SIGABRT") return "was aborted by SIGABRT, perhaps because its heap ran out of memory. See its standard error.";
+  return signal ? `was killed by ${signal}.` : `has exited with code ${code}.`;
+}
+
+/** Returns what the child must throw, so that the attempt ends as it would with this error. */
+function portable(error: unknown): unknown {
+  const verdict = verdictOf(final(error));
+  if (!verdict) return reasonOf(error);
+  return { ...verdict, reason: verdict.reason && reasonOf(verdict.reason) };
+}
+
+/** A copy of an instance would silently lack its methods. */
+function checkCopy(data: unknown): unknown {
+  try {
+    if (isDeepStrictEqual(deserialize(serialize(data)), data)) return data;
+  } catch (error) {
+    if (verdictOf(error)) throw error; // of a number that JavaScript would change
+  }
+  const advice = 'Export the queue from the module of the handler as "queue", so that the child applies the schema itself.';
+  throw reasonOf(invalid(`The schema returns an instance of a class or a function, which cannot reach a child process. ${advice}`));
+}

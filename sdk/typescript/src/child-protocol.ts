@@ -1,0 +1,36 @@
+// What a worker (child-process.ts) and its child processes (child/) share.
+
+import type { Call, Cause, Ending, Pushed } from "./protocol.js";
+
+/** It is set until the preloads of a child have run. */
+export const childVariable = "FASTQUEUE_CHILD_PROCESS";
+/** In a child, the global with this key is a function that ends the worker with an error. */
+export const childKey = Symbol.for("fastqueue.child");
+/** The child's end of a pipe that closes with the worker. It carries progress, as lines with [job number, text]. */
+export const lifelineFd = 4;
+/** How long a child that is no longer needed can clean up. */
+export const retireMs = 1000;
+
+/** The only argument of a child, as JSON. */
+export interface Setup {
+  queue: string;
+  module: string;
+  middleware: string | undefined;
+  leaseMs: number;
+  isText: boolean;
+  hasPayloadSchema: boolean;
+  hasResultSchema: boolean;
+}
+
+export type ToChild =
+  | { fastqueue: "run"; number: number; message: Pushed }
+  | { fastqueue: "tell"; cause: Cause }
+  | { fastqueue: "response"; id: number; value?: unknown; thrown?: unknown };
+
+/** Loaders and the handler can send other messages. */
+export type FromChild =
+  | { fastqueue: "ready" }
+  | { fastqueue: "unusable"; detail: string }
+  | { fastqueue: "uncaught"; reason: string }
+  | { fastqueue: "call"; id: number; call: Call }
+  | { fastqueue: "end"; ending: Ending | undefined };

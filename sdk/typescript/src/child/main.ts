@@ -1,0 +1,106 @@
+// The entry of a child process. It imports the handler, and runs one job at a time.
+
+import { AsyncResource } from "node:async_hooks";
+import { once } from "node:events";
+import { Attempt, type Task } from "../attempt.js";
+import { childKey, childVariable, type FromChild, retireMs, type Setup, type ToChild } from "../child-protocol.js";
+import { setTimeout } from "../clock.js";
+import { Codec } from "../codec.js";
+import { type Middleware, wrap } from "../middleware.js";
+import { importFunction } from "../module.js";
+import { killDescendants } from "../process-tree.js";
+import { Progress } from "../progress.js";
+import type { Call } from "../protocol.js";
+import type { Queue } from "../queue.js";
+import { reasonOf } from "../reason.js";
+import { startThread } from "../start-thread.js";
+import { Trace } from "../trace.js";
+
+const setup: Setup = JSON.parse(process.argv.splice(2)[0] as string);
+const write = (process.send as (message: FromChild, sent: () => void) => void).bind(process);
+const send = (message: FromChild) => write(message, () => {});
+const exit = process.exit.bind(process);
+const calls = new Map<number, { resolve(value: unknown): void; reject(thrown: unknown): void }>();
+let lastCall = 0;
+let attempt: Attempt | undefined;
+
+delete process.env[childVariable];
+process.send = undefined; // modules would take the worker for a process manager
+Object.assign(globalThis, { [childKey]: (detail: string) => send({ fastqueue: "unusable", detail }) });
+// The worker decides when a job ends, also if a stop signal reaches all processes.
+for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => {});
+process.on("uncaughtExceptionMonitor", (error) => {
+  if (process.listenerCount("uncaughtException") === 0) send({ fastqueue: "uncaught", reason: reasonOf(error) });
+});
+process.on("exit", () => killDescendants(process.pid));
+process.on("disconnect", () => {
+  setTimeout(exit, retireMs).unref();
+  Trace.flush();
+});
+
+const watchdog = startThread("./child/watchdog.js");
+watchdog.postMessage(setup);
+
+function ask(call: Call): Promise<unknown> {
+  return new Promise((resolve, reject) => {
+    calls.set(++lastCall, { resolve, reject });
+    send({ fastqueue: "call", id: lastCall, call });
+  });
+}
+
+/** Schemas cannot pass between processes, so the worker applies them. */
+function codecsOfWorker(): Pick<Task, "payload" | "result"> {
+  const [payload, result] = [new Codec("payload", setup.isText), new Codec("result", setup.isText)];
+  const encode = async (value: unknown) => {
+    const text = await result.encode(value);
+    await ask({ type: "checkResult", text: value === undefined ? undefined : text });
+    return text;
+  };
+  return {
+    payload: setup.hasPayloadSchema ? { decode: (text) => ask({ type: "decode", text }), withoutSchema: () => payload } : payload,
+    result: setup.hasResultSchema ? { hasSchema: true, encode } : result,
+  };
+}
+
+async function load(): Promise<Task> {
+  const middleware = setup.middleware ? await importFunction<Middleware>(setup.middleware) : undefined;
+  const module = await importFunction<Task["handler"]>(setup.module);
+  const queue = module.queue as Partial<Queue> | undefined;
+  const { payload, result } = (queue?.name === setup.queue && queue.parts) || codecsOfWorker();
+  const handler = wrap(module.default, middleware?.default);
+  return { queue: setup.queue, payload, result, handler, context: new AsyncResource("fastqueue.work") };
+}
+
+function handle(task: Task, message: ToChild): void {
+  if (message.fastqueue === "run") {
+    let progress: Progress | undefined;
+    attempt = new Attempt(task, message.message, (call) => {
+      if (call.type !== "progress") return ask(call);
+      if (!progress) {
+        progress = new Progress();
+        watchdog.postMessage({ number: message.number, memory: progress.memory });
+      }
+      return progress.write(call.text);
+    });
+    void attempt.run().then((ending) => {
+      attempt = undefined;
+      send({ fastqueue: "end", ending });
+    });
+  } else if (message.fastqueue === "tell") {
+    attempt?.tell(message.cause);
+  } else {
+    const call = calls.get(message.id);
+    calls.delete(message.id);
+    if ("thrown" in message) call?.reject(message.thrown);
+    else call?.resolve(message.value);
+  }
+}
+
+Promise.all([load(), once(watchdog, "message")]).then(
+  ([task]) => {
+    watchdog.unref();
+    process.on("message", (message: ToChild) => handle(task, message));
+    send({ fastqueue: "ready" });
+  },
+  (error: Error) => send({ fastqueue: "unusable", detail: error.message.replace("import_failed: ", "") }),
+);

@@ -1,0 +1,50 @@
+import { test } from "vitest";
+import { z } from "zod";
+import { Client, GiveUp } from "../dist/index.js";
+import { run } from "../dist/testing.js";
+
+const client = new Client();
+
+test("run returns what a handler has done, after a trip through JSON", async ({ expect }) => {
+  const handler = (job) => {
+    job.progress("half");
+    job.send("mails", { at: new Date(0) }, { delay: 5 });
+    job.send(client.queue("lines", { text: true }), "1");
+    return [typeof job.data, job.attempt, job.failures[0].error, new Date(0)];
+  };
+  const epoch = new Date(0).toJSON();
+  expect(await run(handler, new Date(), { failures: ["earlier"] })).toEqual({
+    state: "done",
+    result: ["string", 2, "earlier", epoch],
+    error: undefined,
+    progress: ["half"],
+    followUps: [
+      { queue: "mails", data: { at: epoch }, delay: 5 },
+      { queue: "lines", data: "1" },
+    ],
+  });
+});
+
+test("run returns the error of a handler, and no follow-up jobs", async ({ expect }) => {
+  const error = new Error("failed");
+  const handler = (job) => {
+    job.send("mails", 1);
+    throw error;
+  };
+  expect(await run(handler, 1)).toMatchObject({ state: "retry", error, followUps: [] });
+  expect(await run(handler, 1, { lastAttempt: true })).toMatchObject({ state: "dead", error });
+  expect((await run((job) => job.signal.throwIfAborted(), 1, { signal: AbortSignal.abort() })).error.code).toBe("lease_lost");
+});
+
+test("run applies the schemas of a queue", async ({ expect }) => {
+  const queue = client.queue("numbers", { payload: z.number(), result: z.number() });
+  await expect(run(() => 1, "text", { queue })).rejects.toThrow("invalid_payload");
+  expect(await run(() => "text", 1, { queue })).toMatchObject({ state: "dead", error: expect.any(GiveUp) });
+});
+
+test("middleware can skip a handler and replace its error, but cannot lose its result", async ({ expect }) => {
+  expect((await run(async () => 1, 0, { middleware: (_job, next) => void next() })).result).toBe(1);
+  expect((await run(() => 1, 0, { middleware: () => 2 })).result).toBe(2);
+  const middleware = (_job, next) => next().catch((error) => Promise.reject(new GiveUp(error)));
+  expect((await run(() => Promise.reject("failed"), 0, { middleware })).state).toBe("dead");
+});
