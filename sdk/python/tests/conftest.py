@@ -22,9 +22,19 @@ class Awaited:
 
     def __getattr__(self, name):
         member = getattr(self._inner, name)
+        if inspect.isasyncgenfunction(member):
+            return lambda *args: asyncio.run(collected(member(*map(unwrapped, args))))
         if inspect.iscoroutinefunction(member):
             return lambda *args, **options: awaited(asyncio.run(member(*args, **options)))
         return (lambda *args, **options: awaited(member(*args, **options))) if callable(member) else member
+
+
+async def collected(items):
+    return [item async for item in items]
+
+
+def unwrapped(value):
+    return value._inner if isinstance(value, Awaited) else value
 
 
 def awaited(value):

@@ -17,6 +17,7 @@ OPTIONS = {
     "Priority": "priority",
     "MessageGroupId": "group",
     "MessageDeduplicationId": "key",
+    "IfExists": "if_exists",
     "KeepSeconds": "keep",
     "Set": "set",
 }

@@ -16,7 +16,17 @@ from typing import Any, TypeVar
 
 from . import _clock as time
 from ._caller import is_same_caller
-from ._errors import TOO_LARGE, FastQueueError, UnavailableError, as_outage, from_response, invalid, is_temporary, name_queue
+from ._errors import (
+    TOO_LARGE,
+    FastQueueError,
+    UnavailableError,
+    as_outage,
+    explain_unknown_field,
+    from_response,
+    invalid,
+    is_temporary,
+    name_queue,
+)
 from ._http import AsyncConnections, Connections, Request, Response
 from ._lanes import Lanes, Turn
 from ._settings import Settings
@@ -38,6 +48,7 @@ def pause_after(error: FastQueueError, failures: int) -> float:
 class Api:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
+        self.sealed_sets: set[str] = set()  # that exist_ok has found sealed, until the caller repeats the seal
         self._node = 0  # the one that responded last
         self._heard = -math.inf  # when a node has last responded
         self._blocking = Connections(settings)
@@ -114,7 +125,7 @@ class Api:
                     self._heard = time.monotonic()
                     return {**decoded, IN_DOUBT: True} if doubt else decoded
                 else:
-                    error = from_response(address.url, response.status, response.body, response.retry_after)
+                    error = explain_unknown_field(from_response(address.url, response.status, response.body, response.retry_after))
                     if path.startswith(("/v1/queue/", "/v1/queues/")):
                         name_queue(error, path.split("/")[3])
                 if error.request_id:

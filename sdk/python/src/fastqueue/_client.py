@@ -1,14 +1,16 @@
 """The client for code that can block."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, Self, Unpack, overload
 
 from ._calls import Api
 from ._message import Message, SendOptions
-from ._operations import In, JobCalls, Out, QueueCalls, SetCalls, Timeout
+from ._operations import In, JobCalls, Out, QueueCalls, Timeout
 from ._queue_settings import QueueSettings
+from ._search import Members, find
+from ._sets import SetCalls
 from ._settings import ClientOptions, Settings
-from ._status import JobStatus, SetStatus
+from ._status import FoundJob, JobStatus, SetStatus
 from ._worker import Handler, Worker, WorkOptions
 
 
@@ -23,6 +25,7 @@ class JobHandle(JobCalls[Out]):
         """Waits for the end of a job that was sent with `keep`, and returns its result. Raises JobFailedError if it is not done.
 
         After `timeout` seconds, it raises WaitTimeoutError, and the job goes on. By default, it waits forever.
+        If `if_exists` has cancelled the job, the error has the ID of the newer one in `replaced_by`.
         """
         return self._queue._api.run(self._result(timeout))
 
@@ -35,7 +38,7 @@ class JobSet(SetCalls):
     """Counts the jobs that are sent with set=name, and sends its message when it is sealed and all have ended."""
 
     def seal(self) -> SetStatus:
-        """Says that all jobs are sent. From then on, only their follow-up jobs can join."""
+        """Says that all jobs are sent. From then on, only their follow-up jobs can join. A second seal changes nothing."""
         return self._api.run(self._seal())
 
     def status(self) -> SetStatus:
@@ -49,6 +52,16 @@ class JobSet(SetCalls):
         """
         return self._api.run(self._wait(timeout))
 
+    def jobs(self, *queues: QueueCalls[Any, Out]) -> Iterator[FoundJob[Out]]:
+        """Yields the members that have ended, with their results. Only dead ones and those with `keep` still exist.
+
+        It reads all kept jobs of the `queues`, with the right receive, and checks their type of result. By default, it reads
+        every queue that it may. Members that have moved to a dead-letter queue are left out.
+        """
+        members = Members(self, queues)
+        while (page := self._api.run(members.next_page())) is not None:
+            yield from page
+
     def delete(self, *, cancel: bool = False) -> bool:
         """Deletes the set, which then never sends its job. Returns False if there was none.
 
@@ -61,12 +74,18 @@ class Queue(QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
 
     def create(self, **settings: Unpack[QueueSettings]) -> Self:
-        """Creates the queue with QueueSettings. An existing queue stays as it is, even if its settings differ.
+        """Creates the queue with QueueSettings. An existing queue stays as it is, and any right on it is enough.
 
+        If the given settings differ from those of that queue, it logs a warning. `update` changes them.
         By default, a queue holds 10,000 jobs (`max_length`), retries them forever (`max_attempts`),
         and keeps no results (`keep_finished`).
         """
         self._api.run(self._create(settings))
+        return self
+
+    def update(self, **settings: Unpack[QueueSettings]) -> Self:
+        """Changes the given QueueSettings, and leaves the others. Tags are added to the existing ones. It needs the right manage."""
+        self._api.run(self._update(settings))
         return self
 
     def details(self) -> dict[str, Any]:
@@ -80,8 +99,8 @@ class Queue(QueueCalls[In, Out]):
     def send(self, data: In, **options: Unpack[SendOptions]) -> JobHandle[Out]:
         """Returns when a majority of the nodes has the job on disk. A retry at another node never stores it twice.
 
-        SendOptions say when it runs (`delay`, `at`, `priority`, `group`), make it unique (`key`), and add it
-        to a `set`. It has a result only with `keep`, or in a queue with `keep_finished`.
+        SendOptions say when it runs (`delay`, `at`, `priority`, `group`), make it unique (`key`, `if_exists`), and
+        add it to a `set`. It has a result only with `keep`, or in a queue with `keep_finished`.
         """
         return JobHandle(self, *self._api.run(self._send(data, options)))
 
@@ -92,12 +111,13 @@ class Queue(QueueCalls[In, Out]):
         """
         return self._api.run(self._send_many(items, options, lambda sent: JobHandle(self, *sent)))
 
-    def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None) -> JobHandle[Out]:
+    def job(self, id: str | None = None, *, key: str | None = None, group: str | None = None, ended: bool = False) -> JobHandle[Out]:
         """Returns the handle of an earlier job by its `id` or `key`, without a request.
 
-        A key names its job only while it is taken, and needs the `group` if the queue has deduplicate_per_group.
+        A key names its newest job that has not ended, whatever the deduplication window. It needs the `group` if the queue
+        has deduplicate_per_group. With `ended`, it otherwise names a dead or kept job, which `cancel` then deletes.
         """
-        return JobHandle(self, id, False, key, group)
+        return JobHandle(self, id, False, key, group, ended)
 
     def schedule(self, name: str, cron: str, data: In, *, time_zone: str = "UTC", **options: Unpack[SendOptions]) -> None:
         """Creates or updates a schedule, which sends the job at the times of `cron`, such as "15 2 * * *".
@@ -111,14 +131,18 @@ class Queue(QueueCalls[In, Out]):
         """Deletes a schedule. Returns False if there was none."""
         return self._api.run(self._unschedule(name))
 
-    def create_set(self, name: str, data: In | None = None, **options: Unpack[SendOptions]) -> JobSet:
+    def create_set(self, name: str, data: In | None = None, *, exist_ok: bool = False, **options: Unpack[SendOptions]) -> JobSet:
         """Creates a set that sends `data` to this queue at its end, even if members have failed. By default, it only counts.
 
         Seal it after the last member, or it expires after a day. Its name stays taken for 7 days after its end.
-        The job has up to 16 KiB, and SendOptions except `at`, `key` and `set`.
+        The job has up to 16 KiB, and SendOptions except `at`, `key`, `if_exists` and `set`.
+
+        With `exist_ok`, a retried handler continues with the set of its earlier attempt. If that is sealed, this client skips
+        its members until `seal`. If it is still open, members join again unless their `key` is taken, so give each one a key.
         """
-        self._api.run(self._create_set(name, data, options))
-        return JobSet(self._api, name)
+        created = JobSet(self._api, name)
+        self._api.run(created._create(self, data, options, exist_ok))
+        return created
 
     def work(self, handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> None:
         """Runs jobs until SIGTERM or Ctrl-C. Worker has the details, and takes several queues.
@@ -155,8 +179,15 @@ class Client:
         return Queue(self._api, name, payload, result, text)
 
     def set(self, name: str) -> JobSet:
-        """Names an existing set, without a request."""
+        """Names whichever set has this name, without a request. The handle from `create_set` never means a later set."""
         return JobSet(self._api, name)
+
+    def find(self, key: str, *, group: str | None = None) -> list[FoundJob[Any]]:
+        """Returns the jobs with this key or ID, also dead and kept ones, from all queues that the caller may see.
+
+        A queue with deduplicate_per_group is searched only if you give the `group`.
+        """
+        return self._api.run(find(self._api, key, group))
 
     def close(self) -> None:
         """Closes the idle connections. The client stays usable."""

@@ -1,6 +1,7 @@
 """The errors of calls, and how responses become errors."""
 
 import json
+import re
 from collections.abc import Mapping
 from typing import Any, Literal
 
@@ -75,10 +76,14 @@ class BatchError(FastQueueError):
 
 
 class JobFailedError(FastQueueError):
-    """A job has ended without a result. `state` is "dead", "cancelled" or "expired", and `reason` is its last error."""
+    """A job has ended without a result. `state` is "dead", "cancelled" or "expired", and `reason` is its last error.
+
+    `replaced_by` is the ID of the newer job if `if_exists` has cancelled this one.
+    """
 
     state: str
     reason: str
+    replaced_by: str | None = None
 
 
 class WaitTimeoutError(FastQueueError, TimeoutError):
@@ -87,6 +92,17 @@ class WaitTimeoutError(FastQueueError, TimeoutError):
 
 def invalid(detail: str, code: str = "invalid") -> InvalidError:
     return InvalidError(detail, code=code)
+
+
+def too_old(feature: str, status: int = 0, outcome: Outcome = "not_applied") -> UpgradeError:
+    detail = f"The cluster is too old for {feature}. Upgrade all nodes, and wait until its level has risen (docs/upgrading.md)."
+    return UpgradeError(detail, code="upgrade_unfinished", status=status, outcome=outcome)
+
+
+def explain_unknown_field(error: FastQueueError) -> FastQueueError:
+    """The library sends only fields that today's nodes know, so a node that rejects one is older."""
+    found = error.code == "invalid" and re.search(r'(\w+)"? is not a field of this request', error.detail)
+    return too_old(found[1], error.status, error.outcome) if found else error
 
 
 TOO_LARGE = (413, 431)  # a node also sends the second one without JSON
@@ -98,6 +114,7 @@ _ADVICE = {
     "unauthenticated": 'Put a key from "fastqueue auth api-key create" into FASTQUEUE_API_KEY, or into your key file.',
     "token_expired": "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE, and replace it in time.",
     "queue_not_found": 'Create it with queue.create() or "fastqueue queue create".',
+    "set_exists": "In a handler that can be retried, use create_set(..., exist_ok=True).",
     "certificate_required": "Set FASTQUEUE_CERT_FILE.",
 }
 

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Any, Generic, TypedDict, TypeVar, Unpack
+from typing import Any, Generic, Literal, Protocol, TypedDict, TypeVar, Unpack, get_args
 
 from ._codec import utf8_size
 from ._errors import invalid
@@ -12,6 +12,14 @@ from ._settings import check_names
 In = TypeVar("In")
 
 MAX_MESSAGE_BYTES = 1 << 20  # also of all messages of one request
+
+IfExists = Literal["ignore", "replace", "update"]
+
+
+class Named(Protocol):
+    """A JobSet or an AsyncJobSet."""
+
+    name: str
 
 
 class SendOptions(TypedDict, total=False):
@@ -32,13 +40,18 @@ class SendOptions(TypedDict, total=False):
     key: str | None
     """The deduplication key, in up to 128 bytes. While it is taken, a send stores nothing and returns the first job.
     Most queues free it 5 minutes after the send, whether or not the job has ended (deduplication_window). Default: none."""
+    if_exists: IfExists | None
+    """What happens if a job with this `key` has not ended. The deduplication window then plays no part.
+    "ignore" stores nothing. "replace" cancels the older job, and the delay begins again (debounce). "update" cancels it, too,
+    but keeps its time (throttle). With both, a running job goes on, and the new one waits for it. FIFO queues reject both.
+    Default: none, so the window decides."""
     attributes: Mapping[str, str] | None
     """Up to 10 strings by name, which count towards the 1 MiB of the payload. Default: none."""
     keep: float | timedelta | None
     """Seconds for which the job stays after its end, up to 30 days. `result()` works only for a kept job.
     Default: keep_finished of the queue, which is 0 unless you set it."""
-    set: str | None
-    """The name of the set that counts the job. After its seal, only follow-up jobs of its members can join.
+    set: str | Named | None
+    """The set that counts the job, or its name. After its seal, only follow-up jobs of its members can join.
     Default: none, also for a follow-up job of a member."""
 
 
@@ -67,6 +80,8 @@ def entry(body: str, options: SendOptions) -> dict[str, Any]:
     for name, value in options.items():
         if value is not None:
             fields[_FIELDS[name]] = _value(name, value)
+    if fields.get("IfExists", "ignore") != "ignore" and "MessageDeduplicationId" not in fields:  # FIFO queues can make keys
+        raise invalid("if_exists needs a key, which names the older job.")
     if size(fields) > MAX_MESSAGE_BYTES:
         advice = "Store the data elsewhere, and send its address."
         raise invalid(f"The message has {size(fields)} bytes, and the limit is {MAX_MESSAGE_BYTES}. {advice}", "message_too_long")
@@ -79,6 +94,7 @@ _FIELDS = {
     "priority": "Priority",
     "group": "MessageGroupId",
     "key": "MessageDeduplicationId",
+    "if_exists": "IfExists",
     "attributes": "MessageAttributes",
     "keep": "KeepSeconds",
     "set": "Set",
@@ -100,6 +116,10 @@ def _value(name: str, value: object) -> object:
         if not isinstance(value, Mapping) or not all(isinstance(text, str) for item in value.items() for text in item):
             raise invalid("attributes must be a dict whose names and values are str.")
         return dict(value)
+    if name == "if_exists" and value not in get_args(IfExists):
+        raise invalid(f'if_exists must be "ignore", "replace" or "update", but is {value!r}.')
+    if name == "set":
+        value = getattr(value, "name", value)
     if not isinstance(value, str) or utf8_size(value, name) > 128:
         raise invalid(f"{name} must be a str of at most 128 bytes.")
     return value

@@ -17,17 +17,17 @@ from ._errors import (
     JobFailedError,
     NotFoundError,
     Outcome,
-    UpgradeError,
     WaitTimeoutError,
     from_entry,
     invalid,
     is_temporary,
+    too_old,
 )
 from ._lanes import Lane
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._option_names import with_position
-from ._queue_settings import QueueSettings, api_fields
-from ._status import JobStatus, SetStatus
+from ._queue_settings import LEVEL_3_SETTINGS, QueueSettings, api_fields, differences
+from ._status import JobStatus
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -44,6 +44,12 @@ def checked_name(kind: str, name: str) -> str:
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z0-9_.-]{1,80}", name) or not name.strip("."):
         raise invalid(f'The name of a {kind} has 1 to 80 letters, digits, "-", "_" and ".", but is {name!r}.')
     return name
+
+
+def require_level_3(api: Api, feature: str) -> Call[None]:
+    """For requests whose new fields an older cluster would ignore, or would reject too late."""
+    if (yield from api.request("GET", "/v1/cluster", effect="none", expect="level"))["level"] < 3:
+        raise too_old(feature)
 
 
 class Sent(NamedTuple):
@@ -69,19 +75,40 @@ class QueueCalls(Generic[In, Out]):
         return entry(self._payloads.encode(data), options)
 
     def _create(self, settings: QueueSettings) -> Call[None]:
+        fields = api_fields(settings)
         try:
-            created = yield from self._api.request("POST", "/v1/queues", {**api_fields(settings), "name": self.name}, expect="name")
-            if warning := created.get("warning"):
-                log.warning("Queue %s: %s", self.name, warning)
+            yield from self._configure("POST", "/v1/queues", {**fields, "name": self.name})
         except FastQueueError as error:
-            if error.code != "queue_exists":
+            if error.code not in ("queue_exists", "forbidden"):
                 raise
+            if fields or error.code == "forbidden":
+                yield from self._compare(fields, error)
+
+    def _compare(self, fields: dict[str, object], rejected: FastQueueError) -> Call[None]:
+        """Any right on a queue is enough to see that it exists."""
+        try:
+            actual = yield from self._details()
+        except FastQueueError as error:
+            if rejected.code == "queue_exists":
+                return
+            raise (error if is_temporary(error) else rejected) from None
+        if found := differences(fields, actual):
+            log.warning("Queue %s exists with other settings: %s. queue.update() changes them.", self.name, "; ".join(found))
+
+    def _update(self, settings: QueueSettings) -> Call[None]:
+        return self._configure("PATCH", f"/v1/queues/{self.name}", api_fields(settings))
+
+    def _configure(self, method: str, path: str, fields: dict[str, object]) -> Call[None]:
+        if new := [name for name in LEVEL_3_SETTINGS if fields.get(name) is not None]:
+            yield from require_level_3(self._api, new[0])
+        if warning := (yield from self._api.request(method, path, fields, expect="name")).get("warning"):
+            log.warning("Queue %s: %s", self.name, warning)
 
     def _details(self) -> Call[dict[str, Any]]:
         return self._api.request("GET", f"/v1/queues/{self.name}", effect="none", expect="name")
 
     def _delete(self) -> Call[bool]:
-        return _delete(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
+        return deleted(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")
 
     def _send(self, data: In, options: SendOptions) -> Call[Sent]:
         entries = [self._entry(data, options)]
@@ -100,6 +127,8 @@ class QueueCalls(Generic[In, Out]):
         results: list[Sent | FastQueueError] = []
         with _tracing.sending(self.name, entries, is_batch=True):
             for batch in _batches(entries):
+                if not results and len(batch) < len(entries) and any("IfExists" in one for one in entries):
+                    yield from require_level_3(self._api, "if_exists")
                 try:
                     latest = yield from self._send_batch(batch, len(results))
                 except FastQueueError as error:
@@ -117,9 +146,6 @@ class QueueCalls(Generic[In, Out]):
         try:
             response = yield from self._api.request("POST", f"/v1/queue/{self.name}", fields, effect="keyed", expect="Successful")
         except FastQueueError as error:
-            if error.code == "invalid" and "is not a field of this request" in error.detail:
-                advice = "The nodes are too old for keep, set and at. Upgrade all nodes (docs/upgrading.md)."
-                raise UpgradeError(advice, code="upgrade_unfinished", status=error.status, outcome=error.outcome) from None
             error.detail = with_position(error.detail, before)
             error.args = (error.detail,)
             raise
@@ -131,7 +157,12 @@ class QueueCalls(Generic[In, Out]):
             )
         # The cluster keeps no result for a batch that has stored nothing, so an earlier attempt can still succeed.
         outcome: Outcome = "unknown" if IN_DOUBT in response and not results else "not_applied"
-        results.update((one["Id"], from_entry(one, outcome)) for one in response.get("Failed", ()))
+        for one in response.get("Failed", ()):
+            given = entries[int(one["Id"])]
+            if one["Code"] == "set_sealed" and given.get("Set") in self._api.sealed_sets:  # an earlier attempt has sent all members
+                results[one["Id"]] = Sent("", True, given.get("MessageDeduplicationId"), given.get("MessageGroupId"))
+            else:
+                results[one["Id"]] = from_entry(one, outcome)
         if len(results) != len(entries):
             raise invalid("The server does not respond like FastQueue. Check FASTQUEUE_URL.", "bad_response")
         return [results[str(i)] for i in range(len(entries))]
@@ -157,19 +188,7 @@ class QueueCalls(Generic[In, Out]):
                     raise
 
     def _unschedule(self, name: str) -> Call[bool]:
-        return _delete(self._api.request("DELETE", "/v1/schedules/" + checked_name("schedule", name)), "schedule_not_found")
-
-    def _create_set(self, name: str, data: In | None, options: SendOptions) -> Call[None]:
-        fields: dict[str, Any] = {"name": checked_name("set", name), "queue": self.name}
-        if data is not None:
-            fields["message"] = self._entry(data, options)
-        elif options:
-            raise invalid("A set without a payload sends no message, so it takes no options.")
-        try:
-            yield from self._api.request("POST", "/v1/sets", fields, expect="name")
-        except FastQueueError as error:
-            if error.code != "set_exists" or error.outcome != "unknown":
-                raise
+        return deleted(self._api.request("DELETE", "/v1/schedules/" + checked_name("schedule", name)), "schedule_not_found")
 
 
 def _batches(entries: list[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:
@@ -191,7 +210,7 @@ def _batch_error(first: FastQueueError, jobs: list[Any], total: int) -> BatchErr
     return error
 
 
-def _delete(call: Call[Any], missing: str) -> Call[bool]:
+def deleted(call: Call[Any], missing: str) -> Call[bool]:
     """Reports whether there was something to delete."""
     try:
         yield from call
@@ -230,20 +249,27 @@ def wait_for(look: Callable[[int, float], Call[Out | None]], timeout: Timeout, w
 class JobCalls(Generic[Out]):
     """The base of both kinds of handles."""
 
-    def __init__(self, queue: QueueCalls[Any, Out], id: str | None, duplicate: bool, key: str | None, group: str | None) -> None:
-        if not id and not key:
+    def __init__(
+        self, queue: QueueCalls[Any, Out], id: str | None, duplicate: bool, key: str | None, group: str | None, ended: bool = False
+    ) -> None:
+        if not id and not key and not duplicate:
             raise invalid("Name a job by its ID or by its key.")
         self.id = id or ""
         """The ID of the message. A handle for a key has it after the first status or result."""
         self.duplicate = duplicate
-        """True if the send has stored nothing, because this job had its key."""
+        """True if the send has stored nothing, because this job had its key.
+        Also True, without an ID, for a member of a set that `exist_ok` has found sealed."""
         self._queue = queue
-        self._key = {"MessageDeduplicationId": key} | ({"MessageGroupId": group} if group else {})
+        self._key: dict[str, Any] = {"MessageDeduplicationId": key} | ({"MessageGroupId": group} if group else {})
+        if ended and key:
+            self._key["Ended"] = True
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.id or self._key['MessageDeduplicationId']} in {self._queue.name}>"
 
     def _request(self, action: str, effect: str, wait: int = 0, deadline: float = math.inf, *, by_key: bool = False) -> Call[Any]:
+        if not self.id and not self._key["MessageDeduplicationId"]:
+            raise invalid("This send has stored nothing, because its set was sealed already. set.jobs() has the members.")
         fields: dict[str, Any] = {"Action": action, **(self._key if by_key or not self.id else {"MessageId": self.id})}
         if wait:
             fields["WaitTimeSeconds"] = wait
@@ -274,19 +300,24 @@ class JobCalls(Generic[Out]):
         status = JobStatus._of(peeked)
         if status.state != "done":
             reason = status.reason or ""
-            error = JobFailedError(
-                f"Job {self.id} is {status.state}" + (f": {reason}" if status.state == "dead" else "."), code="job_failed"
-            )
-            error.state, error.reason = status.state, reason
+            detail = f"Job {self.id} is {status.state}" + (f": {reason}" if status.state == "dead" else ".")
+            if status.replaced_by:
+                detail = f"Job {self.id} was replaced by the newer job {status.replaced_by}. Wait for queue.job(error.replaced_by)."
+            error = JobFailedError(detail, code="job_failed")
+            error.state, error.reason, error.replaced_by = status.state, reason, status.replaced_by
             raise error
         result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else self._queue._results.missing()
         return result  # type: ignore[no-any-return]
 
     def _cancel(self) -> Call[bool]:
-        return _delete(self._cancel_requests(), "message_not_found")
+        return deleted(self._cancel_requests(), "message_not_found")
 
     def _cancel_requests(self) -> Call[None]:
         """The right send is enough only for a key. A key can name a newer job, so it is checked first, and never repeated."""
+        if "Ended" in self._key:  # an older cluster rejects it in a peek, but ignores it in a delete
+            named = (yield from self._request("PeekMessage", "none", by_key=True))["Messages"][0]["MessageId"]
+            yield from self._request("DeleteMessage", "once", by_key=self.id in ("", named))
+            return
         if self.id:
             try:
                 yield from self._request("DeleteMessage", "repeatable")
@@ -300,30 +331,3 @@ class JobCalls(Generic[Out]):
             if (yield from self._request("PeekMessage", "none", by_key=True))["Messages"][0]["MessageId"] != self.id:
                 raise NotFoundError("The key names a newer job.", code="message_not_found")
         yield from self._request("DeleteMessage", "once", by_key=True)
-
-
-class SetCalls:
-    """The base of both kinds of sets."""
-
-    def __init__(self, api: Api, name: str) -> None:
-        self.name = checked_name("set", name)
-        self._api = api
-        self._path = "/v1/sets/" + name
-
-    def _seal(self) -> Call[SetStatus]:
-        return SetStatus._of((yield from self._api.request("POST", self._path + "/seal", expect="name")))
-
-    def _status(self) -> Call[SetStatus]:
-        return SetStatus._of((yield from self._api.request("GET", self._path, effect="none", expect="name")))
-
-    def _wait(self, timeout: Timeout) -> Call[SetStatus]:
-        def look(wait: int, deadline: float) -> Call[SetStatus | None]:
-            shown = yield from self._api.request(
-                "GET", f"{self._path}?wait={wait}", effect="none", expect="name", wait=wait, deadline=deadline
-            )
-            return SetStatus._of(shown) if shown["ended"] else None
-
-        return wait_for(look, timeout, f"Set {self.name}")
-
-    def _delete(self, cancel: bool) -> Call[bool]:
-        return _delete(self._api.request("DELETE", self._path + ("?cancel=true" if cancel else "")), "set_not_found")

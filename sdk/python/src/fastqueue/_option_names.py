@@ -4,6 +4,8 @@ import re
 
 OPTIONS = {
     "DelaySeconds": "delay",
+    "Ended": "ended",
+    "IfExists": "if_exists",
     "KeepSeconds": "keep",
     "MessageAttributes": "attributes",
     "MessageBody": "data",

@@ -1,15 +1,18 @@
 """The settings of a queue. A node would ignore a misspelt name, so the library checks them."""
 
 import math
+from collections.abc import Mapping
 from datetime import timedelta
-from typing import TypedDict, get_args
+from typing import Any, TypedDict, get_args
 
 from ._message import seconds
 from ._settings import check_names
 
+LEVEL_3_SETTINGS = ("max_per_period", "max_per_period_per_group", "rate_period", "fresh_attempts")  # older clusters ignore them
+
 
 class QueueSettings(TypedDict, total=False):
-    """The settings of a new queue. Times are whole seconds, and a timedelta is rounded up."""
+    """The settings of a queue. Times are whole seconds, and a timedelta is rounded up."""
 
     max_length: int
     """The number of jobs that the queue holds, up to 100,000,000. Default: 10,000.
@@ -28,6 +31,9 @@ class QueueSettings(TypedDict, total=False):
     dead_letter_queue: str
     """The queue to which jobs move when they die. They are ready there, so its workers run them.
     If it is full or missing, they stay dead in their own queue. Default: none."""
+    fresh_attempts: bool
+    """Jobs that die into this queue count their attempts from zero again. Set it on the dead-letter queue, not on their own.
+    Default: False, so the earlier attempts count towards max_attempts here."""
     delay: int | timedelta
     """Seconds until a job without its own delay is ready, up to 900. It must be shorter than retention. Default: 0."""
     retention: int | timedelta
@@ -46,6 +52,14 @@ class QueueSettings(TypedDict, total=False):
     max_per_second: int
     """The rate limit: jobs that all workers together get in one second, up to 1,000,000. They can all begin at once.
     Default: 0, which means no limit."""
+    max_per_period: int
+    """Jobs that all workers together get in any stretch of rate_period, up to 1,000,000,000.
+    Retries count, too, and all can begin at once. Default: 0, which means no limit."""
+    max_per_period_per_group: int
+    """Like max_per_period, for each group. A group at its limit holds up no other, and jobs without a group have no limit.
+    Default: 0, which means no limit."""
+    rate_period: int | timedelta
+    """Seconds for max_per_period and max_per_period_per_group, from 1 to a day. It does not change max_per_second. Default: 60."""
     fifo: bool
     """The jobs of each group run one after the other, and a failing one holds up its group until it is dead.
     Each job needs a group, and cannot have priority, delay or at. This setting can never change. Default: False."""
@@ -76,3 +90,15 @@ def api_fields(settings: QueueSettings) -> dict[str, object]:
         if isinstance(value, timedelta) and timedelta in get_args(QueueSettings.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))
     return fields
+
+
+def differences(given: Mapping[str, Any], actual: Mapping[str, Any]) -> list[str]:
+    """Describes the given settings that a queue does not have. It can have more tags than the given ones."""
+    found = []
+    for name, value in given.items():
+        has = actual.get(name)
+        if isinstance(value, dict) and isinstance(has, dict):
+            has = {tag: has.get(tag, "") for tag in value}
+        if value is not None and name in actual and has != value:
+            found.append(f"{name} is {has!r}, not {value!r}")
+    return found

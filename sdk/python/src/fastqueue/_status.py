@@ -3,8 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from datetime import datetime
-from typing import Any, Literal, Self
+from typing import Any, Generic, Literal, Self, TypeVar
 
+Out = TypeVar("Out")
 JobState = Literal["ready", "delayed", "leased", "dead", "done", "cancelled", "expired"]
 
 
@@ -14,6 +15,8 @@ def _time(text: str | None) -> datetime | None:
 
 @dataclass(frozen=True)
 class JobStatus:
+    """The state of a job. It has `waits_for` and `replaced_by` only after a send with if_exists."""
+
     id: str
     state: JobState
     attempts: int
@@ -22,6 +25,10 @@ class JobStatus:
     """The reasons of the latest failed attempts, with the newest one last."""
     sent: datetime | None
     finished: datetime | None
+    waits_for: str | None = None
+    """The ID of the running job that this one has replaced. It is delayed until that job ends."""
+    replaced_by: str | None = None
+    """The ID of the newer job that has replaced this one with `if_exists`."""
 
     @property
     def reason(self) -> str | None:
@@ -42,7 +49,22 @@ class JobStatus:
             errors=[failure.get("Error", "") for failure in peeked.get("Failures") or []],
             sent=_time(peeked.get("Sent")),
             finished=_time(peeked.get("Finished")),
+            waits_for=peeked.get("WaitsFor"),
+            replaced_by=peeked.get("ReplacedBy"),
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class FoundJob(JobStatus, Generic[Out]):
+    """A job from `client.find` or `set.jobs`, as it was at that moment. `waits_for` and `replaced_by` are as in JobStatus."""
+
+    queue: str
+    key: str | None
+    group: str | None
+    data: Any
+    """The payload as plain JSON, or as a str if it is text."""
+    result: Out | None
+    """None unless the job is done."""
 
 
 @dataclass(frozen=True)
