@@ -1,5 +1,5 @@
 import { FastQueueError, toError } from "./errors.js";
-import { JobHandle, type JobSource } from "./job-handle.js";
+import { JobHandle, type JobName, type JobSource } from "./job-handle.js";
 import { type Entry, maxMessageBytes, sizeOf } from "./message.js";
 
 /** Some messages of sendMany have failed. */
@@ -30,6 +30,8 @@ const maxBatchEntries = 1000;
 export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
   const jobs: (JobHandle<Out> | FastQueueError)[] = [];
   for (const batch of batchesOf(entries)) {
+    const isFirstOfSeveral = jobs.length === 0 && batch.length < entries.length;
+    if (isFirstOfSeveral && entries.some((entry) => entry.IfExists)) await source.http.requireLevel3("ifExists");
     try {
       jobs.push(...(await sendBatch<Out>(source, batch)));
     } catch (error) {
@@ -67,15 +69,22 @@ async function sendBatch<Out>(source: JobSource, batch: Entry[]): Promise<(JobHa
   const response = await source.http.call<BatchResponse>(call);
   const jobs = new Array<JobHandle<Out> | FastQueueError>(batch.length);
   for (const { Id, MessageId, Duplicate } of response.Successful) {
-    const { MessageDeduplicationId, MessageGroupId } = batch[Number(Id)] as Entry;
-    const key = MessageDeduplicationId === undefined ? undefined : { MessageDeduplicationId, MessageGroupId };
-    jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate, key);
+    jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate, keyOf(batch[Number(Id)] as Entry));
   }
   // The cluster keeps no result for a batch that has stored nothing, so an earlier attempt can still succeed.
   const outcome = hasDoubt && response.Successful.length === 0 ? "unknown" : "not_applied";
-  for (const { Id, Code, Message } of response.Failed ?? [])
-    jobs[Number(Id)] = toError({ code: Code, detail: Message, status: statusOf(Code), outcome });
+  for (const { Id, Code, Message } of response.Failed ?? []) {
+    const entry = batch[Number(Id)] as Entry;
+    const isSkipped = Code === "set_sealed" && source.http.sealedSets.has(entry.Set ?? ""); // an earlier attempt has sent all members
+    jobs[Number(Id)] = isSkipped
+      ? new JobHandle(source, { MessageId: "" }, true, keyOf(entry))
+      : toError({ code: Code, detail: Message, status: statusOf(Code), outcome });
+  }
   return jobs;
+}
+
+function keyOf({ MessageDeduplicationId, MessageGroupId }: Entry): JobName | undefined {
+  return MessageDeduplicationId === undefined ? undefined : { MessageDeduplicationId, MessageGroupId };
 }
 
 /** The entries of a batch have a code, but no status. */

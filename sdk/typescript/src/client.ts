@@ -1,6 +1,7 @@
 import { Http } from "./http.js";
 import { JobSet } from "./job-set.js";
 import { type Connection, Queue, type QueueOptions } from "./queue.js";
+import { type FoundJob, find } from "./search.js";
 import { type ClientOptions, readSettings } from "./settings.js";
 
 let clients = 0;
@@ -37,9 +38,20 @@ export class Client {
     return new Queue(this.#connection, name, options);
   }
 
-  /** Returns a set that exists, without a request. */
+  /** Returns whichever set has this name, without a request. The handle from `createSet` never means a later set. */
   set(name: string): JobSet {
     return new JobSet(this.#connection.http, name);
+  }
+
+  /** Returns the jobs with this key or ID, also dead and kept ones, from all queues that the caller may see. */
+  find(
+    key: string,
+    options: {
+      /** A queue with deduplicatePerGroup is searched only with the group of the job. Default: none. */
+      group?: string | undefined;
+    } = {},
+  ): Promise<FoundJob[]> {
+    return find(this.#connection.http, key, options);
   }
 
   /** Closes idle connections. Calls and workers go on. */

@@ -79,8 +79,15 @@ export class JobFailedError extends FastQueueError {
     readonly state: "dead" | "cancelled" | "expired",
     /** The error of the last failed attempt, or "". */
     readonly reason: string,
+    /** The ID of the newer job, if `ifExists` has cancelled this one. */
+    readonly replacedBy?: string,
   ) {
-    super({ code: "job_failed", detail: `Job ${id} is ${state}${state === "dead" && reason ? `: ${reason}` : "."}` });
+    super({
+      code: "job_failed",
+      detail: replacedBy
+        ? `Job ${id} was replaced by the newer job ${replacedBy}. Wait for queue.job(error.replacedBy).`
+        : `Job ${id} is ${state}${state === "dead" && reason ? `: ${reason}` : "."}`,
+    });
   }
 }
 
@@ -89,7 +96,8 @@ const advice: Record<string, string> = {
   token_expired: "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE or the option apiKeyFile, and replace it in time.",
   queue_not_found: "Create it with queue.create() or `fastqueue queue create`.",
   queue_full: "Send again later, or raise max_length of the queue.",
-  upgrade_unfinished: "Upgrade all nodes, and wait until the cluster has level 2.",
+  upgrade_unfinished: "Upgrade all nodes, and wait until the level of the cluster has risen.",
+  set_exists: "In a handler that can be retried, use createSet with existOk.",
   websocket_required: "Workers need a WebSocket, so let the proxy forward the header Upgrade.",
 };
 
@@ -108,6 +116,10 @@ export function nameQueue(failure: Failure, queue: string | undefined): Failure 
 
 export function invalid(detail: string, code = "invalid"): InvalidError {
   return new InvalidError({ code, detail });
+}
+
+export function tooOld(feature: string): UpgradeError {
+  return new UpgradeError({ code: "upgrade_unfinished", detail: `The cluster is too old for ${feature}.` });
 }
 
 export function toError(failure: Failure): FastQueueError {

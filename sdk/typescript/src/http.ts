@@ -4,7 +4,7 @@ import https from "node:https";
 import { onAbort } from "./abort.js";
 import { isSameCaller } from "./caller.js";
 import { clearTimeout, performance, setTimeout, sleep } from "./clock.js";
-import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, UnavailableError } from "./errors.js";
+import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, tooOld, UnavailableError } from "./errors.js";
 import { Lane, laneWidth } from "./lane.js";
 import { asOutage, backoff, networkFailure, readObject, responseFailure } from "./response.js";
 import { Credential, type Settings } from "./settings.js";
@@ -36,6 +36,8 @@ type Attempt = { value: object } | { failure: Failure };
 export class Http {
   /** Waits have their own lane, so they hold up no send. */
   readonly waits = new Lane();
+  /** The sets that existOk has found sealed, until the caller repeats the seal. */
+  readonly sealedSets = new Set<string>();
   readonly #calls = new Lane();
   readonly #settings: Settings;
   readonly #credential: Credential;
@@ -142,6 +144,12 @@ export class Http {
       if (hasCode(error, codeIfMissing)) return error.outcome === "unknown";
       throw error;
     }
+  }
+
+  /** For requests whose new fields an older cluster would ignore, or would reject too late. */
+  async requireLevel3(feature: string): Promise<void> {
+    const { level } = await this.call<{ level: number }>({ method: "GET", path: "/cluster", expect: "level", isRead: true });
+    if (level < 3) throw tooOld(feature);
   }
 
   close(): void {

@@ -5,6 +5,8 @@ import { invalid } from "./errors.js";
 export const maxMessageBytes = 1 << 20;
 export const maxAttributes = 10;
 
+export type IfExists = "ignore" | "replace" | "update";
+
 /** The options of a job. Times are seconds, and are rounded up. */
 export interface SendOptions {
   /**
@@ -32,6 +34,13 @@ export interface SendOptions {
    * Most queues free it 5 minutes after the send, whether or not the job has ended (deduplicationWindow). Default: none.
    */
   key?: string | undefined;
+  /**
+   * What happens if a job with this key has not ended. The deduplication window then plays no part.
+   * "ignore" stores nothing. "replace" cancels the older job, and the delay begins again (debounce). "update" cancels it, too,
+   * but keeps its time (throttle). With both, a running job goes on, and the new one waits for it. FIFO queues reject both.
+   * Default: none, so the window decides.
+   */
+  ifExists?: IfExists | undefined;
   /** Up to 10 strings by name, which count towards the 1 MiB of the payload. Default: none. */
   attributes?: Record<string, string> | undefined;
   /**
@@ -61,15 +70,16 @@ export interface Entry {
   Priority?: number;
   MessageGroupId?: string;
   MessageDeduplicationId?: string;
+  IfExists?: IfExists;
   KeepSeconds?: number;
   Set?: string;
 }
 
-const optionNames = ["delay", "at", "priority", "group", "key", "attributes", "keep", "set"];
+const optionNames = ["delay", "at", "priority", "group", "key", "ifExists", "attributes", "keep", "set"];
 
 export async function toEntry(codec: Codec, data: unknown, options: SendOptions): Promise<Entry> {
   checkOptions(options, optionNames);
-  const { delay, at, priority, group, key, attributes, keep, set } = options;
+  const { delay, at, priority, group, key, ifExists, attributes, keep, set } = options;
   const entry: Entry = { MessageBody: "" };
   if (delay != null) entry.DelaySeconds = Math.ceil(checkNumber("delay", delay, 0, 315_360_000));
   if (at != null) {
@@ -79,6 +89,7 @@ export async function toEntry(codec: Codec, data: unknown, options: SendOptions)
   if (priority != null) entry.Priority = checkNumber("priority", priority, -9, 9);
   if (group != null) entry.MessageGroupId = checkName("group", group);
   if (key != null) entry.MessageDeduplicationId = checkKey(key);
+  if (ifExists != null) entry.IfExists = checkIfExists(ifExists, key);
   if (keep != null) entry.KeepSeconds = Math.ceil(checkNumber("keep", keep, 0, 2_592_000));
   if (set != null) entry.Set = checkName("set", typeof set === "object" ? set.name : set);
   if (attributes != null) entry.MessageAttributes = checkAttributes(attributes);
@@ -88,6 +99,14 @@ export async function toEntry(codec: Codec, data: unknown, options: SendOptions)
     throw invalid(`The message has ${size} bytes, and the limit is ${maxMessageBytes}. Store the data elsewhere.`, "message_too_long");
   }
   return entry;
+}
+
+function checkIfExists(value: IfExists, key: string | undefined): IfExists {
+  if (value === "ignore") return value; // FIFO queues can make keys
+  if (value !== "replace" && value !== "update")
+    throw invalid(`ifExists must be "ignore", "replace" or "update", but is ${String(value)}.`);
+  if (key == null) throw invalid("ifExists needs a key, which names the older job.");
+  return value;
 }
 
 function checkAttributes(attributes: Record<string, string>): Record<string, string> {

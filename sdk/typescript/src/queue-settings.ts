@@ -1,4 +1,4 @@
-/** The settings of a new queue. Times are whole seconds. */
+/** The settings of a queue. Times are whole seconds. */
 export interface QueueSettings {
   /**
    * The number of jobs that the queue holds, up to 100,000,000. Default: 10,000.
@@ -27,6 +27,11 @@ export interface QueueSettings {
    * If it is full or missing, they stay dead in their own queue. Default: none.
    */
   deadLetterQueue?: string;
+  /**
+   * Jobs that die into this queue count their attempts from zero again. Set it on the dead-letter queue, not on their own.
+   * Default: false, so the earlier attempts count towards maxAttempts here.
+   */
+  freshAttempts?: boolean;
   /** Seconds until a job without its own delay is ready, up to 900. It must be shorter than retention. Default: 0. */
   delay?: number;
   /**
@@ -49,6 +54,18 @@ export interface QueueSettings {
    * Default: 0, which means no limit.
    */
   maxPerSecond?: number;
+  /**
+   * Jobs that all workers together get in any stretch of ratePeriod, up to 1,000,000,000.
+   * Retries count, too, and all can begin at once. Default: 0, which means no limit.
+   */
+  maxPerPeriod?: number;
+  /**
+   * Like maxPerPeriod, for each group. A group at its limit holds up no other, and jobs without a group have no limit.
+   * Default: 0, which means no limit.
+   */
+  maxPerPeriodPerGroup?: number;
+  /** Seconds for maxPerPeriod and maxPerPeriodPerGroup, from 1 to a day. It does not change maxPerSecond. Default: 60. */
+  ratePeriod?: number;
   /**
    * The jobs of each group run one after the other, and a failing one holds up its group until it is dead.
    * Each job needs a group, and cannot have priority, delay or at. This setting can never change. Default: false.
@@ -79,8 +96,10 @@ export interface QueueSettings {
   sqsAttributes?: Record<string, string>;
 }
 
-/** The settings of a queue, and its jobs by state. */
-export interface QueueDetails extends Required<QueueSettings> {
+type Level3Setting = "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod" | "freshAttempts";
+
+/** The settings of a queue, and its jobs by state. Nodes of 0.3 lack the optional settings. */
+export interface QueueDetails extends Required<Omit<QueueSettings, Level3Setting>>, Pick<QueueSettings, Level3Setting> {
   name: string;
   /** All jobs that are not finished. */
   messageCount: number;
@@ -102,6 +121,7 @@ export const settingNames = Object.keys({
   retryDelay: true,
   maxRetryDelay: true,
   deadLetterQueue: true,
+  freshAttempts: true,
   delay: true,
   retention: true,
   waitTime: true,
@@ -110,6 +130,9 @@ export const settingNames = Object.keys({
   maxLeased: true,
   maxLeasedPerGroup: true,
   maxPerSecond: true,
+  maxPerPeriod: true,
+  maxPerPeriodPerGroup: true,
+  ratePeriod: true,
   fifo: true,
   deduplicationWindow: true,
   deduplicateContent: true,
@@ -119,3 +142,19 @@ export const settingNames = Object.keys({
   tags: true,
   sqsAttributes: true,
 } satisfies Record<keyof QueueSettings, true>);
+
+/** @internal Older clusters ignore these. */
+export const level3Settings: Level3Setting[] = ["maxPerPeriod", "maxPerPeriodPerGroup", "ratePeriod", "freshAttempts"];
+
+/** @internal Describes the given settings that a queue does not have. It can have more tags than the given ones. */
+export function differences(given: QueueSettings, actual: QueueSettings): string[] {
+  return Object.entries(given).flatMap(([name, value]) => {
+    let has = actual[name as keyof QueueSettings];
+    if (value == null || has === undefined) return [];
+    if (typeof has === "object") {
+      const tags = has;
+      has = Object.fromEntries(Object.keys(value).map((tag) => [tag, tags[tag] ?? ""]));
+    }
+    return JSON.stringify(has) === JSON.stringify(value) ? [] : [`${name} is ${JSON.stringify(has)}, not ${JSON.stringify(value)}`];
+  });
+}

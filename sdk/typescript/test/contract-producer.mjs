@@ -13,6 +13,7 @@ const toMessage = (fields) => ({
   priority: fields.Priority,
   group: fields.MessageGroupId,
   key: fields.MessageDeduplicationId,
+  ifExists: fields.IfExists,
   keep: fields.KeepSeconds,
   set: fields.Set,
 });
