@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
@@ -21,6 +22,7 @@ type schema struct {
 	Type       any
 	Format     string
 	Minimum    float64
+	Enum       []any
 	Required   []string
 	Properties map[string]schema
 }
@@ -50,7 +52,7 @@ func TestSystemQuickLibrariesHaveEveryField(t *testing.T) {
 		}
 		for kind, all := range options {
 			for name, value := range all {
-				check(call{Call: kind, Queue: "jobs", Messages: []fields{{"MessageBody": "a", name: value}}}, name, value)
+				check(call{Call: kind, Queue: "jobs", Messages: []fields{{"MessageBody": "a", "MessageDeduplicationId": "key", name: value}}}, name, value)
 			}
 		}
 	})
@@ -65,6 +67,8 @@ func samples(t *testing.T, schemas map[string]schema, of string) fields {
 		}
 		switch {
 		case slices.Contains(schemas[of].Required, name):
+		case len(s.Enum) > 0:
+			all[name] = s.Enum[len(s.Enum)-1]
 		case s.Type == "integer":
 			all[name] = max(s.Minimum, 0) + 7
 		case s.Type == "boolean":
@@ -97,6 +101,10 @@ func inUTC(value any) any {
 func startRecorder(t *testing.T) (url string, received chan fields) {
 	received = make(chan fields, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/cluster" {
+			fmt.Fprintf(w, `{"level": %d}`, fsm.MaxLevel)
+			return
+		}
 		var in fields
 		if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
 			t.Error(err)

@@ -26,6 +26,7 @@ type goCall struct {
 		DelaySeconds, KeepSeconds int64
 		ReadyAt                   time.Time
 		Priority                  int
+		IfExists                  client.IfExists
 	}
 }
 
@@ -63,7 +64,7 @@ func (c *goCall) run(ctx context.Context, api *client.Client) (err error) {
 	var messages []client.Message
 	for _, m := range c.Messages {
 		messages = append(messages, client.Message{
-			Body: m.MessageBody, Attributes: m.MessageAttributes, Priority: m.Priority,
+			Body: m.MessageBody, Attributes: m.MessageAttributes, Priority: m.Priority, IfExists: m.IfExists,
 			Group: m.MessageGroupID, Key: m.MessageDeduplicationID, Set: m.Set, ReadyAt: m.ReadyAt,
 			Delay: time.Duration(m.DelaySeconds) * time.Second, Keep: time.Duration(m.KeepSeconds) * time.Second,
 		})
