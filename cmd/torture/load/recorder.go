@@ -38,6 +38,10 @@ func newRecorder(h *history.History) *recorder {
 // receivingFrom is the context key for the queue of a receive.
 type receivingFrom struct{}
 
+// needsIssuer is the context key of requests that make a node call a server of the load. A node in a network namespace
+// cannot reach it, and its 503 is then no failure of the cluster.
+type needsIssuer struct{}
+
 func withQueue(ctx context.Context, queue string) context.Context {
 	return context.WithValue(ctx, receivingFrom{}, queue)
 }
@@ -55,7 +59,8 @@ func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err == nil && response.StatusCode < http.StatusInternalServerError {
 		return response, nil
 	}
-	if canceled := request.Context().Err() != nil && time.Since(start) < client.DefaultTimeout/2; !canceled {
+	canceled := request.Context().Err() != nil && time.Since(start) < client.DefaultTimeout/2
+	if !canceled && request.Context().Value(needsIssuer{}) == nil {
 		r.count(node)
 	}
 	if queue, ok := request.Context().Value(receivingFrom{}).(string); ok {

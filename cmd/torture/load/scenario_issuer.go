@@ -47,7 +47,7 @@ func (w *worker) endIssuer(ctx context.Context) {
 		return func(ctx context.Context, _ *client.Client) error {
 			api, err := client.New(client.Config{URLs: []string{n.URL()}, Token: token, Transport: w.base})
 			if err == nil {
-				_, err = api.Queue(ctx, mainQueue)
+				_, err = api.Queue(context.WithValue(ctx, needsIssuer{}, true), mainQueue)
 			}
 			return err
 		}
