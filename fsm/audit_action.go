@@ -132,10 +132,10 @@ func onQueue(action, queue string) *fsmpb.AuditRecord {
 	return &fsmpb.AuditRecord{Action: action, Target: queue, OfQueue: true}
 }
 
-// byID returns a record if a command deletes messages by their IDs, which needs the right manage. Receipts and keys are normal
-// work.
+// byID returns a record if a command deletes messages by their IDs or by keys that find ended jobs, which needs the right manage.
+// Receipts and other keys are normal work.
 func byID(action, queue string, receipts ...*fsmpb.Receipt) *fsmpb.AuditRecord {
-	if !slices.ContainsFunc(receipts, isID) {
+	if !slices.ContainsFunc(receipts, func(r *fsmpb.Receipt) bool { return isID(r) || isKey(r) && r.Ended }) {
 		return nil
 	}
 	return onQueue(action, queue)

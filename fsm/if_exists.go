@@ -10,8 +10,8 @@ import (
 // With IfExists, a job takes its key until it ends, whatever the deduplication window. If the key names an open job, IGNORE stores
 // nothing, and REPLACE and UPDATE make sure that the newest payload runs, and runs last:
 //
-//   - An older job that is ready or delayed is cancelled. With UPDATE, the new job gets its time and its position, so that a
-//     steady stream of changes cannot put the job off, not even in a long queue.
+//   - An older job that is ready or delayed is cancelled. With UPDATE, the new job gets its time, its position and the turn
+//     of its group, so that a steady stream of changes cannot put the job off, not even in a long queue.
 //   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
 //     job is cancelled (see stateAfter).
 
@@ -25,7 +25,7 @@ type replacement struct {
 	dueMS      int64  // while it waits: when its own delay ends
 }
 
-// untilLeaseEnds is the delay of a job that waits for a lease. No timer ends it, because leases are much shorter.
+// untilLeaseEnds is the delay of a job that waits for a lease. Its timer only fires if the clock jumps by years.
 var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
 
 func replaces(n *fsmpb.NewMessage) bool {
@@ -44,7 +44,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 			readyAt, m.position = cmp.Or(older.dueMS, older.at), older.ready().number
 		}
 		if how == fsmpb.IfExists_UPDATE && older.state == ready {
-			m.readyMS = cmp.Or(older.readyMS, older.since)
+			m.readyMS, m.left = s.firstReadyMS(q, older), s.group(q, hashOfGroup(older.group))
 		}
 		older.replacedBy = m.number
 		s.finish(q, older, cancelled, "")

@@ -142,7 +142,7 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string) *fsmpb.
 		return err
 	}
 	m, err := s.named(q, r)
-	if ended && m.state > dead {
+	if ended && isFinished(m.state) { // not a note, whose job goes on elsewhere
 		s.removeFinished(q, m.finishedJob())
 		return noError
 	}

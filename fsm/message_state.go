@@ -49,7 +49,7 @@ type message struct {
 
 	extras
 
-	left *group // that it has just left; nil: none. It is not stored
+	left *group // that it, or the job that it updates, has just left; nil: none. It is not stored
 }
 
 // extras are the parts of a message that only results, progress, sets and the age use. They exist from level 2.

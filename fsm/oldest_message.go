@@ -37,6 +37,17 @@ func (s *state) startAge(m *message, at int64) {
 	}
 }
 
+// firstReadyMS returns from when the age of a ready message counts.
+func (s *state) firstReadyMS(q *queue, m *message) int64 {
+	switch {
+	case m.readyMS != 0:
+		return m.readyMS
+	case m.stored && m.deliveries == 0:
+		return m.since
+	}
+	return s.content(q, m.number).SentMs
+}
+
 // oldestMessage caches when a message was sent, because this time is stored with the content, which can be large.
 type oldestMessage struct {
 	queue, number uint64

@@ -88,6 +88,7 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 		m := s.listed(q, first.number)
 		if state == delayed {
 			s.leave(q, &m)
+			m.waitsFor, m.dueMS = 0, 0 // see untilLeaseEnds
 			s.enter(q, &m, ready, 0)
 			continue
 		}
