@@ -47,6 +47,11 @@ func (s *speaker) atLevel2(t *rapid.T, what string) bool {
 	return s.model.level >= 2 && rapid.Bool().Draw(t, what)
 }
 
+// atLevel3 is atLevel2 for the next level. It is true for about one in n commands.
+func (s *speaker) atLevel3(t *rapid.T, what string, n int) bool {
+	return s.model.level >= 3 && draw(t, what, 1, n) == n
+}
+
 // time returns the time of the next entry. It is usually a little later, but can be much later, or
 // earlier as after a leader change.
 func (s *speaker) time(t *rapid.T) int64 {
@@ -151,6 +156,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 			Fifo: one(t, "fifo", []uint32{0, 0, 1}), MaxLeasedPerGroup: one(t, "max_leased_per_group", []uint64{0, 0, 1, 3}),
 			DelayS: one(t, "delay", []uint32{0, 0, 3, 6}), KeepFinishedS: keep, MaxFinished: most,
 		}}}
+		s.addJobSettings(t, c.GetCreateQueue().Settings)
 	case n < 11:
 		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
 	case n < 12:
@@ -258,8 +264,9 @@ func (s *speaker) send(t *rapid.T, queue string) *fsmpb.SendMessage {
 // message returns one that the queue accepts, with few exceptions.
 func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMessage {
 	m := s.withExtras(t, &fsmpb.NewMessage{Content: content, Group: one(t, "group", []string{"", "", "g1", "g2", "g3"}), Key: s.deduplicationKey(t)})
+	m.IfExists = s.ifExists(t, m.Key)
 	if q := s.model.queues[queue]; q != nil && q.settings.Fifo != 0 && draw(t, "invalid", 0, 19) > 0 {
-		m.Group = one(t, "group", []string{"g1", "g2", "g3"})
+		m.Group, m.IfExists = one(t, "group", []string{"g1", "g2", "g3"}), min(m.IfExists, fsmpb.IfExists_IGNORE)
 		return m
 	}
 	if delay := draw(t, "delay", -5, 5); delay >= 0 {
@@ -271,6 +278,7 @@ func (s *speaker) message(t *rapid.T, queue string, content []byte) *fsmpb.NewMe
 
 func (s *speaker) receive(t *rapid.T, queue string) *fsmpb.ReceiveMessage {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Max: uint32(draw(t, "max", 1, 10)), Worker: one(t, "worker", []string{"", "w1", "w2"})}
+	c.History = s.atLevel3(t, "history", 2)
 	if c.Pushed = s.atLevel2(t, "pushed"); !c.Pushed {
 		c.AttemptId = one(t, "attempt ID", []string{"", "r1", ""})
 	}
@@ -306,7 +314,8 @@ func (s *speaker) returns(t *rapid.T, queue string) *fsmpb.ReturnMessage {
 func (s *speaker) some(t *rapid.T) (receipts []*fsmpb.Receipt) {
 	for range draw(t, "receipts", 1, 3) {
 		if key := s.deduplicationKey(t); key != "" && draw(t, "by key", 0, 2) == 0 {
-			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: one(t, "group of the key", []string{"", "g1"})})
+			group := one(t, "group of the key", []string{"", "g1"})
+			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: group, Ended: s.atLevel3(t, "ended", 2)})
 			continue
 		}
 		if len(s.receipts) == 0 || draw(t, "forged", 0, 19) == 0 {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -42,7 +43,7 @@ func (q *modelQueue) inGroup(group, key string) string {
 
 // takenBy returns the number of the first message with a key, or 0 if the key is free.
 func (q *modelQueue) takenBy(m *model, text string) uint64 {
-	q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k.text == text && k.untilMS != 0 && k.untilMS <= m.now })
+	m.freeKeys(q, func(k *modelKey) bool { return k.text == text && k.untilMS != 0 && k.untilMS <= m.now })
 	for _, k := range q.keys {
 		if k.text == text {
 			return k.number
@@ -51,12 +52,12 @@ func (q *modelQueue) takenBy(m *model, text string) uint64 {
 	return 0
 }
 
-func (m *model) takeKey(q *modelQueue, text string, number uint64) {
+func (m *model) takeKey(q *modelQueue, text string, number uint64, window uint32) {
 	if text == "" {
 		return
 	}
 	k := &modelKey{text: text, number: number}
-	if window := q.settings.DeduplicationWindowS; window > 0 {
+	if window > 0 {
 		k.untilMS = m.now + int64(window)*1000
 		m.wakeBy(q, "keys", k.cleanupMS())
 	}
@@ -73,11 +74,26 @@ func (k *modelKey) cleanupMS() int64 {
 }
 
 // freeUnique frees the key of a message unless it is taken for a time.
-func (q *modelQueue) freeUnique(number uint64) {
-	q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k.number == number && k.untilMS == 0 })
+func (m *model) freeUnique(q *modelQueue, number uint64) {
+	m.freeKeys(q, func(k *modelKey) bool { return k.number == number && k.untilMS == 0 })
 }
 
-// keysDue deletes the records of expired keys for one turn.
+// freeKeys frees some keys. From level 3, they go on naming their jobs. It returns the size of these.
+func (m *model) freeKeys(q *modelQueue, these func(*modelKey) bool) (bytes int) {
+	for _, k := range q.keys {
+		if !these(k) || m.level < 3 {
+			continue
+		}
+		if x := q.job(k.number); x != nil {
+			x.name = k.text
+			bytes += len(x.content)
+		}
+	}
+	q.keys = slices.DeleteFunc(q.keys, these)
+	return bytes
+}
+
+// keysDue deletes the records of expired keys for one turn. One with a large job counts as several.
 func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
 	m.unplan(q, "keys")
 	for ; ; deleted++ {
@@ -93,19 +109,23 @@ func (m *model) keysDue(q *modelQueue) (deleted int, more bool) {
 		case first.cleanupMS() > m.now:
 			m.wake(q, "keys", first.cleanupMS())
 			return deleted, false
-		case deleted == m.budget.duePerTurn:
+		case deleted >= m.budget.duePerTurn:
 			return deleted, true
 		}
-		q.keys = slices.DeleteFunc(q.keys, func(k *modelKey) bool { return k == first })
+		deleted += m.freeKeys(q, func(k *modelKey) bool { return k == first }) * m.budget.duePerEntry / m.budget.expiredBytes
 	}
 }
 
-// withoutKey returns the ID of the message that has taken a key, or an error code.
+// withoutKey returns the ID of the job that a key names, or an error code.
 func (m *model) withoutKey(q *modelQueue, r *fsmpb.Receipt) (id *fsmpb.Receipt, code string) {
 	if q.settings.DeduplicatePerGroup != 0 && r.Group == "" {
 		return nil, CodeInvalid
 	}
-	number := q.takenBy(m, q.inGroup(r.Group, r.Key))
+	text := q.inGroup(r.Group, r.Key)
+	number := q.takenBy(m, text)
+	if q.find(number) == nil && (!r.Ended || q.findFinished(number) == nil) {
+		number = cmp.Or(q.newest(r.Ended, func(x *modelMessage) bool { return x.name == text }), number)
+	}
 	if number == 0 {
 		return nil, CodeMessageNotFound
 	}

@@ -47,8 +47,9 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	if x == nil {
 		return
 	}
+	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
-	q.freeUnique(x.number)
+	m.endWait(q, x)
 	m.changeMember(x.member, func() {
 		if x.end == "" && x.place == "dead" && how != "done" {
 			x.end = "dead"
@@ -63,7 +64,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 
 // keep stores a finished job or a note until the next full second after its time.
 func (m *model) keep(q *modelQueue, x modelMessage, how, output string) {
-	x.keepS = new(q.keeps(&x))
+	x.keepS, x.position, x.waitsFor, x.dueMS = new(q.keeps(&x)), 0, 0, 0
 	x.place, x.output, x.sinceMS, x.atMS = how, output, m.now, m.now+int64(*x.keepS)*1000
 	for x.atMS%1000 != 0 {
 		x.atMS++
@@ -82,6 +83,7 @@ func (m *model) leaveNote(from, to *modelQueue, x *modelMessage, died bool) {
 	}
 	x.keepS = new(from.keeps(x))
 	note := modelMessage{number: x.number, content: x.content, sender: x.sender, keepS: x.keepS, diedHere: died}
+	note.name = m.nameIn(from, x)
 	if died {
 		for _, f := range x.failures {
 			note.failures = append(note.failures, proto.CloneOf(f))
@@ -215,6 +217,7 @@ func (m *model) wantJobs(t *rapid.T, f *FSM) {
 			}
 		}
 	}
+	m.wantKeys(t, v)
 	if f.FinishedJobs() != uint64(kept) {
 		t.Fatalf("%d finished jobs are published, the model has %d", f.FinishedJobs(), kept)
 	}

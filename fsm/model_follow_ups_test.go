@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -21,7 +19,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		if code != "" {
 			return coded(code), false
 		}
-		if i, err := m.cannotSend(by, q, x, c.Send); err != nil {
+		if i, err := m.cannotSend(by, q, x, c); err != nil {
 			err.FollowUp = uint32(i + 1)
 			return &fsmpb.Result{Error: err}, false
 		}
@@ -34,10 +32,12 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 	})
 }
 
-// cannotSend returns the first follow-up job that cannot be sent after the message x of q is deleted.
-func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, jobs []*fsmpb.QueuedMessage) (int, *fsmpb.Error) {
+// cannotSend returns the first follow-up job that cannot be sent after the message x of q is deleted. With overflow, a
+// full queue is the reason only if there is no other one, because the worker then waits.
+func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
+	var full []int
 	added, keys := map[string]int{}, map[string]bool{}
-	for i, f := range jobs {
+	for i, f := range c.Send {
 		to := m.queues[f.Queue]
 		if to == nil {
 			return i, &fsmpb.Error{Code: CodeQueueNotFound}
@@ -46,25 +46,34 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, jobs
 			return i, &fsmpb.Error{Code: code}
 		}
 		key := to.keyOf(f.Message)
-		first := to.takenBy(m, key)
-		if to == q && slices.ContainsFunc(q.keys, func(k *modelKey) bool { return k.text == key && k.number == x.number && k.untilMS == 0 }) {
-			first = 0 // its key ends with it
-		}
-		if first != 0 || key != "" && keys[f.Queue+" "+key] {
+		first, older := m.existing(to, f.Message, x)
+		isSecond := key != "" && keys[f.Queue+" "+key]
+		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate
 		}
 		keys[f.Queue+" "+key] = true
 		if _, err := m.setToJoin(by, f.Message.Set, x); err != nil {
 			return i, err
 		}
-		length := len(to.messages) + added[f.Queue]
+		if older != nil || isSecond {
+			continue // a replacement
+		}
+		length, limit := len(to.messages)+added[f.Queue], int(to.settings.MaxLength)
 		if to == q {
 			length--
 		}
-		if uint64(length) >= to.settings.MaxLength {
-			return i, &fsmpb.Error{Code: CodeQueueFull}
-		}
 		added[f.Queue]++
+		switch {
+		case !c.Overflow && length >= limit:
+			return i, &fsmpb.Error{Code: CodeQueueFull}
+		case c.Overflow && added[f.Queue] > 2*limit:
+			return i, &fsmpb.Error{Code: CodeInvalid}
+		case c.Overflow && length >= 2*limit:
+			full = append(full, i)
+		}
+	}
+	if len(full) > 0 {
+		return full[0], &fsmpb.Error{Code: CodeQueueFull}
 	}
 	return 0, nil
 }
@@ -79,5 +88,6 @@ func (s *speaker) followUps(t *rapid.T, queue string) *fsmpb.DeleteMessage {
 		to := one(t, "to", []string{"a", "a", "b", "b", "c"})
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.send(t, to).Messages[0]})
 	}
+	c.Overflow = s.atLevel3(t, "overflow", 2)
 	return s.withResults(t, c)
 }

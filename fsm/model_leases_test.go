@@ -20,13 +20,21 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		return whole
 	}
 	leases := q.settings.MaxLeased
-	result.Limited = c.Pushed && (q.settings.MaxPerSecond > 0 || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
+	rates := q.settings.MaxPerSecond + q.settings.MaxPerPeriod + q.settings.MaxPerPeriodPerGroup
+	result.Limited = c.Pushed && (rates > 0 || q.settings.MaxLeasedPerGroup > 0 || leases != 0 && leases != MaxLeasesPerQueue)
 	var received []*modelMessage
 	var last *modelMessage
 	bytes, room := 0, m.room(q)
 	for len(received) < min(int(c.Max), room) {
 		x := q.next(last)
-		if x == nil || bytes > 0 && bytes+len(x.content) > m.budget.receiveBytes {
+		if x == nil {
+			break
+		}
+		size, failed := len(x.content), c.History && len(x.failures) > 0
+		if failed {
+			size += maxFailuresBytes
+		}
+		if bytes > 0 && bytes+size > m.budget.receiveBytes {
 			break
 		}
 		if !c.Pushed {
@@ -34,7 +42,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		q.turn++
 		q.served[x.group], x.place = q.turn, "leased"
-		bytes += len(x.content)
+		bytes += size
 		x.deliveries++
 		x.attempts++
 		x.receivedMS, x.worker, x.unconfirmed = m.now, c.Worker, c.Pushed
@@ -43,11 +51,13 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		received = append(received, x)
 		m.countRate(q)
+		m.countGroupRate(q, x.group)
 		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool { return f.Error == "lease_expired" })
 		result.Deliveries = append(result.Deliveries, &fsmpb.Delivery{
 			Number: x.number, Delivery: x.deliveries, Count: x.attempts, FirstReceiveMs: x.firstMS,
 			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keeps(x), Member: x.member != nil && !m.hasLostName(x),
 			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease,
+			Last: c.History && q.isLast(x), Failed: failed,
 		})
 	}
 	for i, x := range received {

@@ -21,7 +21,8 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: &fsmpb.Error{Code: code}})
 			continue
 		}
-		if first := q.takenBy(m, key); first != 0 {
+		first, older := m.existing(q, n, nil)
+		if first != 0 {
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Duplicate: first})
 			continue
 		}
@@ -30,18 +31,28 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
 			continue
 		}
-		if uint64(len(q.messages)) >= q.settings.GetMaxLength() {
-			result.Error = &fsmpb.Error{Code: CodeQueueFull}
+		if older == nil && parent == nil && uint64(len(q.messages)) >= q.settings.GetMaxLength() {
+			full := &fsmpb.Error{Code: CodeQueueFull}
+			if len(messages) > 1 && slices.ContainsFunc(messages, isReplacement) { // then the stored ones need not be the first
+				result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: full})
+			} else {
+				result.Error = full
+			}
 			continue
 		}
-		m.takeKey(q, key, m.push(by.id, q, n, q.ownKey(n), set).number)
+		x, window := m.push(by.id, q, n, q.ownKey(n), set, older), q.settings.DeduplicationWindowS
+		if n.IfExists != fsmpb.IfExists_BY_WINDOW {
+			m.freeKeys(q, func(k *modelKey) bool { return k.text == key })
+			window = 0
+		}
+		m.takeKey(q, key, x.number, window)
 		result.Stored++
 	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: result}}
 }
 
-// push stores a new message. set can be nil.
-func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet) *modelMessage {
+// push stores a new message. set can be nil, and so can the older job that it replaces.
+func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key string, set *modelSet, older *modelMessage) *modelMessage {
 	m.sent++
 	x := &modelMessage{number: m.sent, content: n.Content, key: key, sentMS: m.now, group: n.Group, priority: n.Priority, sender: sender, keepS: n.KeepS}
 	if set != nil {
@@ -51,6 +62,9 @@ func (m *model) push(sender uint64, q *modelQueue, n *fsmpb.NewMessage, key stri
 	wait := int64(q.settings.DelayS) * 1000
 	if n.DelayS != nil {
 		wait = int64(*n.DelayS) * 1000
+	}
+	if older != nil {
+		wait = m.replace(q, older, x, n.IfExists, wait)
 	}
 	wait, late := q.inOrder(m.now, wait)
 	q.messages = append(q.messages, x)
@@ -104,7 +118,7 @@ func (q *modelQueue) due(place string) store.Due {
 
 var places = map[store.DueKind]string{
 	store.DueDelayed: "delayed", store.DueLeased: "leased", store.DueKey: "keys", store.DueRetention: "retention", store.DueRate: "rate",
-	store.DueFinished: "finished",
+	store.DueFinished: "finished", store.DueGroupRate: "group rates",
 }
 
 func (m *model) queueOf(d store.Due) *modelQueue {
@@ -143,6 +157,7 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 				return m.budget.duePerEntry, true // the next entry can move more
 			}
 		} else {
+			first.waitsFor, first.dueMS = 0, 0
 			m.delay(q, first, 0)
 		}
 	}
@@ -163,7 +178,7 @@ func (m *model) clear(q *modelQueue) {
 	q.finished, q.toTrim = nil, 0
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent
 	for place := range q.timers {
-		if place != "rate" {
+		if place != "rate" && place != "group rates" {
 			m.unplan(q, place)
 		}
 	}
@@ -237,6 +252,10 @@ func (m *model) deleteAll(q *modelQueue, receipts []*fsmpb.Receipt, results []st
 			result = results[i]
 		}
 		x, code := m.named(q, r)
+		if kept := m.keptJob(q, r); kept != nil {
+			m.removeEarly(q, kept)
+			code = ""
+		}
 		m.finish(q, x, how, result)
 		if in, x := m.earlier(q, r); code != "" && x != nil {
 			m.finish(in, x, how, result)
@@ -314,6 +333,13 @@ func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.Str
 // endAttempt has the rules for attempts that did not delete their message. It returns the queue in which the message continues.
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
+	if x.replacedBy != 0 {
+		if !failed {
+			x.attempts--
+		}
+		x.recordFailure(m.now, r.Error)
+		return m.cancelReplaced(q, x), ""
+	}
 	died := name == "" && (r.Dead || failed && q.isLast(x))
 	if died {
 		name = q.settings.DeadLetterQueue

@@ -40,6 +40,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	to.remove(to.findFinished(x.number))
 	m.moved += m.moveCost(x)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
+	x.name, x.position = m.nameIn(to, x), 0
 	if died && to.settings.Fifo != 0 && m.level >= 2 {
 		x.diedMS = m.now
 	}
@@ -73,6 +74,10 @@ func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
 
 // returnByID ends the lease or delay of a message, and gives it all its attempts again.
 func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
+	if x.replacedBy != 0 {
+		x.attempts = 0
+		return m.cancelReplaced(q, x), ""
+	}
 	died, name := r.Dead && r.Queue == "", r.Queue
 	if died {
 		name = q.settings.DeadLetterQueue
@@ -87,7 +92,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		key = to.inGroup(x.group, x.key)
 	}
 	if holder := to.takenBy(m, key); holder == 0 {
-		m.takeKey(to, key, x.number)
+		m.takeKey(to, key, x.number, 0)
 	} else if holder != x.number {
 		return nil, CodeKeyTaken
 	}
@@ -96,6 +101,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	}
 	x.deliveries++ // no receipt is valid any more
 	x.attempts, x.firstMS, x.receivedMS, x.kept = 0, 0, 0, true
+	x.waitsFor, x.dueMS = 0, 0
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, int64(r.GetDelayS())*1000)
 	m.leaveNote(q, to, x, died)
@@ -105,7 +111,10 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 // settle puts a returned message into its new place. If it has moved or is dead, its unique key is free.
 func (m *model) settle(from, to *modelQueue, x *modelMessage, died bool, wait int64) {
 	if died || from != to {
-		from.freeUnique(x.number)
+		m.freeUnique(from, x.number)
+	}
+	if died && from != to && to.settings.FreshAttempts != 0 {
+		x.attempts, x.firstMS = 0, 0
 	}
 	x.output = ""
 	m.changeMember(x.member, func() {

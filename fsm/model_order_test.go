@@ -53,7 +53,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 	}
 	var can []*modelMessage
 	for _, x := range q.messages {
-		atLimit := !fifo && x.group != "" && limit > 0 && held[x.group] >= limit
+		atLimit := !fifo && x.group != "" && limit > 0 && held[x.group] >= limit || q.isAtRate(x.group)
 		if x.place == "ready" && !atLimit && (!fifo || held[x.group] == 0 || continues(x) == 0) {
 			can = append(can, x)
 		}
@@ -67,7 +67,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 			cmp.Compare(b.priority, a.priority),
 			cmp.Compare(held[a.group], held[b.group]),
 			cmp.Compare(q.served[a.group], q.served[b.group]),
-			cmp.Compare(a.number, b.number),
+			cmp.Compare(a.inLine(), b.inLine()),
 		)
 	})
 }
@@ -76,7 +76,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 func (q *modelQueue) deliverable() (n int) {
 	held, fifo := q.held(), q.settings.Fifo != 0
 	for _, x := range q.messages {
-		if x.place == "ready" && !(fifo && held[x.group] > 0) {
+		if x.place == "ready" && !(fifo && held[x.group] > 0) && !q.isAtRate(x.group) {
 			n++
 		}
 	}

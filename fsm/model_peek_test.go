@@ -32,7 +32,7 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		place := cmp.Compare(slices.Index(placeOrder, a.place), slices.Index(placeOrder, b.place))
 		inPlace := cmp.Or(cmp.Compare(a.atMS, b.atMS), cmp.Compare(a.number, b.number))
 		if a.place == "ready" {
-			inPlace = cmp.Or(cmp.Compare(hashOfGroup(a.group), hashOfGroup(b.group)), cmp.Compare(b.priority, a.priority), inPlace)
+			inPlace = cmp.Or(cmp.Compare(hashOfGroup(a.group), hashOfGroup(b.group)), cmp.Compare(b.priority, a.priority), cmp.Compare(a.inLine(), b.inLine()))
 		}
 		if a.place == "dead" {
 			inPlace = -inPlace
@@ -46,21 +46,28 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		}
 		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
 		if inSet && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
-			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) {
+			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) &&
+			x.sentMS >= f.SentAfterMs {
 			numbers = append(numbers, x.number)
 		}
 	}
 	return numbers
 }
 
+// firstReadyMS returns from when the age of a ready message counts.
+func (x *modelMessage) firstReadyMS() int64 {
+	if x.deliveries == 0 {
+		return cmp.Or(x.readyMS, x.sinceMS)
+	}
+	return cmp.Or(x.readyMS, x.sentMS)
+}
+
 // wantOldest compares the age of the oldest ready message. With many of them, a sample may miss it.
 func (q *modelQueue) wantOldest(t *rapid.T, f *FSM, name string) {
 	var times []int64
 	for _, x := range q.messages {
-		if x.place == "ready" && x.deliveries == 0 {
-			times = append(times, cmp.Or(x.readyMS, x.sinceMS))
-		} else if x.place == "ready" {
-			times = append(times, cmp.Or(x.readyMS, x.sentMS))
+		if x.place == "ready" {
+			times = append(times, x.firstReadyMS())
 		}
 	}
 	if len(times) == 0 {
@@ -96,6 +103,9 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if draw(t, "old", 0, 3) == 0 {
 		filter.SentBeforeMs = m.now - int64(draw(t, "age", 0, 10_000))
 	}
+	if m.level >= 3 && draw(t, "new", 0, 3) == 0 {
+		filter.SentAfterMs = one(t, "as new as", append(slices.Clone(q.messages), &modelMessage{sentMS: m.now})).sentMS
+	}
 	var got []uint64
 	peek := &fsmpb.PeekMessages{Queue: name, Filter: filter, Limit: uint32(one(t, "limit", []int{1, 3, 1_000}))}
 	for more := true; more; {
@@ -105,7 +115,8 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)
 			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
-			if p.Attempts != x.attempts || p.Progress+p.Result != x.output || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
+			if p.WaitsFor != x.waitsFor || p.ReplacedBy != x.replacedBy || p.UntilMs != cmp.Or(x.dueMS, x.atMS) && x.place != "dead" ||
+				p.Attempts != x.attempts || p.Progress+p.Result != x.output || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
 				t.Fatalf("peek returned %v, the model has %+v", p, x)
 			}
 		}

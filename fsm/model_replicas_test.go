@@ -57,6 +57,8 @@ func modelRound(t *rapid.T) {
 		"append more":  c.append,
 		"fail jobs":    c.failJobs,
 		"finish jobs":  c.finishJobs,
+		"name jobs":    c.nameJobs,
+		"limit rates":  c.limitRates,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
 		"stream":       c.stream,

@@ -70,7 +70,7 @@ func needs(c *fsmpb.Command) (verb fsmpb.Verb, queue string, targets []string) {
 	}
 	for _, r := range named {
 		switch {
-		case r.Key != "" && c.GetReturnMessage() == nil: // who may send a message may also cancel it by its key
+		case r.Key != "" && !r.Ended && c.GetReturnMessage() == nil: // who may send a message may also cancel it by its key
 			targets = append(targets, queue)
 		case r.Key != "" || r.Queue == 0 && r.Delivery == 0 && r.Number != 0: // by its ID
 			verb = fsmpb.Verb_MANAGE

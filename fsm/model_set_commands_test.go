@@ -83,7 +83,7 @@ func (s *speaker) newSet(t *rapid.T, name, queue string) *fsmpb.CreateSet {
 	c := &fsmpb.CreateSet{Name: name, Queue: queue}
 	if draw(t, "only counts", 0, 4) < 4 {
 		c.Message = s.message(t, queue, encode(&fsmpb.Content{Body: setBody}))
-		c.Message.Key, c.Message.Set = "", ""
+		c.Message.Key, c.Message.Set, c.Message.IfExists = "", "", fsmpb.IfExists_BY_WINDOW
 	}
 	return c
 }

@@ -280,7 +280,7 @@ func (m *model) sendSetMessage(t *modelSet) (code string) {
 	}
 	n := t.withCounts()
 	if code = m.unsendable(q, n); code == "" {
-		t.Message = m.push(t.Creator, q, n, "", nil).number
+		t.Message = m.push(t.Creator, q, n, "", nil, nil).number
 	}
 	return code
 }

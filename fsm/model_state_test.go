@@ -55,6 +55,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines())
 		for _, k := range q.keys {
 			lines = append(lines, k.line(q.id))
 		}
@@ -153,6 +154,13 @@ func (s *stored) add(key, value []byte) {
 			encode(q.Settings), q.CreatedMs, q.Ready, q.Delayed, q.Leased, q.Dead)
 		all := q.Finished
 		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
+		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom())
+	case store.GroupRateKey(0, 0)[0]:
+		r := decoded(s.t, value, &fsmpb.GroupRate{})
+		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs)
+	case store.IndexOfKey(0, 0)[0]:
+		e, _ := decodeIndexEntry(value)
+		s.note(nameOfJob, bigEndian(key[1:9]), store.Number(key), e.text, e.ended)
 	case 'S':
 		set := decoded(s.t, value, &fsmpb.Set{})
 		for _, open := range set.Open {
@@ -172,6 +180,9 @@ func (s *stored) add(key, value []byte) {
 	case 'm':
 		s.addMessage(bigEndian(key[1:9]), store.Number(key), decoded(s.t, value, &fsmpb.Message{}))
 	case 't':
+		if key[9] == byte(rated) { // Verify compares it with the records
+			return
+		}
 		if key[9] == byte(restarted) {
 			s.note("retention of %d/%d from %d", bigEndian(key[1:9]), store.Number(key), store.TimelineTime(key))
 			return
@@ -195,10 +206,17 @@ func (s *stored) add(key, value []byte) {
 		}
 	case 'r', 's', 'x':
 		queue := bigEndian(key[1:9])
-		m := s.state(queue, store.Number(key))
-		content, ok := s.r.Get(store.MessageKey(queue, store.Number(key)))
+		number := store.Number(key)
+		if key[0] == 'r' {
+			number = numberIn(ready, key, value)
+		}
+		m := s.state(queue, number)
+		content, ok := s.r.Get(store.MessageKey(queue, number))
 		if ok == (m.state == moved) || key[0] == 'r' && m.state != ready || key[0] == 'x' && !m.failed {
 			s.t.Fatalf("%q belongs to no message", key)
+		}
+		if key[0] == 's' && m.replacement != (replacement{}) {
+			s.note(replacementOfJob, queue, number, m.position, m.replacedBy, m.waitsFor, m.dueMS)
 		}
 		if key[0] == 's' && m.state > dead {
 			s.addFinished(queue, m, decoded(s.t, content, &fsmpb.Message{}))
@@ -292,7 +310,7 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 	if content.DeadLetterMs != 0 {
 		s.note("dead letter %d/%d since %d", queue, number, content.DeadLetterMs)
 	}
-	_, isReady := s.r.Get(store.ReadyKey(queue, hashOfGroup(content.Group), int8(content.Priority), number))
+	_, isReady := s.r.Get(store.ReadyKey(queue, hashOfGroup(content.Group), int8(content.Priority), m.ready().number))
 	_, isElsewhere := s.r.Get(store.TimelineKey(queue, byte(m.state), m.at, number))
 	failures, failed := s.r.Get(store.FailuresKey(queue, number))
 	if isReady != (m.state == ready) || isElsewhere == isReady || failed != m.failed || int(m.size) != len(content.Content) {

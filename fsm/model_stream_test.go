@@ -72,7 +72,7 @@ func (s *speaker) operation(t *rapid.T, queue string) *fsmpb.Operation {
 		return &fsmpb.Operation{Delete: s.some(t)[0], Result: s.result(t)}
 	case n < 6:
 		c := s.followUps(t, queue)
-		return &fsmpb.Operation{Delete: c.Receipts[0], Result: s.result(t), FollowUps: c.Send, IdempotencyKey: c.IdempotencyKey}
+		return &fsmpb.Operation{Delete: c.Receipts[0], Result: s.result(t), FollowUps: c.Send, IdempotencyKey: c.IdempotencyKey, Overflow: c.Overflow}
 	case n < 8:
 		return &fsmpb.Operation{Return: s.returns(t, queue).Returns[0]}
 	}
@@ -165,7 +165,7 @@ func withoutEffects(c *fsmpb.Command) *fsmpb.Command {
 // queueContents is contents for the tables of queues and messages.
 func queueContents(f *FSM) string {
 	lines := slices.Collect(strings.Lines(contents(f)))
-	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains("MSegmqrstvwx", line[1:2]) }), "")
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains("KMNRSegmqrstvwx", line[1:2]) }), "")
 }
 
 // wantClientUses compares what the limits of sessions count.

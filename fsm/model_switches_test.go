@@ -55,6 +55,9 @@ func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 	switch {
 	case q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil):
 		return CodeInvalid
+	case n.IfExists > fsmpb.IfExists_UPDATE, n.IfExists != fsmpb.IfExists_BY_WINDOW && q.keyOf(n) == "",
+		q.settings.Fifo != 0 && isReplacement(n):
+		return CodeInvalid
 	case q.settings.MaxMessageBytes > 0 && len(n.Content) > int(q.settings.MaxMessageBytes):
 		return CodeMessageTooLong
 	case q.settings.RetentionS > 0 && n.GetDelayS() >= q.settings.RetentionS:
@@ -84,27 +87,36 @@ func (m *model) room(q *modelQueue) int {
 	if rate := int(q.settings.MaxPerSecond); rate > 0 {
 		room = min(room, rate-q.switches.rate.used(m.now))
 	}
+	if rate := int(q.settings.MaxPerPeriod); rate > 0 {
+		room = min(room, rate-q.inPeriod.used(m.now, q.periodMS()))
+	}
 	return max(0, room)
 }
 
-// countRate counts a delivery if the queue has a limit for each second.
+// countRate counts a delivery for each rate that the queue has.
 func (m *model) countRate(q *modelQueue) {
-	if q.settings.MaxPerSecond == 0 {
-		return
+	if q.settings.MaxPerSecond > 0 {
+		q.switches.rate = m.counted(q.switches.rate)
 	}
-	q.switches.rate = m.counted(q.switches.rate)
+	if q.settings.MaxPerPeriod > 0 {
+		q.inPeriod = q.inPeriod.with(m.now, q.periodMS())
+	}
 	m.awaitRate(q)
 }
 
-// awaitRate plans to look at a queue when its rate allows the next delivery. Without a limit, it forgets those of level 2.
+// awaitRate plans to look at a queue when its rates allow the next delivery. Without a limit, it forgets those of level 2.
 func (m *model) awaitRate(q *modelQueue) {
 	rate, at := int(q.settings.MaxPerSecond), m.now
 	if rate == 0 {
 		q.switches.rate = slices.DeleteFunc(q.switches.rate, func(e modelEvent) bool { return e.level >= 2 })
-		return
 	}
-	for q.switches.rate.used(at) >= rate {
+	for rate > 0 && q.switches.rate.used(at) >= rate {
 		at++
+	}
+	if q.settings.MaxPerPeriod == 0 {
+		q.inPeriod = nil
+	} else {
+		at = q.inPeriod.below(q.settings.MaxPerPeriod, at, q.periodMS())
 	}
 	if at > m.now {
 		m.wakeBy(q, "rate", at)
@@ -182,6 +194,8 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
 	for _, change := range []struct{ to, from *uint32 }{
 		{&next.DelayS, c.DelayS}, {&next.RetentionS, c.RetentionS}, {&next.Paused, c.Paused},
 		{&next.MaxPerSecond, c.MaxPerSecond}, {&next.MaxMessageBytes, c.MaxMessageBytes},
+		{&next.MaxPerPeriod, c.MaxPerPeriod}, {&next.MaxPerPeriodPerGroup, c.MaxPerPeriodPerGroup},
+		{&next.RatePeriodS, c.RatePeriodS}, {&next.FreshAttempts, c.FreshAttempts},
 	} {
 		if change.from != nil {
 			*change.to = *change.from
@@ -200,7 +214,12 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
 	next.Tags = slices.DeleteFunc(next.Tags, func(t *fsmpb.Tag) bool { return slices.Contains(c.RemoveTags, t.Name) })
 	slices.SortFunc(next.Tags, func(a, b *fsmpb.Tag) int { return cmp.Compare(a.Name, b.Name) })
 	changed := next.RetentionS != q.settings.RetentionS
-	if q.settings = next; changed {
+	limit, period := q.settings.MaxPerPeriodPerGroup, q.periodMS()
+	if q.settings = next; len(q.groupRates) > 0 && (limit != next.MaxPerPeriodPerGroup || period != q.periodMS()) {
+		q.reviewFrom = 1
+		m.wakeBy(q, "group rates", m.now)
+	}
+	if changed {
 		m.unplan(q, "retention")
 		if next.RetentionS > 0 && len(q.messages) > 0 {
 			m.wakeBy(q, "retention", m.now)
@@ -215,7 +234,7 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
 func (m *model) wantDeliverable(t *rapid.T, f *FSM, name string, q *modelQueue) {
 	want := int64(min(q.deliverable(), m.room(q)))
 	got, ok := f.ReadyMessages(name)
-	stale := q.settings.MaxPerSecond > 0 && 0 < got && got < want
+	stale := q.settings.MaxPerSecond+q.settings.MaxPerPeriod > 0 && 0 < got && got < want
 	overdue := q.timers["rate"] != 0 && q.timers["rate"] <= m.now // the next entry publishes it
 	if !ok || got != want && !stale && !overdue {
 		t.Fatalf("queue %s: %d messages can be received (%v), in the model %d", name, got, ok, want)
@@ -243,5 +262,6 @@ func (s *speaker) switches(t *rapid.T) *fsmpb.UpdateQueue {
 	case 8:
 		u.RemoveTags = []string{"team"}
 	}
+	s.changeJobSettings(t, u)
 	return u
 }

@@ -237,6 +237,9 @@ func (s *speaker) newTask(t *rapid.T, queue string) *fsmpb.CreateTask {
 	if q := s.model.queues[queue]; q != nil && len(q.finished) > 0 && rapid.Bool().Draw(t, "finished") {
 		c.Filter.State = fsmpb.MessageState(one(t, "as", []int{8, 4, 5, 6})).Enum()
 	}
+	if s.atLevel3(t, "only new ones", 5) {
+		c.Filter.SentAfterMs = s.now - int64(draw(t, "age", 0, 10_000))
+	}
 	if draw(t, "with limits", 0, 2) == 0 {
 		c.PerSecond, c.Max = one(t, "rate", []uint32{0, 1, 3}), uint64(draw(t, "max", 0, 5))
 	}

@@ -57,6 +57,10 @@ type modelQueue struct {
 	served      map[string]uint64 // group -> its last turn
 	fifoReadyMS int64             // when the newest message of a FIFO queue becomes ready
 
+	inPeriod   modelDeliveries
+	groupRates map[string]*modelGroupRate
+	reviewFrom uint64 // the groups from this hash on have not seen the new settings; 0: all have
+
 	finished []*modelMessage // and notes
 	toTrim   int
 	trimmed  uint64
@@ -94,6 +98,12 @@ type modelMessage struct {
 	setID    uint64    // of this set
 	member   *modelSet // nil: it has joined none, or has been in a dead-letter queue
 	end      string    // how it has left its set for good
+
+	name       string // the key that finds it, although it has not taken that key; empty: none
+	position   uint64 // among the ready messages; 0: its number
+	replacedBy uint64
+	waitsFor   uint64 // the leased job that it has replaced
+	dueMS      int64  // while it waits: the end of its own delay
 }
 
 func newModel(b budgets) *model {
@@ -149,6 +159,8 @@ func (m *model) advance(now int64) {
 			if delete(m.queueOf(d).timers, "rate"); m.level >= 2 {
 				m.awaitRate(m.queueOf(d))
 			}
+		case store.DueGroupRate:
+			handled, more = m.groupRatesDue(m.queueOf(d))
 		case store.DueResult:
 			m.resultDue(d)
 		case store.DueClient:
@@ -207,6 +219,7 @@ func (m *model) createQueue(name string, settings *fsmpb.QueueSettings) *fsmpb.R
 		return coded(code)
 	}
 	m.queues[name] = &modelQueue{id: m.newID(), createdMS: m.now, changedMS: m.now, settings: proto.CloneOf(settings), timers: map[string]int64{}, served: map[string]uint64{}}
+	m.queues[name].groupRates = map[string]*modelGroupRate{}
 	return m.showQueue(name)
 }
 

@@ -31,6 +31,7 @@ func (c *comparison) crowdTimers(t *rapid.T) {
 		o.DelayS, o.RetentionS = one(t, "delay", []uint32{1, 0, 2}), one(t, "retention", []uint32{0, 0, 3, 6})
 		o.DeduplicationWindowS, o.MaxPerSecond = one(t, "deduplication_window", []uint32{1, 0}), one(t, "max_per_second", []uint32{0, 0, 4})
 		o.KeepFinishedS, o.MaxFinished = s.keeping(t)
+		s.addJobSettings(t, o)
 		say(deleteQueue(q[0]), create)
 	}
 	for wave := range draw(t, "waves", 2, 6) {

@@ -129,6 +129,7 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		m.endTask(m.activeTask(q), fsmpb.TaskStatus_CANCELLED)
 		m.clear(q)
 		m.unplan(q, "rate")
+		m.unplan(q, "group rates")
 		delete(m.queues, named)
 		return &fsmpb.Result{}
 	case *fsmpb.Command_PurgeQueue:

@@ -24,6 +24,7 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 		}
 		m := &fsmpb.NewMessage{Content: content, Key: a.options["name"], Group: a.options["group"], Priority: s.priority(a)}
 		m.KeepS, m.Set = s.seconds(a, "keep"), a.options["set"]
+		m.IfExists = ifExistsOf(a)
 		if d := s.seconds(a, "delay"); d != nil {
 			m.DelayS = d
 		}
@@ -59,6 +60,10 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 	return out.String()
 }
 
+func ifExistsOf(a arguments) fsmpb.IfExists {
+	return fsmpb.IfExists(fsmpb.IfExists_value[strings.ToUpper(a.options["if-exists"])])
+}
+
 func (s *scenario) exception(e *fsmpb.SendException) string {
 	if e.Error != nil {
 		return errorLine(e.Error)
@@ -80,7 +85,7 @@ func (s *scenario) priority(a arguments) int32 {
 
 func (s *scenario) receive(queue string, a arguments) string {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Delete: s.named(strings.FieldsFunc(a.options["delete"], func(r rune) bool { return r == ',' })), Max: uint32(s.number(a, "max", 1)), VisibilityTimeoutS: s.seconds(a, "visibility"), Worker: a.options["worker"]}
-	c.Pushed = a.options["pushed"] == "true"
+	c.Pushed, c.History = a.options["pushed"] == "true", a.options["history"] == "true"
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)
@@ -96,12 +101,22 @@ func (s *scenario) receive(queue string, a arguments) string {
 		}
 		fmt.Fprintf(&out, "%s%s %q receipt=r%d count=%d lease=%s%s\n", replayed(r),
 			s.nameOf(d.Number), strings.TrimRight(content.Body, "."), len(s.receipts), d.Count,
-			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+keptMarks(d)+pushedMarks(r.GetReceive(), d))
+			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+keptMarks(d)+pushedMarks(r.GetReceive(), d)+historyMarks(d))
 	}
 	if out.Len() == 0 {
 		return "nothing\n"
 	}
 	return out.String()
+}
+
+func historyMarks(d *fsmpb.Delivery) (marks string) {
+	for _, f := range d.Failures {
+		marks += " failure=" + f.Error
+	}
+	if d.Last {
+		marks += " last"
+	}
+	return marks
 }
 
 func source(queue string) string {
@@ -112,7 +127,7 @@ func source(queue string) string {
 }
 
 // named finds receipts and IDs of messages by their names in the scenario. name:K and name:K/GROUP are deduplication keys,
-// and sqs:r1 is a lenient receipt.
+// ended:name:K also finds ended jobs, and sqs:r1 is a lenient receipt.
 func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 	for _, name := range names {
 		if name, ok := strings.CutPrefix(name, "sqs:"); ok {
@@ -121,9 +136,10 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 			receipts = append(receipts, r)
 			continue
 		}
+		name, ended := strings.CutPrefix(name, "ended:")
 		if key, ok := strings.CutPrefix(name, "name:"); ok {
 			key, group, _ := strings.Cut(key, "/")
-			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: group})
+			receipts = append(receipts, &fsmpb.Receipt{Key: key, Group: group, Ended: ended})
 			continue
 		}
 		if strings.HasPrefix(name, "m") {

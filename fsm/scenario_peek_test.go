@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ func (s *scenario) peek(args []string, a arguments) string {
 	c := &fsmpb.PeekMessages{Queue: args[0], Limit: uint32(s.number(a, "max", 1_000)), Filter: s.filter(a)}
 	if len(args) > 1 {
 		one := s.named(args[1:])[0]
-		c.Number, c.Key, c.Group = one.Number, one.Key, one.Group
+		c.Number, c.Key, c.Group, c.Ended = one.Number, one.Key, one.Group, one.Ended
 	}
 	var out strings.Builder
 	for {
@@ -36,6 +37,17 @@ func (s *scenario) peek(args []string, a arguments) string {
 	return out.String()
 }
 
+// find prints the jobs with an ID or a key in all queues.
+func (s *scenario) find(name string) string {
+	one := s.named([]string{name})[0]
+	c := &fsmpb.FindJobs{Number: one.Number, Key: one.Key, Group: one.Group}
+	var out strings.Builder
+	for _, m := range s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_FindJobs{FindJobs: c}}).GetFound().Jobs {
+		out.WriteString(s.peeked(m))
+	}
+	return cmp.Or(out.String(), "nothing\n")
+}
+
 // groups prints the groups of a queue in pages of max=N.
 func (s *scenario) groups(queue string, a arguments) string {
 	c := &fsmpb.ListGroups{Queue: queue, Limit: uint32(s.number(a, "max", 1_000))}
@@ -49,6 +61,9 @@ func (s *scenario) groups(queue string, a arguments) string {
 			fmt.Fprintf(&out, "%q ready=%d leased=%d", g.Name, g.Ready, g.Leased)
 			if g.OldestMs != 0 {
 				fmt.Fprintf(&out, " oldest ready %s ago", -s.until(g.OldestMs))
+			}
+			if g.LimitedUntilMs != 0 {
+				fmt.Fprintf(&out, " limited for %s", s.until(g.LimitedUntilMs))
 			}
 			out.WriteString("\n")
 			c.After = g.Name
@@ -74,6 +89,9 @@ func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 	if age := s.seconds(a, "older"); age != nil {
 		f.SentBeforeMs = s.now - int64(*age)*1000
 	}
+	if age := s.seconds(a, "newer"); age != nil {
+		f.SentAfterMs = s.now - int64(*age)*1000
+	}
 	return f
 }
 
@@ -98,6 +116,12 @@ func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 	}
 	if m.RenewedMs != 0 {
 		line += fmt.Sprintf(" renewed %s ago", ago(m.RenewedMs))
+	}
+	if m.WaitsFor != 0 {
+		line += " waits-for=" + s.nameOf(m.WaitsFor)
+	}
+	if m.ReplacedBy != 0 {
+		line += " replaced-by=" + s.nameOf(m.ReplacedBy)
 	}
 	for _, f := range m.Failures {
 		line += " failure=" + f.Error

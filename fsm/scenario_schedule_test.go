@@ -53,7 +53,10 @@ func (s *scenario) message(body string, a arguments) *fsmpb.NewMessage {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return &fsmpb.NewMessage{Content: content, DelayS: s.seconds(a, "delay"), Key: a.options["name"], KeepS: s.seconds(a, "keep"), Set: a.options["set"]}
+	return &fsmpb.NewMessage{
+		Content: content, DelayS: s.seconds(a, "delay"), Key: a.options["name"], KeepS: s.seconds(a, "keep"), Set: a.options["set"],
+		IfExists: ifExistsOf(a),
+	}
 }
 
 // fireSchedules proposes the schedules that are due as the leader does, with the next time after every=DURATION. It repeats each
@@ -130,6 +133,7 @@ func (s *scenario) listSchedules() string {
 // deleteAndSend deletes a message and sends follow-up jobs, which have the form QUEUE:BODY.
 func (s *scenario) deleteAndSend(queue, name string, jobs []string, a arguments) string {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named([]string{name}), Results: s.results(a)}
+	c.Overflow = a.options["overflow"] == "true"
 	for _, job := range jobs {
 		to, body, _ := strings.Cut(job, ":")
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.message(body, a)})
@@ -146,7 +150,11 @@ func (s *scenario) deleteAndSend(queue, name string, jobs []string, a arguments)
 	}
 	out := replayed(r) + "deleted, sent"
 	for _, sent := range r.GetDelete().Sent {
-		out += " " + s.nameOf(sent.First)
+		if len(sent.Exceptions) > 0 {
+			out += " (" + strings.TrimSpace(s.exception(sent.Exceptions[0])) + ")"
+		} else {
+			out += " " + s.nameOf(sent.First)
+		}
 	}
 	return out + "\n"
 }

@@ -348,6 +348,8 @@ func (s *scenario) command(line string) string {
 		return s.outcomeOf(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: returnOf(s.named(args))}})
 	case "peek":
 		return s.peek(args, a)
+	case "find":
+		return s.find(args[0])
 	case "groups":
 		return s.groups(args[0], a)
 	case "task", "step", "update-task", "cancel-task", "tasks":

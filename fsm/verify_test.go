@@ -63,6 +63,11 @@ put-issuer company web/send:q
 session n1-1 nonce=a
 send other numbered session=e1 number=1
 merged other s/1 1:send:a
+raise-level 3
+create-queue jobs max_per_period_per_group=1
+send jobs older name=k group=g
+receive jobs
+send jobs newer name=k group=g if-exists=replace
 ----`)
 	if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
 		t.Fatal(results)
@@ -135,7 +140,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if len(key) > 2 {
 			s.finds("", records{key[:2]: value})
 		}
-		if strings.Contains("eghimrstvwx", key[:1]) {
+		if strings.Contains("KNReghimrstvwx", key[:1]) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}

@@ -1,0 +1,138 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// modelDeliveries has the time from which each delivery counts for a rate with a period, oldest first.
+type modelDeliveries []int64
+
+// with adds a delivery. Those in the same fiftieth of a period count from the last of them.
+func (d modelDeliveries) with(now, period int64) modelDeliveries {
+	if len(d) == 0 || d[len(d)-1]/(period/50) != now/(period/50) {
+		return append(slices.DeleteFunc(d, func(at int64) bool { return at+period <= now }), now)
+	}
+	for i, last := 0, d[len(d)-1]; i < len(d); i++ {
+		if d[i] == last {
+			d[i] = now
+		}
+	}
+	return append(d, now)
+}
+
+// used returns how many deliveries count at a time.
+func (d modelDeliveries) used(now, period int64) (n int) {
+	for _, at := range d {
+		if at+period > now {
+			n++
+		}
+	}
+	return n
+}
+
+// below returns the first time from now on at which fewer deliveries count than a limit.
+func (d modelDeliveries) below(limit uint32, now, period int64) int64 {
+	if len(d) < int(limit) {
+		return now
+	}
+	return max(now, d[len(d)-int(limit)]+period)
+}
+
+func (q *modelQueue) periodMS() int64 { return int64(cmp.Or(q.settings.RatePeriodS, 60)) * 1000 }
+
+// modelGroupRate is what a queue remembers of a group. Timers can be late, so it has the result of the last look.
+type modelGroupRate struct {
+	deliveries modelDeliveries
+	limited    bool
+	dueMS      int64 // of the next look
+}
+
+func (q *modelQueue) isAtRate(group string) bool {
+	return q.groupRates[group] != nil && q.groupRates[group].limited
+}
+
+func (m *model) countGroupRate(q *modelQueue, group string) {
+	if group == "" || q.settings.MaxPerPeriodPerGroup == 0 {
+		return
+	}
+	r := cmp.Or(q.groupRates[group], &modelGroupRate{})
+	r.deliveries, q.groupRates[group] = r.deliveries.with(m.now, q.periodMS()), r
+	m.lookAtGroup(q, group)
+}
+
+// lookAtGroup forgets an idle group. For another one, it plans the next look.
+func (m *model) lookAtGroup(q *modelQueue, group string) {
+	r, limit, period := q.groupRates[group], q.settings.MaxPerPeriodPerGroup, q.periodMS()
+	used, idle := r.deliveries.used(m.now, period), r.deliveries.below(1, m.now, period)
+	switch r.limited = used >= int(limit); {
+	case limit == 0 || used == 0:
+		delete(q.groupRates, group)
+		return
+	case r.limited:
+		r.dueMS = r.deliveries.below(limit, m.now, period)
+	case r.dueMS <= m.now || r.dueMS > idle:
+		r.dueMS = idle
+	}
+	m.wakeBy(q, "group rates", r.dueMS)
+}
+
+// groupRatesDue looks at the groups of one turn. Each counts as four timers. After a change of the settings, it looks at all.
+func (m *model) groupRatesDue(q *modelQueue) (work int, more bool) {
+	m.unplan(q, "group rates")
+	byHash := func(a, b string) int { return cmp.Compare(hashOfGroup(a), hashOfGroup(b)) }
+	if from := q.reviewFrom; from != 0 {
+		q.reviewFrom = 0
+		for _, group := range slices.SortedFunc(maps.Keys(q.groupRates), byHash) {
+			if hashOfGroup(group) < from {
+				continue
+			}
+			if work > 0 && work+4 > m.budget.duePerTurn {
+				q.reviewFrom = hashOfGroup(group)
+				break
+			}
+			m.lookAtGroup(q, group)
+			work += 4
+		}
+		return work, true
+	}
+	for ; len(q.groupRates) > 0; work += 4 {
+		first := slices.MinFunc(slices.Collect(maps.Keys(q.groupRates)), func(a, b string) int {
+			return cmp.Or(cmp.Compare(q.groupRates[a].dueMS, q.groupRates[b].dueMS), byHash(a, b))
+		})
+		if at := q.groupRates[first].dueMS; at > m.now {
+			m.wakeBy(q, "group rates", at)
+			break
+		}
+		if work >= m.budget.duePerTurn {
+			return work, true
+		}
+		m.lookAtGroup(q, first)
+	}
+	return work, false
+}
+
+const (
+	ratesOfQueue = "rates of %d: deliveries %d, review from %d"
+	rateOfGroup  = "rate of %d/%d: deliveries %d, limited %v, due %d"
+)
+
+// rateLines formats the rates as storedState does.
+func (q *modelQueue) rateLines() []string {
+	lines := []string{fmt.Sprintf(ratesOfQueue, q.id, q.inPeriod, q.reviewFrom)}
+	for group, r := range q.groupRates {
+		lines = append(lines, fmt.Sprintf(rateOfGroup, q.id, hashOfGroup(group), r.deliveries, r.limited, r.dueMS))
+	}
+	return lines
+}
+
+func deliveriesIn(bursts []*fsmpb.Burst) (d modelDeliveries) {
+	for _, b := range bursts {
+		d = append(d, slices.Repeat([]int64{b.LastMs}, int(b.Count))...)
+	}
+	return d
+}
