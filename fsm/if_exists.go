@@ -14,6 +14,9 @@ import (
 //     of its group, so that a steady stream of changes cannot put the job off, not even in a long queue.
 //   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
 //     job is cancelled (see stateAfter).
+//
+// A send replaces only the one job that its key names. Sends without IfExists, moves and operators can leave other open jobs with
+// that key, which go on.
 
 const byWindow = fsmpb.IfExists_BY_WINDOW
 
@@ -25,7 +28,7 @@ type replacement struct {
 	dueMS      int64  // while it waits: when its own delay ends
 }
 
-// untilLeaseEnds is the delay of a job that waits for a lease. Its timer only fires if the clock jumps by years.
+// untilLeaseEnds is the delay of a job that waits for a lease. Its timer only fires if the clock jumps by 20 years.
 var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
 
 func replaces(n *fsmpb.NewMessage) bool {

@@ -147,6 +147,43 @@ func TestReceiveAtTheLeaseLimit(t *testing.T) {
 	wantReady(1)
 }
 
+// A search examines MaxPeekExamined queues for one page, and the next page goes on after them.
+func TestLimitOfASearch(t *testing.T) {
+	d := newDriver(t, t.TempDir())
+	defer d.close()
+	names := make([]string, MaxPeekExamined+1)
+	for i := range names {
+		names[i] = fmt.Sprintf("q%05d", i)
+	}
+	d.applyEach(names, createQueue)
+	last := names[MaxPeekExamined-1:]
+	d.applyEach(last, func(queue string) *fsmpb.Command { return sendAll(queue, &fsmpb.NewMessage{Key: "k"}) })
+	search := &fsmpb.FindJobs{Key: "k"}
+	for i, next := range []string{last[0], ""} {
+		found := d.query(&fsmpb.Query{Op: &fsmpb.Query_FindJobs{FindJobs: search}}).GetFound()
+		if search.After = found.Next; len(found.Jobs) != 1 || found.Jobs[0].Queue != last[i] || found.Next != next {
+			t.Fatalf("page %d is %v, want the job in %s and then %q", i+1, found, last[i], next)
+		}
+	}
+}
+
+// MaxFollowUps jobs fit into an empty queue with half that max_length, and never into a shorter one.
+func TestLimitOfFollowUps(t *testing.T) {
+	s := newScenario(t)
+	s.run(fmt.Sprintf("create-queue q\ncreate-queue half max=%d\nsend q a\nreceive q\n----", MaxFollowUps/2-1))
+	command, before := "delete-and-send q r1 overflow=true"+strings.Repeat(" half:job", MaxFollowUps), lasting(s.fsm)
+	if got, want := s.command(command), fmt.Sprintf("job %d: error %s\n", MaxFollowUps-1, CodeNeverFits); got != want {
+		t.Errorf("the answer is %q, want %q", got, want)
+	}
+	if got := lasting(s.fsm); got != before {
+		t.Errorf("a rejected command changed\n%s", firstDifference(got, before))
+	}
+	s.command(fmt.Sprint("update-queue half max=", MaxFollowUps/2))
+	if answer, got := s.command(command), s.command("show half"); !strings.HasPrefix(got, fmt.Sprintf("ready=%d ", MaxFollowUps)) {
+		t.Errorf("after the answer %.60q, the queue has %s", answer, got)
+	}
+}
+
 // pad adds empty entries to a map until it has n, or removes them again.
 func pad[V any](m map[string]V, n int) {
 	var none V

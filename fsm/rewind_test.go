@@ -136,6 +136,32 @@ return q m2 to=other
 	}
 }
 
+func TestRewindOfWaitingJobsAndLimitedGroups(t *testing.T) {
+	s := newScenario(t)
+	right := s.now
+	s.run(`create-queue replaced visibility=10s
+create-queue limited max_per_period_per_group=1 rate_period=40 visibility=1h
+tick 8760h
+send replaced older name=k
+receive replaced
+send replaced newer name=k delay=20s if-exists=replace
+send limited a b group=g
+receive limited
+----`)
+	s.fsm.Rewind(right, nil)
+	checkState(t, s.fsm)
+	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
+	for _, step := range []struct{ seconds, replaced, limited int64 }{{8, 0, 0}, {18, 0, 0}, {22, 1, 0}, {38, 1, 0}, {42, 1, 1}} {
+		d.now = right + step.seconds*1_000
+		d.apply()
+		replaced, _ := s.fsm.ReadyMessages("replaced")
+		if limited, _ := s.fsm.ReadyMessages("limited"); replaced != step.replaced || limited != step.limited {
+			t.Errorf("%d and %d messages can be received, want %+v", replaced, limited, step)
+		}
+		checkState(t, s.fsm)
+	}
+}
+
 // After a rewind, the timers of every scenario must still find their records.
 func TestRewindOfScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")

@@ -194,6 +194,29 @@ func TestVerifyFindsWrongQueues(t *testing.T) {
 	s.finds("a later message will get", records{string(store.MessageKey(id, 99)): {}})
 }
 
+func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
+	s := newFullState(t)
+	q := s.fsm.state.queues["jobs"]
+	findsEdits(s, store.QueueKey("jobs"), map[string]func(*fsmpb.Queue){
+		"2 open jobs in its index":   func(q *fsmpb.Queue) { q.KeyIndex.Open++ },
+		"1 ended jobs in its index":  func(q *fsmpb.Queue) { q.KeyIndex.Ended++ },
+		"wrong in the index of keys": func(q *fsmpb.Queue) { q.KeyIndex.Highest-- },
+		"2 groups with a rate":       func(q *fsmpb.Queue) { q.GroupRates.Count++ },
+		"ms late":                    func(q *fsmpb.Queue) { q.GroupRates.ReviewFrom = 1 },
+	})
+	findsEdits(s, store.GroupRateKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.GroupRate){
+		"although its rate allows": func(r *fsmpb.GroupRate) { r.Limited = false },
+		"never looks at the rate":  func(r *fsmpb.GroupRate) { r.DueMs++ },
+	})
+	findsEdits(s, store.GroupKey(q.rec.Id, hashOfGroup("g")), map[string]func(*fsmpb.Group){
+		"has reached its rate": func(g *fsmpb.Group) { g.Limited = false },
+	})
+	key := store.StateKey(q.rec.Id, q.rec.KeyIndex.Highest)
+	older, _ := decodeMessage(q.rec.KeyIndex.Highest, s.records[string(key)])
+	older.replacedBy = 0
+	s.finds("will not end its wait", records{string(key): older.encode()})
+}
+
 func TestVerifyFindsWrongRecords(t *testing.T) {
 	s := newFullState(t)
 	findsEdits(s, store.SetKey("s"), map[string]func(*fsmpb.Set){
