@@ -24,7 +24,7 @@ var modelTime = flag.Duration("model-time", 0, "how long TestStateMachineMatches
 
 // TestStateMachineMatchesModel applies random entries to a simple model and to several replicas, with random budgets. The replicas
 // have other caches, blocks and batches, and they restart, crash, flush and install snapshots. All results, hashes and states must be
-// equal. A longer run:
+// equal. Each round begins with a witness, which needs no model. A longer run:
 //
 //	go test ./fsm -run MatchesModel -model-time 1h -timeout 2h
 func TestStateMachineMatchesModel(t *testing.T) {
@@ -51,6 +51,7 @@ func setFlag(t *testing.T, name string, value uint64) {
 }
 
 func modelRound(t *rapid.T) {
+	witnessRound(t)
 	c := newComparison(t)
 	t.Repeat(map[string]func(*rapid.T){
 		"append":       c.append,
