@@ -1249,6 +1249,7 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Set'}
               example: &set
+                id: '23'
                 name: import-17
                 queue: imports.finish
                 status: sealed
@@ -3646,8 +3647,9 @@ components:
         sets: {type: array, items: {$ref: '#/components/schemas/Set'}}
     Set:
       type: object
-      required: [name, queue, status, sealed, total, open, done, dead, cancelled, expired, has_message, created, created_by, ended]
+      required: [id, name, queue, status, sealed, total, open, done, dead, cancelled, expired, has_message, created, created_by, ended]
       properties:
+        id: {type: string, description: Differs from the ID of an earlier set with the same name.}
         name: {type: string}
         queue: {type: string, description: The queue that gets the message of the set.}
         status:

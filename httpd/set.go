@@ -41,6 +41,7 @@ func (in *newSet) command() (c *fsmpb.CreateSet, err error) {
 
 // setView is the JSON of a set.
 type setView struct {
+	ID        string     `json:"id"` // differs from that of an earlier set with the same name
 	Name      string     `json:"name"`
 	Queue     string     `json:"queue"`
 	Status    string     `json:"status"` // open, sealed, ended or expired
@@ -65,6 +66,7 @@ func viewOfSet(t *fsmpb.Set) setView {
 		Name: t.GetName(), Queue: t.GetQueue(), Status: "open", Sealed: t.GetSealedMs() != 0, Total: t.GetTotal(), Open: fsm.OpenMembers(t),
 		Done: t.GetDone(), Dead: t.GetDead(), Cancelled: t.GetCancelled(), Expired: t.GetExpired(), Sends: t.GetHasMessage(),
 		Created: timestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: timestampOrNull(t.GetEndedMs()),
+		ID: idOf(t.GetId()),
 	}
 	switch {
 	case out.Ended != nil && out.Sealed:
