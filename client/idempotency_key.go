@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 )
 
 // keyLife limits the time for retries of a send. The cluster stores results for at least two minutes.
@@ -43,6 +44,9 @@ func sendOperation(queue string, options []SendOption) (operation, string, error
 	}
 	if strings.ContainsFunc(o.key, unicode.IsControl) || strings.Trim(o.key, " ") != o.key { // a header cannot carry it
 		return operation{}, "", fmt.Errorf("idempotency key %q: use only printable characters, and no spaces at its ends", o.key)
+	}
+	if !utf8.ValidString(o.key) { // a frame of the stream cannot carry it
+		return operation{}, "", entryError(CodeInvalid, fmt.Sprintf("The idempotency key %q must be text in UTF-8.", o.key))
 	}
 	return operation{queue, sendMessage, o.repeatable}, o.key, nil
 }

@@ -44,7 +44,7 @@ func (s *streams) call(ctx context.Context, o operation, key string, e entry) (r
 	w := waitingCalls.Get().(*waitingCall)
 	w.operation, w.fields = o, e
 	if key != "" {
-		w.fields, _ = e.withText("IdempotencyKey", key) // fails only for invalid UTF-8, and the node then rejects the frame
+		w.fields, _ = e.withText("IdempotencyKey", key) // sendOperation has checked the UTF-8
 	}
 	ok, err := s.retry(ctx, w)
 	s.closeWrite(&w.request)
