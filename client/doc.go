@@ -25,6 +25,11 @@
 // A job that is sent with Message.Keep stays after its end, and Wait returns its state and result. JSONJob
 // and JSONResult do the same with types. A set counts jobs and sends a message after the last one (CreateSet).
 //
+// # Keys and several queues
+//
+// Message.Key names a job, and Message.IfExists makes it unique or debounces it. WorkQueues runs the jobs of several
+// queues in shared slots.
+//
 // # Retries and errors
 //
 // A Client retries a request only if this cannot repeat its effect: the request had no effect, or
@@ -38,7 +43,7 @@
 //
 // # Traces and tests
 //
-// Config.Tracer records sends and jobs as spans. Package clienttest starts a real node for a test.
+// Config.Tracer records sends and jobs as spans. Package clienttest runs a job without a node, or starts a real one.
 //
 // # HTTPS
 //

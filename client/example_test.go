@@ -25,8 +25,8 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.CreateQueue(ctx, "greetings", client.QueueSettings{MaxAttempts: 3}); err != nil {
-		log.Print(err) // it may exist already
+	if _, err := c.EnsureQueue(ctx, "greetings", client.QueueSettings{MaxAttempts: 3}); err != nil {
+		log.Fatal(err)
 	}
 	if _, err := c.Send(ctx, "greetings", client.Message{Body: "Ada"}); err != nil {
 		log.Fatal(err)

@@ -282,7 +282,9 @@ func (c *Client) reportIgnored(response *http.Response) error {
 	if list := response.Header.Get("Ignored-Fields"); list == "" || json.Unmarshal([]byte(list), &fields) != nil {
 		return nil
 	}
-	if c.onIgnoredFields != nil {
+	// Workers add these fields by themselves, and do without them.
+	fields = slices.DeleteFunc(fields, func(f string) bool { return f == "History" || f == "Overflow" })
+	if c.onIgnoredFields != nil && len(fields) > 0 {
 		c.onIgnoredFields(fields)
 	}
 	isNew := func(f string) bool { return since.Setting[f] > 0 || since.Message[f] > 0 }

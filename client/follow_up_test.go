@@ -33,27 +33,28 @@ func TestFollowUpsAreSentWithTheDelete(t *testing.T) {
 	})
 }
 
-// TestRejectedFollowUpFailsTheAttempt creates the target queue only after a while.
-func TestRejectedFollowUpFailsTheAttempt(t *testing.T) {
+// The delete with Overflow gets what the stream of an older node says, and the others a full queue for a minute.
+func TestJobWaitsForRoomOnAnOlderCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &fakeQueue{missing: "emails"}
+		q, began, deletes := &fakeQueue{}, time.Now(), 0
+		q.fail = func(action string) (int, string) {
+			if action != deleteMessage || time.Since(began) > time.Minute {
+				return 0, ""
+			}
+			if deletes++; deletes == 2 {
+				return 400, `{"code":"invalid","outcome":"not_applied","detail":"Overflow is not a field of this request."}`
+			}
+			return 429, `{"code":"queue_full","outcome":"not_applied"}`
+		}
 		q.add("a")
 		job := func(_ context.Context, d Delivery) error {
-			if d.ReceiveCount() == 3 {
-				q.mu.Lock()
-				defer q.mu.Unlock()
-				q.missing = ""
-			}
 			d.Send("emails", Message{Body: "b"})
 			return nil
 		}
-		err := workOn(t, q, WorkerOptions{}, job, func() { time.Sleep(10 * time.Second) })
-		reasons := q.messages[0].errors
-		if err != nil || !slices.Equal(q.sent, []string{"emails: b"}) || len(q.left()) > 0 {
-			t.Errorf("error %v; sent %q; left %q", err, q.sent, q.left())
-		}
-		if len(reasons) != 2 || !strings.HasPrefix(reasons[0], "follow-up message to emails rejected: 404 queue_not_found: no queue emails") {
-			t.Errorf("the message was returned with %q", reasons)
+		o := WorkerOptions{Concurrency: 2, VisibilityTimeout: 10 * time.Second}
+		err := workOn(t, q, o, job, func() { time.Sleep(2 * time.Minute) })
+		if err != nil || !slices.Equal(q.sent, []string{"emails: b"}) || q.messages[0].count != 1 || deletes > 40 {
+			t.Errorf("error %v; sent %q after %d runs and %d deletes", err, q.sent, q.messages[0].count, deletes)
 		}
 	})
 }

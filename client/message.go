@@ -121,15 +121,22 @@ const (
 
 // DeleteWithResult is Delete, and stores a result if the job is kept.
 func (c *Client) DeleteWithResult(ctx context.Context, queue, receiptHandle, result string, followUps ...FollowUp) error {
-	e, err := deleteEntry(receiptHandle, result)
+	return c.delete(ctx, queue, receiptHandle, &ending{result: result, followUps: followUps})
+}
+
+func (c *Client) delete(ctx context.Context, queue, receiptHandle string, with *ending) error {
+	e, err := deleteEntry(receiptHandle, with.result)
 	if err != nil {
 		return err
 	}
-	if len(followUps) == 0 {
+	if len(with.followUps) == 0 {
 		return c.one(ctx, operation{queue, deleteMessage, true}, "", e).Err
 	}
-	if e, err = e.withFollowUps(followUps); err != nil {
+	if e, err = e.withFollowUps(with.followUps); err != nil {
 		return err
+	}
+	if with.overflow {
+		e = append(e, `,"Overflow":true`...)
 	}
 	return c.one(ctx, operation{queue, deleteMessage, true}, rand.Text(), e).Err
 }

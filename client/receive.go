@@ -18,6 +18,12 @@ type Delivery struct {
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // only with ReceiveOptions.SystemAttributes
 
+	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
+	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
+	// a cluster gives no failures, and LastAttempt only on the stream.
+	LastAttempt bool      `json:"LastAttempt,omitzero"`
+	Failures    []Failure `json:"Failures,omitempty"`
+
 	output *jobOutput // nil: the message is not part of a job of Work
 }
 
@@ -56,6 +62,10 @@ func (d *Delivery) Priority() int {
 // Set returns the name of the message's set, or an empty string. It needs ReceiveOptions.SystemAttributes.
 func (d *Delivery) Set() string { return d.SystemAttributes["Set"] }
 
+// DiedIn returns the queue in which the message died before it moved to this dead-letter queue, or an empty string. It
+// needs ReceiveOptions.SystemAttributes.
+func (d *Delivery) DiedIn() string { return d.SystemAttributes["DeadLetterQueueSource"] }
+
 // IsKept reports whether the job stays with its result after its end. It needs ReceiveOptions.SystemAttributes.
 func (d *Delivery) IsKept() bool { return d.SystemAttributes["KeepSeconds"] != "" }
 
@@ -80,6 +90,7 @@ type ReceiveOptions struct {
 	VisibilityTimeout *time.Duration // whole seconds, at most 12 hours; nil means the setting of the queue
 	SystemAttributes  bool           // fill Delivery.SystemAttributes
 	Worker            string         // name of the program that receives the messages, which failures show; at most MaxWorkerBytes
+	History           bool           // fill Delivery.LastAttempt and Failures; needs a cluster of version 0.4
 }
 
 // receiveRequest is the JSON of ReceiveMessage.
@@ -91,6 +102,7 @@ type receiveRequest struct {
 	Worker               string   `json:"Worker,omitzero"`
 	SystemAttributeNames []string `json:"SystemAttributeNames,omitempty"`
 	DeleteReceiptHandles []string `json:"DeleteReceiptHandles,omitempty"`
+	History              bool     `json:"History,omitzero"`
 }
 
 func (o *ReceiveOptions) request() receiveRequest {
@@ -119,8 +131,17 @@ func (c *Client) Receive(ctx context.Context, queue string, o ReceiveOptions) ([
 // request. It deletes them before it waits for messages, and returns the results in the order of
 // the handles. After an error, it is safe to delete them again.
 func (c *Client) DeleteAndReceive(ctx context.Context, queue string, receiptHandles []string, o ReceiveOptions) ([]Delivery, []EntryResult, error) {
+	if o.History {
+		if err := c.requireLevel(ctx, jobsLevel, "History"); err != nil {
+			return nil, nil, err
+		}
+	}
+	return c.receive(ctx, queue, receiptHandles, o)
+}
+
+func (c *Client) receive(ctx context.Context, queue string, receiptHandles []string, o ReceiveOptions) ([]Delivery, []EntryResult, error) {
 	in := o.request()
-	in.DeleteReceiptHandles = receiptHandles
+	in.DeleteReceiptHandles, in.History = receiptHandles, o.History
 	wait := max(0, o.Wait)
 	if o.Wait == 0 {
 		wait = longestWait

@@ -22,7 +22,7 @@ func TestOnlyANodeEndsAWorkerOrALease(t *testing.T) {
 				t.Errorf("%v does not end a worker", err)
 			}
 			respond = says(status, body)
-			if err := send(); err == nil || isFinal(err) || isGone(err) || isRejected(err) {
+			if err := send(); err == nil || isFinal(err) || isGone(err) || isUnfit(err) {
 				t.Errorf("%d %s after a node: %#v, want an outage", status, body, err)
 			}
 		}

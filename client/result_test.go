@@ -22,15 +22,19 @@ type scene struct {
 	q   string // also the name of a set
 }
 
-// TestResultsAndSets runs its cases together, because they mostly wait.
 func TestResultsAndSets(t *testing.T) {
-	node := newProxied(t)
-	var cases sync.WaitGroup
-	for name, run := range map[string]func(*scene){
+	runScenes(t, map[string]func(*scene){
 		"result": resultIsStored, "largest": largestResultIsStored, "unfit": unfitResultRunsOnce, "progress": progressIsShown,
 		"receive": receivedMessageHasOutput, "ends": waitTellsEndsApart, "rejected": waitIsRejected, "key": waitForKey, "typed": typedJobs,
-		"set": setSendsItsMessage, "sealed": sealedSetFailsTheAttempt, "delete": setsAreDeleted, "missing": missingResult,
-	} {
+		"set": setSendsItsMessage, "sealed": sealedSetMakesTheJobDead, "delete": setsAreDeleted, "missing": missingResult,
+	})
+}
+
+// runScenes runs cases together, because they mostly wait.
+func runScenes(t *testing.T, all map[string]func(*scene)) {
+	node := newProxied(t)
+	var cases sync.WaitGroup
+	for name, run := range all {
 		for suffix, protocol := range map[string]client.Protocol{"-stream": client.OnlyStream, "-http": client.OnlyHTTP} {
 			api := node.client(client.Config{Protocol: protocol, RetryTimeout: time.Minute})
 			cases.Go(func() {
@@ -287,7 +291,7 @@ func setSendsItsMessage(s *scene) {
 	s.isDone(client.ByID(set.MessageID), fmt.Sprint(want))
 }
 
-func sealedSetFailsTheAttempt(s *scene) {
+func sealedSetMakesTheJobDead(s *scene) {
 	s.must(s.CreateSet(s.ctx, s.q, client.SetSettings{Queue: s.q}))
 	s.must(s.SealSet(s.ctx, s.q))
 	s.fails(client.CodeSetSealed, errorOf(s.Send(s.ctx, s.q, client.Message{Body: "x", Set: s.q})))
@@ -295,7 +299,7 @@ func sealedSetFailsTheAttempt(s *scene) {
 		d.Send(s.q, client.Message{Body: "late", Set: s.q})
 		return nil
 	})
-	s.isDead(s.keep("no member"), 2, "rejected: 409 set_sealed")
+	s.isDead(s.keep("no member"), 1, "rejected: 409 set_sealed")
 }
 
 func setsAreDeleted(s *scene) {

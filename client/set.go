@@ -57,6 +57,7 @@ func (c *Client) CreateSet(ctx context.Context, name string, s SetSettings) (Set
 }
 
 // SealSet says that a set has all its members, apart from their follow-up jobs. It is safe to repeat the call.
+// A job that seals a set cannot add members with Delivery.Send, which sends them only after the job.
 func (c *Client) SealSet(ctx context.Context, name string) (Set, error) {
 	return c.setCall(ctx, call{method: http.MethodPost, path: setPath(name) + "/seal", repeatable: true})
 }
@@ -73,6 +74,23 @@ func (c *Client) Sets(ctx context.Context) iter.Seq2[Set, error] {
 	}) []Set {
 		return p.Sets
 	}, func(s Set) string { return s.Name })
+}
+
+// SetJobs returns the members of a set in a queue that have ended: the kept ones with their results, and then the dead
+// ones. It skips those that have moved to a dead-letter queue. It needs the right to Peek, and ends after an error.
+func (c *Client) SetJobs(ctx context.Context, name, queue string) iter.Seq2[Peeked, error] {
+	return func(yield func(Peeked, error) bool) {
+		for _, state := range []State{Finished, Dead} {
+			for job, err := range c.Peek(ctx, queue, Filter{Set: name, State: state}) {
+				if job.DeadLetterQueueSource != "" { // the set has counted it as dead, whatever has happened since
+					continue
+				}
+				if !yield(job, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
 }
 
 // WaitForSet returns a set when it has ended or expired. If ctx ends first, it returns the error of ctx. onProgress is called about once a

@@ -247,7 +247,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		_ = ws.CloseNow()
 		return nil, networkError(err, id)
 	}
-	l.time, l.clock = hello.Time, linkClock{asked, hello.Time}
+	l.time, l.clock, l.maxLevel = hello.Time, linkClock{asked, hello.Time}, hello.MaxLevel
 	return l, nil
 }
 

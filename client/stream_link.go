@@ -46,6 +46,7 @@ type link struct {
 	node     uint32 // index of its address
 	id       string // request ID for the log of the node
 	as       *identity
+	maxLevel uint32 // of the node; 0 before version 0.4
 	received bytes.Buffer
 	reader   frameReader
 	clock    linkClock     // only the reading goroutine uses it
@@ -86,6 +87,7 @@ type request struct {
 // nodeFrame is a frame of a node.
 type nodeFrame struct {
 	Time         int64        `json:"Time"`
+	MaxLevel     uint32       `json:"MaxLevel"` // only in the first frame
 	Results      []nodeResult `json:"Results"`
 	Subscription uint64       `json:"Subscription"`
 	Messages     []pushedJob  `json:"Messages"`

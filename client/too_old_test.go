@@ -26,7 +26,10 @@ func TestNewFeaturesHaveNoEffectOnOlderNodes(t *testing.T) {
 			return nil
 		}},
 		{"max_per_period", func(c *Client) error { _, err := c.CreateQueue(ctx, "q", QueueSettings{MaxPerPeriod: 1}); return err }},
-		{"fresh_attempts", func(c *Client) error { _, err := c.UpdateQueue(ctx, "q", QueueUpdate{FreshAttempts: new(true)}); return err }},
+		{"fresh_attempts", func(c *Client) error {
+			_, err := c.UpdateQueue(ctx, "q", QueueUpdate{FreshAttempts: new(true)})
+			return err
+		}},
 		{"worker processes", func(c *Client) error { _, err := c.WorkerProcesses(ctx); return err }},
 		{"find a job", func(c *Client) error {
 			for _, err := range c.Find(ctx, ByKey("k")) {

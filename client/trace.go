@@ -109,17 +109,18 @@ func (c *Client) batchWithTrace(ctx context.Context, queue string, messages []Me
 }
 
 // deleteTraced is DeleteWithResult for a job. Its follow-up messages get its trace context, unless the cluster then rejects them.
-func (w *worker) deleteTraced(j *job, result string, followUps []FollowUp) error {
-	if len(j.trace) > 0 && len(followUps) > 0 {
-		traced := slices.Clone(followUps)
-		for i, f := range followUps {
-			traced[i].Message, _ = f.Message.withTrace(j.trace, maxBatchBytes)
+func (w *worker) deleteTraced(j *job, e *ending) error {
+	if len(j.trace) > 0 && len(e.followUps) > 0 {
+		traced := *e
+		traced.followUps = slices.Clone(e.followUps)
+		for i, f := range e.followUps {
+			traced.followUps[i].Message, _ = f.Message.withTrace(j.trace, maxBatchBytes)
 		}
-		if err := w.c.DeleteWithResult(w.requests, w.queue, j.ReceiptHandle, result, traced...); !isInvalid(err) {
+		if err := w.c.delete(w.requests, w.queue, j.ReceiptHandle, &traced); !isInvalid(err) {
 			return err
 		}
 	}
-	return w.c.DeleteWithResult(w.requests, w.queue, j.ReceiptHandle, result, followUps...)
+	return w.c.delete(w.requests, w.queue, j.ReceiptHandle, e)
 }
 
 // endSpan ends the span of a job that has returned err, if it has one.

@@ -31,8 +31,18 @@ var (
 
 // WorkerOptions are the options of Work. The zero value runs one job at a time.
 type WorkerOptions struct {
-	// Concurrency is how many jobs run at a time, each in a goroutine. 0 means 1.
+	// Concurrency is how many jobs run at a time, each in a goroutine. In WorkQueues, it limits all queues
+	// together. 0 means 1.
 	Concurrency int
+	// InOrder gives each free slot of WorkQueues to the first Handler whose queue has a job, so a busy queue can
+	// starve the later ones. By default, the queues take turns.
+	InOrder bool
+	// UntilEmpty ends the worker without an error when none of its queues has a ready or leased job. It also waits for
+	// the jobs of other workers, but not for a paused queue or delayed jobs, such as a retry. By default, the worker
+	// waits for more jobs.
+	UntilEmpty bool
+	// Middleware wraps each job. The time limit includes it. nil means none.
+	Middleware Middleware
 	// Wait is how long a receive over HTTP waits for messages, in whole seconds up to 20. 0 means
 	// DefaultWait (20 s), or no wait with a Limit.
 	Wait time.Duration
@@ -101,7 +111,8 @@ func workerName() string {
 	return host[:min(len(host), MaxWorkerBytes-len(process))] + process
 }
 
-// worker is one call of Work. One goroutine gets jobs (work_source.go), one watches their times (work_lease.go), and each running
+// worker is one call of Work, or one queue of WorkQueues.
+// One goroutine gets jobs (work_source.go), one watches their times (work_lease.go), and each running
 // job has one (work_job.go).
 type worker struct {
 	c     *Client
@@ -120,7 +131,12 @@ type worker struct {
 	stopped   chan struct{} // closed when the context of Work has ended
 	stoppedAt time.Time     // set before that
 
-	mu       sync.Mutex
+	pool *pool // nil: the worker has its slots to itself
+
+	mu       *sync.Mutex // the workers of a pool share it
+	offer    offer       // of the pool
+	received int         // messages so far
+	blocked  int         // jobs in running that wait for room for their follow-up messages
 	waiting  []*job
 	running  []*job        // one for each slot in use
 	held     int           // messages that are not yet deleted, returned or lost
@@ -154,15 +170,26 @@ type worker struct {
 // nil. A job uses no attempt if it returns the *exec.ExitError of a child within a second of that, because a stop signal
 // can reach all processes. Work returns an error if the queue does not exist or the credentials are rejected.
 func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job func(ctx context.Context, d Delivery) error) error {
+	w := c.newWorker(ctx, queue, o.withDefaults(), job, new(sync.Mutex))
+	defer stopWhenEmpty([]*worker{w})()
+	return w.work(ctx, func() {})
+}
+
+func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, job func(context.Context, Delivery) error, mu *sync.Mutex) *worker {
 	w := &worker{
-		c: c, queue: queue, name: workerName(), o: o.withDefaults(), job: job,
+		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu,
 		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),
 	}
 	if o.Limit > 0 {
 		w.left = o.Limit
 	}
-	var endRetries, endRequests context.CancelFunc
 	w.receiving, w.stop = context.WithCancelCause(ctx)
+	return w
+}
+
+// work returns when the worker has ended. If the cause is an error, it calls onFailure before it waits for the jobs.
+func (w *worker) work(ctx context.Context, onFailure func()) error {
+	var endRetries, endRequests context.CancelFunc
 	w.requests, endRequests = context.WithCancel(withLease(w.values, w.o.VisibilityTimeout))
 	w.retries, endRetries = context.WithCancel(w.requests)
 	defer endRetries()
@@ -177,18 +204,21 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job fu
 			return
 		}
 		defer time.AfterFunc(w.o.DrainTime, endRetries).Stop()
-		for w.runsJobs() && sleep(w.retries, watchStep) {
+		for again := true; again; again = w.retries.Err() == nil && w.runsJobs() { // a last delete has found a full queue
+			for w.runsJobs() && sleep(w.retries, watchStep) {
+			}
+			w.drain()
+			sleep(w.requests, w.c.timeout)
 		}
-		w.drain()
-		if sleep(w.requests, c.timeout) {
-			endRequests()
-		}
+		endRequests()
 	})
 	context.AfterFunc(w.receiving, w.startNoMore)
 	err := w.receive(w.receiving)
 	w.stop(nil)
 	if ctx.Err() != nil {
 		err = nil
+	} else if err != nil {
+		onFailure()
 	}
 	w.awaitSettled()
 	endRequests()
@@ -211,6 +241,9 @@ func (w *worker) slots() int {
 	return w.ownSlots()
 }
 
+// room returns how many more jobs the worker needs for its slots. The caller holds the mutex.
+func (w *worker) room() int { return w.slots() - len(w.running) - len(w.waiting) }
+
 // ownSlots is like slots, but ignores jobs that must run alone.
 func (w *worker) ownSlots() int {
 	if w.o.Throttle == nil {
@@ -224,7 +257,7 @@ func (w *worker) ownSlots() int {
 func (w *worker) runsJobs() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.ContainsFunc(w.running, func(j *job) bool { return !j.over })
+	return slices.ContainsFunc(w.running, func(j *job) bool { return !j.over || j.blocked })
 }
 
 func (w *worker) heldMessages() int {

@@ -53,7 +53,7 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 			)
 			for slot := range time.Duration(3) {
 				all.Go(func() {
-					w := new(worker)
+					w := &worker{mu: new(sync.Mutex)}
 					for sleep(ctx, slot*c.jobTime/3); sleep(ctx, watchStep); {
 						if j := (&job{arrived: time.Now()}); g.enter(w, j) {
 							running.Add(1)
@@ -66,7 +66,7 @@ func TestLoneJobsLeaveNineTenthsOfTheTime(t *testing.T) {
 			}
 			for i := range c.lone {
 				all.Go(func() {
-					pushAlone(ctx, &g, new(worker), strconv.Itoa(i), &pushes, func() {
+					pushAlone(ctx, &g, &worker{mu: new(sync.Mutex)}, strconv.Itoa(i), &pushes, func() {
 						if ctx.Err() == nil {
 							ran.Add(1)
 						}

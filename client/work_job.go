@@ -12,6 +12,7 @@ import (
 // job is a message that a worker holds. The mutex of the worker guards the fields after made.
 type job struct {
 	pushedJob
+	worker   *worker
 	trace    map[string]string // from the Tracer, for follow-up messages
 	endTrace func(error)       // nil: the job has no span
 	made     jobOutput
@@ -24,6 +25,7 @@ type job struct {
 	giveUpAt time.Time // when the worker stops waiting for a job whose context has ended; zero: never
 	slot     int       // index in running; -1: it has none
 	over     bool      // the job has returned, or the worker has given up on it
+	blocked  bool      // it is over, and waits for room for its follow-up messages
 	lost     bool      // its lease
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
@@ -49,6 +51,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	for i := range messages {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
+		j.worker, j.LastAttempt = w, j.LastAttempt || j.Confirm
 		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		switch {
 		case !j.Alone:
@@ -61,8 +64,12 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	}
 	w.held += len(messages)
 	w.left -= len(messages)
+	w.received += len(messages)
 	if u != nil {
 		u.got += len(messages)
+	}
+	if w.pool != nil {
+		w.pool.delivered(w, len(messages))
 	}
 	if w.receiving.Err() != nil {
 		w.returnWaiting(len(w.waiting))
@@ -73,15 +80,28 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 // startNext starts a goroutine if a job waits and a slot is free. Each one starts the next, so short jobs need few of them. The
 // caller holds the mutex.
 func (w *worker) startNext() {
-	if !w.starting && len(w.waiting) > 0 && len(w.running) < w.slots() {
+	if !w.starting && w.chosen() != nil {
 		w.starting = true
 		go func() {
 			for j := w.next(true); j != nil; j = w.next(false) {
-				w.run(j)
+				j.worker.run(j)
 			}
 		}()
 	}
 }
+
+// chosen returns the worker whose job can begin now, or nil. In a pool, it can be another one. The caller holds the mutex.
+func (w *worker) chosen() *worker {
+	switch {
+	case w.pool != nil:
+		return w.pool.chosen()
+	case w.canStart():
+		return w
+	}
+	return nil
+}
+
+func (w *worker) canStart() bool { return len(w.waiting) > 0 && len(w.running) < w.slots() }
 
 // next gives a slot to the first job that waits. The goroutine must end if it returns nil.
 func (w *worker) next(isFirst bool) *job {
@@ -90,12 +110,14 @@ func (w *worker) next(isFirst bool) *job {
 	if isFirst {
 		w.starting = false
 	}
-	if len(w.waiting) == 0 || len(w.running) >= w.slots() || !process.enter(w, w.waiting[0]) {
+	if w = w.chosen(); w == nil || !process.enter(w, w.waiting[0]) {
 		return nil
 	}
 	j := w.waiting[0]
 	w.waiting[0], w.waiting = nil, w.waiting[1:]
-	w.giveSlot(j)
+	if w.giveSlot(j); w.pool != nil {
+		w.pool.served(w)
+	}
 	w.startNext()
 	if w.source == nil {
 		w.wake()
@@ -113,6 +135,9 @@ func (w *worker) giveSlot(j *job) {
 func (w *worker) freeSlot(j *job) bool {
 	if j.slot < 0 {
 		return false
+	}
+	if j.blocked {
+		w.blocked--
 	}
 	last := len(w.running) - 1
 	w.running[j.slot], w.running[last].slot = w.running[last], j.slot
@@ -232,6 +257,9 @@ func (w *worker) ended(j *job, err error) {
 	j.endSpan(err)
 	keepsSlot := j.Confirm || len(followUps) > 0 // a crash must not make a finished job dead
 	w.mu.Lock()
+	if w.pool != nil {
+		w.pool.ended(took)
+	}
 	isOurs := j.slot >= 0 && !j.over
 	if j.over = true; isOurs && !keepsSlot {
 		w.freeSlot(j)

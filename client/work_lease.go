@@ -84,6 +84,9 @@ func (w *worker) returnWaiting(n int) {
 	clear(w.waiting[:n])
 	w.waiting = w.waiting[n:]
 	w.jobTime = 0 // the jobs that run now take longer
+	if w.pool != nil {
+		w.pool.returned()
+	}
 	w.wake()
 }
 

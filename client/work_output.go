@@ -11,7 +11,8 @@ type jobOutput struct {
 	mu        sync.Mutex
 	followUps []FollowUp
 	result    string
-	progress  *string // nil: the cluster has the latest one
+	progress  *string   // nil: the cluster has the latest one
+	history   *[]string // gets every progress; nil unless it is a dry run
 }
 
 // write changes the output of a job. method is the name of the caller.
@@ -27,9 +28,13 @@ func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
 	change(d.output)
 }
 
-// Send adds a follow-up message to a job of Work, at most MaxFollowUps. If the job returns nil, the
+// Send adds a follow-up message to a job of Work, at most MaxFanOut. If the job returns nil, the
 // cluster sends it in the same step in which it deletes the message of the job. So both happen, or
-// neither. If the cluster rejects a follow-up message, the attempt has failed.
+// neither.
+//
+// Follow-up messages may fill a queue to twice its MaxLength. Beyond that, the worker keeps the lease and waits for
+// room, so the job does not run again unless the worker stops. If the cluster rejects one for another reason, such as a
+// missing queue, the job is dead at once.
 //
 // Send panics for a message of Receive. Give the follow-up messages to Delete instead.
 func (d *Delivery) Send(queue string, m Message) {
@@ -52,7 +57,11 @@ func (d *Delivery) SetProgress(progress string) error {
 	if err := checkText("progress", progress, MaxProgressBytes); err != nil {
 		return err
 	}
-	d.write("SetProgress", "use ReportProgress", func(o *jobOutput) { o.progress = &progress })
+	d.write("SetProgress", "use ReportProgress", func(o *jobOutput) {
+		if o.progress = &progress; o.history != nil {
+			*o.history = append(*o.history, progress)
+		}
+	})
 	return nil
 }
 

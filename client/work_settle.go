@@ -1,10 +1,7 @@
 package client
 
 import (
-	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -29,40 +26,22 @@ func (w *worker) deleteSoon(j *job, result string) {
 // finish deletes the message of a job that succeeded, and sends its follow-up messages. With doubt, an earlier delete may have
 // been applied.
 func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
-	err := w.retry("delete message "+j.MessageID+", which may be received again", doubt, func() error {
-		return w.deleteTraced(j, result, followUps)
-	})
-	if len(followUps) > 0 && isRejected(err) {
-		w.returnMessage(j, ReturnOptions{Error: reason(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))})
+	e := &ending{result: result, followUps: followUps}
+	if len(followUps) > 0 {
+		w.finishAndSend(j, e)
 		return
 	}
+	_ = w.retry(deleteOf(j), doubt, func() error { return w.deleteTraced(j, e) })
 	w.settled()
 }
 
-// targets returns the names of the queues to which messages go.
-func targets(followUps []FollowUp) string {
-	var queues []string
-	for _, f := range followUps {
-		queues = append(queues, f.Queue)
-	}
-	slices.Sort(queues)
-	return strings.Join(slices.Compact(queues), " or ")
+func deleteOf(j *job) string {
+	return "delete message " + j.MessageID + ", which may be received again"
 }
 
-// isRejected reports whether the cluster has rejected the follow-up messages of a delete, and not the
-// delete itself.
-func isRejected(err error) bool {
-	e, ok := errors.AsType[*Error](err)
-	if !ok {
-		return err != nil // not UTF-8 text
-	}
-	switch e.Code {
-	case CodeMessageNotFound, CodeReceiptSuperseded, CodeMessageNotLeased:
-		return false
-	case CodeQueueFull, CodeSetSealed:
-		return e.Outcome == NotApplied
-	}
-	return isFinal(err) && e.Outcome == NotApplied
+// isDeleted reports whether a message has left its queue. With doubt, an earlier attempt may have been applied.
+func isDeleted(err error, doubt bool) bool {
+	return err == nil || (doubt || OutcomeOf(err) == Unknown) && hasCode(err, CodeMessageNotFound)
 }
 
 // returnMessage returns a message whose job has failed.
@@ -93,11 +72,11 @@ func (w *worker) retry(what string, doubt bool, request func() error) error {
 	finished := time.Now()
 	for pause := firstPause; ; pause = min(2*pause, longestReceivePause) {
 		err := request()
-		if e, ok := errors.AsType[*Error](err); err == nil || ok && (doubt || e.Outcome == Unknown) && e.Code == CodeMessageNotFound {
-			return nil // the message has left the queue
+		if isDeleted(err, doubt) {
+			return nil
 		}
 		w.o.OnError(fmt.Errorf("%s: %w", what, err))
-		if isFinal(err) || isRejected(err) || isGone(err) || time.Since(finished) > w.o.VisibilityTimeout || !pauseAfter(w.retries, err, pause) {
+		if isFinal(err) || isGone(err) || time.Since(finished) > w.o.VisibilityTimeout || !pauseAfter(w.retries, err, pause) {
 			return err
 		}
 		doubt = doubt || OutcomeOf(err) == Unknown

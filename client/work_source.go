@@ -101,6 +101,10 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 		return err
 	}
 	fields = fields.withNumber("Slots", int64(min(w.o.Concurrency, maxSlots))).withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout))
+	if w.pool != nil && l.maxLevel >= jobsLevel { // older nodes reject these fields
+		fields, _ = fields.withText("Pool", w.pool.name) // a number
+		fields = fields.withNumber("PoolSlots", int64(min(w.pool.size, maxSlots)))
+	}
 	if !l.subscribe(u, w.queue, fields) {
 		return nil
 	}
@@ -152,7 +156,16 @@ func (w *worker) setSource(u *subscription) {
 func (w *worker) credit(u *subscription) (credit, ahead int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return u.got + w.slots() - len(w.running) - len(w.waiting), w.ahead()
+	return u.got + w.need(), w.ahead()
+}
+
+// need returns how many jobs to ask a node for, without those ahead. The caller holds the mutex.
+func (w *worker) need() int {
+	if w.pool == nil {
+		return w.room()
+	}
+	w.pool.asked(w)
+	return min(w.room(), w.offer.slots)
 }
 
 // ahead returns how many jobs can start within aheadTime. The caller holds the mutex.
@@ -160,7 +173,11 @@ func (w *worker) ahead() int {
 	if w.jobTime == 0 || w.slots() < w.o.Concurrency {
 		return 0
 	}
-	return w.o.batchOf(int(min(int64(w.o.Concurrency)*int64(aheadTime)/int64(w.jobTime), MaxBatch)))
+	n := int(min(int64(w.o.Concurrency)*int64(aheadTime)/int64(w.jobTime), MaxBatch))
+	if w.pool != nil {
+		n = min(n, w.offer.ahead)
+	}
+	return w.o.batchOf(n)
 }
 
 // forgetPace lets a worker that has run out of jobs fetch none ahead, because it may be frozen when the next ones come. The caller
@@ -176,7 +193,8 @@ func (w *worker) forgetPace(now time.Time) {
 // poll receives once with a request, as soon as jobs are needed. A receive counts as an attempt, so it fetches ahead only if attempts
 // have no limit. In a FIFO queue, it takes one message, because more would come from the same group.
 func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err error) {
-	isLimited := q.MaxAttempts > 0 || q.FIFO || q.MaxPerSecond > 0 || q.MaxLeasedPerGroup > 0 || q.MaxLeased > 0 && q.MaxLeased < noLeaseLimit
+	isLimited := q.MaxAttempts > 0 || q.FIFO || q.MaxPerSecond > 0 || q.MaxLeasedPerGroup > 0 || q.MaxLeased > 0 && q.MaxLeased < noLeaseLimit ||
+		q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0
 	most := w.awaitNeed(ctx, !isLimited)
 	if most == 0 {
 		return false, nil
@@ -191,8 +209,9 @@ func (w *worker) poll(ctx context.Context, q *QueueDetails) (more bool, err erro
 	}
 	w.mu.Unlock()
 	asked := time.Now()
-	deliveries, err := w.c.Receive(ctx, w.queue, ReceiveOptions{
+	deliveries, _, err := w.c.receive(ctx, w.queue, nil, ReceiveOptions{
 		Max: w.o.batchOf(most), Wait: wait, VisibilityTimeout: &w.o.VisibilityTimeout, SystemAttributes: true, Worker: w.name,
+		History: true,
 	})
 	jobs := make([]pushedJob, len(deliveries))
 	for i, d := range deliveries {
@@ -226,7 +245,7 @@ func (w *worker) awaitNeed(ctx context.Context, fetchAhead bool) int {
 		if fetchAhead {
 			ahead = w.ahead()
 		}
-		n := min(w.slots()-len(w.running)+ahead-len(w.waiting), w.left, MaxBatch)
+		n := min(w.need()+ahead, w.left, MaxBatch)
 		isStocked := len(w.waiting) > ahead/2 // fewer and larger receives
 		isDone := w.left <= 0 && w.held == 0
 		w.mu.Unlock()
@@ -247,6 +266,13 @@ func (w *worker) awaitChange(ctx context.Context) {
 
 // wake tells the source of jobs that the worker may want more. The caller holds the mutex.
 func (w *worker) wake() {
+	if w.pool != nil {
+		w.pool.plan()
+	}
+	w.wakeSource()
+}
+
+func (w *worker) wakeSource() {
 	w.source.creditChanged()
 	select {
 	case w.changed <- struct{}{}:

@@ -50,7 +50,6 @@ type fakeQueue struct {
 	messages []*fakeMessage
 	actions  []string // in their order, "ReceiveMessage+2" with two deletes
 	sent     []string // follow-up messages, as "queue: body"
-	missing  string   // queue that does not exist
 	fifo     bool
 	fail     func(action string) (status int, body string)
 	slow     time.Duration // of each request
@@ -133,9 +132,6 @@ func (q *fakeQueue) act(ctx context.Context, in *message) (any, int) {
 	case "ReceiveMessage":
 		return q.receive(ctx, in), http.StatusOK
 	case deleteMessage, changeVisibility, returnMessage:
-		if slices.ContainsFunc(in.Send, func(e messageEntry) bool { return e.Queue == q.missing }) {
-			return errorBody{Code: CodeQueueNotFound, Detail: "no queue " + q.missing, Outcome: string(NotApplied)}, http.StatusNotFound
-		}
 		if !q.change(in.Action, &single) {
 			return errorBody{Code: CodeReceiptSuperseded, Outcome: string(NotApplied)}, http.StatusNotFound
 		}

@@ -1,4 +1,4 @@
-// Package clienttest starts a real FastQueue node for a test.
+// Package clienttest runs a job without a node (Run), or starts a real FastQueue node for a test:
 //
 //	node := clienttest.Start(t, "emails")
 //	node.Work(t, "emails", client.WorkerOptions{}, sendEmail)

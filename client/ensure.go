@@ -1,0 +1,101 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
+// right on it is enough. Its settings do not change, and Queue.Warning names the given ones that differ. Use
+// UpdateQueue to change them.
+func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
+	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
+	if err != nil {
+		return Queue{}, fmt.Errorf("request: %w", err)
+	}
+	if err := c.requireSettings(ctx, given); err != nil {
+		return Queue{}, err
+	}
+	q, err := c.Queue(ctx, name)
+	if hasCode(err, CodeQueueNotFound) {
+		if created, err := c.CreateQueue(ctx, name, s); !hasCode(err, CodeQueueExists) {
+			return created, err
+		}
+		q, err = c.Queue(ctx, name)
+	}
+	if err != nil {
+		return Queue{}, err
+	}
+	other, err := otherSettings(given, &q)
+	if len(other) > 0 {
+		q.Warning = strings.TrimSpace("The queue exists with other settings: " + strings.Join(other, "; ") + ". " + q.Warning)
+	}
+	return q.Queue, err
+}
+
+// otherSettings describes the settings in a body that a queue does not have.
+func otherSettings(given []byte, q *QueueDetails) (other []string, err error) {
+	var wanted, actual map[string]jsontext.Value
+	text, err := json.Marshal(q, json.Deterministic(true))
+	if err = errors.Join(err, json.Unmarshal(given, &wanted), json.Unmarshal(text, &actual)); err != nil {
+		return nil, fmt.Errorf("compare settings: %w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		if !bytes.Equal(wanted[name], actual[name]) {
+			other = append(other, fmt.Sprintf("%s is %s, not %s", name, actual[name], wanted[name]))
+		}
+	}
+	return other, nil
+}
+
+// FillSet creates a set, calls fill to send its members, and seals it. A job that fans out with it can be retried at
+// any point: FillSet continues an open set of that name, and skips fill if the set is sealed. Give each member a Key
+// that contains the name, or a retry before the seal sends it twice.
+//
+// fill must use Send or SendBatch, because follow-up messages would come after the seal. FillSet fails with
+// CodeSetExists if the set has another queue, or differs in whether it has a message. It replaces an expired set, but
+// fails with CodeSetExpired while that has open members.
+func (c *Client) FillSet(ctx context.Context, name string, s SetSettings, fill func() error) (Set, error) {
+	set, err := c.ensureSet(ctx, name, s)
+	if err != nil || set.Sealed {
+		return set, err
+	}
+	if err := fill(); err != nil && !hasCode(err, CodeSetSealed) { // another run of the job was faster
+		return set, err
+	}
+	return c.SealSet(ctx, name)
+}
+
+func (c *Client) ensureSet(ctx context.Context, name string, s SetSettings) (Set, error) {
+	set, exists := c.CreateSet(ctx, name, s)
+	if !hasCode(exists, CodeSetExists) {
+		return set, exists
+	}
+	switch set, err := c.Set(ctx, name); {
+	case err != nil:
+		return Set{}, err
+	case set.Queue != s.Queue || set.HasMessage != (s.Message != nil):
+		return Set{}, exists
+	case set.Status != "expired":
+		return set, nil
+	case set.Open > 0:
+		return Set{}, entryError(CodeSetExpired, fmt.Sprintf("The set %s has expired. Try again when its %d open members have ended.", name, set.Open))
+	}
+	if _, err := c.DeleteSet(ctx, name); err != nil {
+		return Set{}, err
+	}
+	return c.CreateSet(ctx, name, s)
+}
+
+func hasCode(err error, code string) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Code == code
+}

@@ -1,0 +1,16 @@
+// Package dryrun lets package clienttest run a job by the rules of a worker, which package client does not export.
+package dryrun
+
+import "context"
+
+// Outcome is what a worker would tell the cluster about an attempt. Its types of package client are any.
+type Outcome struct {
+	Err       error
+	Return    any // client.ReturnOptions, if there is an error
+	Result    string
+	Progress  []string
+	FollowUps any // []client.FollowUp
+}
+
+// Run takes a client.Delivery and the function for its job. Package client sets it.
+var Run func(ctx context.Context, delivery, job any) Outcome

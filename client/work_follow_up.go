@@ -1,0 +1,128 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ending is the delete of a job that has succeeded.
+type ending struct {
+	result    string
+	followUps []FollowUp
+	overflow  bool // the follow-up messages may fill a queue to twice its maximum length
+	isTooOld  bool // the cluster, for overflow
+}
+
+// finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. Whatever happens to
+// them, the job must not run again.
+func (w *worker) finishAndSend(j *job, e *ending) {
+	var err error
+	_ = w.retry(deleteOf(j), false, func() error {
+		if err = w.deleteAndSend(j, e); lacksRoom(err) || isUnfit(err) {
+			return nil // the cluster has decided
+		}
+		return err
+	})
+	if lacksRoom(err) {
+		err = w.awaitRoom(j, e)
+	}
+	switch {
+	case err == ErrDrained:
+		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s has no room for its follow-up messages",
+			j.MessageID, targets(e.followUps)))
+		w.returnMessage(j, ReturnOptions{})
+	case isUnfit(err):
+		why := fmt.Errorf("follow-up message to %s rejected: %w", targets(e.followUps), err)
+		w.o.OnError(fmt.Errorf("job of message %s is dead: %w", j.MessageID, why))
+		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true})
+	default:
+		w.settled()
+	}
+}
+
+// deleteAndSend asks for overflow only after a queue was full, because older clusters do not know it.
+func (w *worker) deleteAndSend(j *job, e *ending) error {
+	err := w.deleteTraced(j, e)
+	if full := err; hasCode(err, CodeQueueFull) && !e.overflow && !e.isTooOld {
+		e.overflow = true
+		if err = w.deleteTraced(j, e); isTooNew(err) {
+			e.overflow, e.isTooOld = false, true
+			return full
+		}
+	}
+	return err
+}
+
+// awaitRoom keeps the lease of a job and repeats its delete. It returns ErrDrained after the drain time.
+func (w *worker) awaitRoom(j *job, e *ending) error {
+	progress := "waiting for room in " + targets(e.followUps) + " for its follow-up jobs"
+	w.o.OnError(fmt.Errorf("job of message %s has succeeded, and is %s", j.MessageID, progress))
+	progress = strings.ToValidUTF8(progress[:min(len(progress), MaxProgressBytes)], "")
+	_ = j.SetProgress(progress) // it fits
+	w.block(j)
+	var renewed time.Time
+	longest := min(longestReceivePause, w.o.VisibilityTimeout/5)
+	for pause, doubt := firstPause, false; ; pause = min(2*pause, longest) {
+		if asked := time.Now(); asked.Sub(renewed) >= w.o.VisibilityTimeout/4 && w.renew(w.retries, j, 0) == nil {
+			renewed = asked
+		}
+		if !sleep(w.retries, pause) {
+			return ErrDrained
+		}
+		switch err := w.deleteAndSend(j, e); {
+		case isDeleted(err, doubt):
+			return nil
+		case isUnfit(err):
+			return err
+		case isGone(err), isFinal(err):
+			w.o.OnError(fmt.Errorf("%s: %w", deleteOf(j), err))
+			return err
+		default:
+			doubt = doubt || OutcomeOf(err) == Unknown
+		}
+	}
+}
+
+// block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
+func (w *worker) block(j *job) {
+	process.leave(j)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if j.slot >= 0 {
+		j.blocked = true
+		w.blocked++
+		w.wake()
+		w.startNext()
+	}
+}
+
+// targets returns the names of the queues to which messages go.
+func targets(followUps []FollowUp) string {
+	var queues []string
+	for _, f := range followUps {
+		queues = append(queues, f.Queue)
+	}
+	slices.Sort(queues)
+	return strings.Join(slices.Compact(queues), " or ")
+}
+
+// lacksRoom reports whether follow-up messages can be sent when other jobs have ended.
+func lacksRoom(err error) bool {
+	return hasCode(err, CodeQueueFull) || hasCode(err, CodeDiskLow)
+}
+
+// isUnfit reports whether the follow-up messages of a delete cannot be sent, however long the worker waits.
+func isUnfit(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	switch {
+	case !ok:
+		return err != nil // not UTF-8 text
+	case e.Outcome != NotApplied, e.Code == CodeMessageNotFound, e.Code == CodeReceiptSuperseded, e.Code == CodeMessageNotLeased:
+		return false
+	}
+	return isInvalid(e) || !e.foreign && slices.Contains([]int{http.StatusForbidden, http.StatusNotFound, http.StatusConflict}, e.Status)
+}

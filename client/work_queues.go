@@ -1,0 +1,100 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Handler is a queue of WorkQueues, and the function for its jobs.
+type Handler struct {
+	// Queue is the name of the queue, which must exist.
+	Queue string
+	// Job is called for each message, as by Work.
+	Job func(ctx context.Context, d Delivery) error
+	// Concurrency is how many of the worker's slots this queue can use at a time. 0 means all of them.
+	Concurrency int
+	// TimeLimit replaces that of WorkerOptions for this queue, unless it is 0.
+	TimeLimit time.Duration
+}
+
+// Middleware wraps a job, for example in a database transaction. It calls next to run the job, and returns what
+// decides the attempt. If the job panics, next returns a *PanicError.
+type Middleware func(ctx context.Context, queue string, d Delivery, next func(context.Context, Delivery) error) error
+
+// WorkQueues is Work for several queues, which share the slots of WorkerOptions.Concurrency. They take turns, unless
+// WorkerOptions.InOrder is set. A job that waits for a slot uses neither an attempt nor its time limit.
+//
+// If one queue ends with an error, the others stop as after the end of ctx, and WorkQueues returns that error.
+// The options Limit and Throttle are only for a single queue.
+func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Handler) error {
+	if err := checkHandlers(o, handlers); err != nil {
+		return err
+	}
+	o = o.withDefaults()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	workers, mu := make([]*worker, len(handlers)), new(sync.Mutex)
+	for i, h := range handlers {
+		own := o
+		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
+		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
+	}
+	if len(workers) > 1 {
+		shareSlots(workers, o)
+	}
+	defer stopWhenEmpty(workers)()
+	errs := make([]error, len(workers))
+	var running sync.WaitGroup
+	for i, w := range workers {
+		running.Go(func() { errs[i] = w.work(ctx, stop) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func checkHandlers(o WorkerOptions, handlers []Handler) error {
+	switch {
+	case len(handlers) == 0:
+		return errors.New("no queue to work on: give WorkQueues at least one Handler")
+	case len(handlers) > 1 && (o.Limit != 0 || o.Throttle != nil):
+		return errors.New("the options Limit and Throttle are only for a single queue: call Work for each one")
+	}
+	for i, h := range handlers {
+		switch {
+		case h.Job == nil:
+			return fmt.Errorf("the handler of queue %q has no Job", h.Queue)
+		case h.Concurrency < 0:
+			return fmt.Errorf("the handler of queue %q has the Concurrency %d: use 0 for all slots", h.Queue, h.Concurrency)
+		case slices.ContainsFunc(handlers[:i], func(other Handler) bool { return other.Queue == h.Queue }):
+			return fmt.Errorf("queue %q has two handlers: give each queue only one", h.Queue)
+		}
+	}
+	return nil
+}
+
+// around returns a job within the middleware, which can be nil.
+func (m Middleware) around(queue string, job func(context.Context, Delivery) error) func(context.Context, Delivery) error {
+	if m == nil {
+		return job
+	}
+	next := withoutPanic(job)
+	return func(ctx context.Context, d Delivery) error { return m(ctx, queue, d, next) }
+}
+
+// withoutPanic returns a job that returns a *PanicError instead.
+func withoutPanic(job func(context.Context, Delivery) error) func(context.Context, Delivery) error {
+	return func(ctx context.Context, d Delivery) (err error) {
+		defer func() {
+			if p := recover(); p != nil {
+				err = &PanicError{Value: p, Stack: debug.Stack()}
+			}
+		}()
+		return job(ctx, d)
+	}
+}
