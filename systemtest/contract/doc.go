@@ -6,7 +6,14 @@
 // A library adds a small program and a row to kinds in main_test.go. The program gets FASTQUEUE_URL, FASTQUEUE_API_KEY and these
 // arguments. Times are whole seconds, and 0 means the default of the library:
 //
-//	QUEUE SLOTS VISIBILITY_TIMEOUT TIME_LIMIT DRAIN_TIME
+//	QUEUE SLOTS VISIBILITY_TIMEOUT TIME_LIMIT DRAIN_TIME [OPTION...]
+//
+// For a kind with isLibrary, QUEUE can be several names with commas, which are added to one worker in this order. Only
+// such a kind gets options:
+//
+//	shared       SLOTS is the concurrency of the worker, and the queues have none of their own
+//	in-order     the queues do not take turns for shared slots
+//	until-empty  the worker ends with exit code 0 when its queues are empty
 //
 // It is one process. SIGTERM and SIGINT stop it gracefully, with exit code 0. If the worker ends with an error, the program prints
 // it and exits with another code.
@@ -27,7 +34,11 @@
 //	result TEXT  succeed with exactly this result, which is not encoded as JSON
 //	large N      succeed with a result of N times "x"
 //	binary       succeed with a result that is not UTF-8: the byte 0xff, or a lone surrogate if strings cannot have it
-//	follow TEXT  like result, and send the follow-up job "NAME-next ok" to QUEUE; only for a kind with hasFollowUps
+//	follow TEXT  like result, and send the follow-up job "NAME-next ok" to the first QUEUE; only for a kind with isLibrary
+//	send TO N    succeed, and send the follow-up jobs "NAME-1 ok" to "NAME-N ok" to the queue TO; likewise
+//	history      print "history NAME LAST COUNT DIED_IN ERROR", and fail with "failure-" and COUNT plus 1; likewise.
+//	             LAST is true or false, COUNT the number of failures, and ERROR the "failure-" and number in the newest one.
+//	             A missing DIED_IN or ERROR is "-"
 //	report FILE  report the progress "1", "2" and so on, about 1,000 times a second, until the file exists. Then report "last",
 //	             print "reported NAME", and run until the worker ends the job
 //

@@ -30,23 +30,24 @@ type kind struct {
 	command      func() []string
 	panicked     string // part of the reason after the action panic, which says where it happened
 	hasProcesses bool   // each job has its own
-	hasFollowUps bool   // a job can send others with its delete
+	isLibrary    bool   // it has follow-up jobs, several queues and the history of a job
 	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
 	posts        bool   // its jobs run in a web application, which can report no progress
 }
 
 var kinds = []kind{
-	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", hasFollowUps: true},
+	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", isLibrary: true},
 	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func() []string {
 		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue")), fmt.Sprint(execHasResults())}
 	}},
 	{name: "post", panicked: "application_test.go:", posts: true, command: func() []string {
 		return []string{"sh", "testdata/post_worker.sh", built("fastqueue")}
 	}},
-	{name: "python", command: python("thread"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true},
-	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", hasFollowUps: true, needsStream: true, sharesLoop: true},
-	{name: "typescript", panicked: "contract-worker.mjs", hasFollowUps: true, needsStream: true, sharesLoop: true, command: func() []string {
+	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
+	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, sharesLoop: true},
+	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
+	{name: "typescript", panicked: "contract-worker.mjs", isLibrary: true, needsStream: true, sharesLoop: true, command: func() []string {
 		return []string{"node", "../../sdk/typescript/test/contract-worker.mjs"}
 	}},
 }
@@ -143,7 +144,7 @@ func onStream(v variant) bool      { return !v.overHTTP }
 func withProcesses(v variant) bool { return v.hasProcesses }
 func withOneLoop(v variant) bool   { return v.sharesLoop }
 func withPosts(v variant) bool     { return v.posts }
-func withFollowUps(v variant) bool { return v.hasFollowUps }
+func ofLibrary(v variant) bool     { return v.isLibrary }
 
 // runChecks runs cases on one node. The variants of a case run together, because they mostly wait.
 func runChecks(t *testing.T, checks ...check) {

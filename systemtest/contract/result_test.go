@@ -17,7 +17,7 @@ import (
 func TestSystemResultIsStored(t *testing.T) {
 	runChecks(t,
 		check{name: "the largest one", run: largestResultIsStored},
-		check{name: "with a follow-up job", run: resultIsStoredWithFollowUp, applies: withFollowUps},
+		check{name: "with a follow-up job", run: resultIsStoredWithFollowUp, applies: ofLibrary},
 		check{name: "too large", run: func(s *scene) {
 			unfitResultRunsOnce(s, fmt.Sprint("large ", client.MaxResultBytes+1), "result too large")
 		}},
@@ -51,9 +51,7 @@ func largestResultIsStored(s *scene) {
 }
 
 func resultIsStoredWithFollowUp(s *scene) {
-	var err error
-	s.key, err = s.admin.CreateAPIKey(s.Context(), s.queue+"-sender", []string{"receive " + s.queue, "send " + s.queue}, 0)
-	must(s.T, err)
+	s.allow("send", s)
 	s.create(client.QueueSettings{KeepFinished: 3600})
 	s.send("parent follow 42")
 	s.start(options{})

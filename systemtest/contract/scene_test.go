@@ -69,6 +69,27 @@ func (s *scene) create(settings client.QueueSettings) {
 	must(s.T, err)
 }
 
+// another returns the scene with a new queue. It is not for starting workers.
+func (s *scene) another(settings client.QueueSettings) *scene {
+	s.Helper()
+	other := *s
+	other.queue = fmt.Sprint("jobs-", scenes.Add(1), "-other")
+	other.create(settings)
+	return &other
+}
+
+// allow adds a right for some queues to the key of later workers, which can also receive from the scene's queue.
+func (s *scene) allow(right string, to ...*scene) {
+	s.Helper()
+	rights := s.key.Can
+	for _, other := range to {
+		rights = append(rights, right+" "+other.queue)
+	}
+	var err error
+	s.key, err = s.admin.CreateAPIKey(s.Context(), fmt.Sprint("key-", scenes.Add(1)), rights, 0)
+	must(s.T, err)
+}
+
 // send sends jobs. In a FIFO queue, the group is the part of the name before "/".
 func (s *scene) send(bodies ...string) {
 	s.Helper()
@@ -106,15 +127,24 @@ func (s *scene) waiting(name string) string {
 func (s *scene) release() { must(s.T, os.WriteFile(filepath.Join(s.dir, "released"), nil, 0o600)) }
 
 // options are the arguments of a worker's program.
-type options struct{ slots, visibility, timeLimit, drainTime int }
+type options struct {
+	slots, visibility, timeLimit, drainTime int
+
+	more  []*scene // their queues come after that of the worker's scene
+	words string   // the options
+}
 
 func (s *scene) start(o options) *nodes.Process {
 	s.Helper()
-	words := append(s.command(), s.queue)
+	queues := s.queue
+	for _, other := range o.more {
+		queues += "," + other.queue
+	}
+	words := append(s.command(), queues)
 	for _, n := range []int{max(o.slots, 1), o.visibility, o.timeLimit, o.drainTime} {
 		words = append(words, strconv.Itoa(n))
 	}
-	cmd := exec.Command(words[0], words[1:]...)
+	cmd := exec.Command(words[0], append(words[1:], strings.Fields(o.words)...)...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "FASTQUEUE_") })
 	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_URL="+s.urls, "FASTQUEUE_API_KEY="+s.key.Key)
 	if s.posts {

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -33,9 +35,26 @@ func main() {
 		Concurrency: number(os.Args[2]), VisibilityTimeout: seconds(os.Args[3]), TimeLimit: seconds(os.Args[4]), DrainTime: seconds(os.Args[5]),
 		OnError: func(err error) { log.Print(err) },
 	}
-	if err := c.Work(ctx, os.Args[1], o, job); err != nil {
+	o.InOrder, o.UntilEmpty = slices.Contains(os.Args[6:], "in-order"), slices.Contains(os.Args[6:], "until-empty")
+	if err := work(ctx, c, o); err != nil {
 		log.Fatal(err)
 	}
+}
+
+func queues() []string { return strings.Split(os.Args[1], ",") }
+
+func work(ctx context.Context, c *client.Client, o client.WorkerOptions) error {
+	if len(queues()) == 1 {
+		return c.Work(ctx, os.Args[1], o, job)
+	}
+	var handlers []client.Handler
+	for _, queue := range queues() {
+		handlers = append(handlers, client.Handler{Queue: queue, Job: job, Concurrency: o.Concurrency})
+	}
+	if !slices.Contains(os.Args[6:], "shared") {
+		o.Concurrency *= len(handlers)
+	}
+	return c.WorkQueues(ctx, o, handlers...)
 }
 
 // counts is nil, so a write panics.
@@ -81,9 +100,22 @@ func job(ctx context.Context, d client.Delivery) error {
 		d.SetResult("\xff")
 		return nil
 	case "follow":
-		d.Send(os.Args[1], client.Message{Body: name + "-next ok"})
+		d.Send(queues()[0], client.Message{Body: name + "-next ok"})
 		d.SetResult(argument)
 		return nil
+	case "send":
+		queue, count, _ := strings.Cut(argument, " ")
+		for i := range number(count) {
+			d.Send(queue, client.Message{Body: fmt.Sprintf("%s-%d ok", name, i+1)})
+		}
+		return nil
+	case "history":
+		newest := "-"
+		if n := len(d.Failures); n > 0 {
+			newest = d.Failures[n-1].Error
+		}
+		fmt.Println("history", name, d.LastAttempt, len(d.Failures), cmp.Or(d.DiedIn(), "-"), newest)
+		return fmt.Errorf("failure-%d", len(d.Failures)+1)
 	case "report":
 		return report(ctx, &d, name, argument)
 	}
