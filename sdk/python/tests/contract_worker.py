@@ -1,19 +1,22 @@
-"""The program for systemtest/contract, which describes what it does. Its first argument is "thread" or "async"."""
+"""The program for systemtest/contract, which describes what it does. Its first argument is "thread", "async" or "process"."""
 
 import asyncio
 import contextlib
 import itertools
 import os
+import re
 import signal
 import subprocess
 import sys
 import time
 
-from fastqueue import Client, JobCancelled
+from fastqueue import Client, JobCancelled, Worker
 
-style, name, *numbers = sys.argv[1:]
-slots, visibility, time_limit, drain_time = map(int, numbers)
-queue = Client().queue(name, text=True)
+style, names = sys.argv[1:3]
+slots, visibility, time_limit, drain_time = map(int, sys.argv[3:7])
+flags = sys.argv[7:]
+client = Client()
+queues = [client.queue(name, text=True) for name in names.split(",")]
 
 
 def say(text):
@@ -49,8 +52,17 @@ def steps(job, name, action, argument):
         case "binary":
             return "\ud800"
         case "follow":
-            job.send(queue, f"{name}-next ok")
+            job.send(queues[0], f"{name}-next ok")
             return argument
+        case "send":
+            to, count = argument.split()
+            for i in range(int(count)):
+                job.send(client.queue(to, text=True), f"{name}-{i + 1} ok")
+        case "history":
+            count = len(job.failures)
+            error = re.search(r"failure-\d+", job.failures[-1].error if count else "")
+            say(f"history {name} {str(job.last_attempt).lower()} {count} {job.died_in or '-'} {error[0] if error else '-'}")
+            raise RuntimeError(f"failure-{count + 1}")
         case "report":
             for i in itertools.takewhile(lambda _: not os.path.exists(argument), itertools.count(1)):
                 job.progress(str(i))
@@ -102,5 +114,12 @@ async def in_loop(job):
         raise
 
 
-options = {"concurrency": slots, "visibility_timeout": visibility, "time_limit": time_limit, "drain_time": drain_time}
-queue.work(in_thread if style == "thread" else in_loop, **{name: value for name, value in options.items() if value})
+if __name__ == "__main__":
+    size = {"processes" if style == "process" else "concurrency": slots or 1}
+    times = {"visibility_timeout": visibility, "time_limit": time_limit, "drain_time": drain_time}
+    options = {name: value for name, value in times.items() if value} | ({} if "shared" in flags else size)
+    order = "added" if "in-order" in flags else "turns"
+    worker = Worker(**(size if "shared" in flags else {}), order=order, until_empty="until-empty" in flags)
+    for queue in queues:
+        worker.add(queue, in_loop if style == "async" else in_thread, **options)
+    worker.run()

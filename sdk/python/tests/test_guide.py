@@ -19,26 +19,22 @@ def test_programs_of_the_guide(fastqueue_client, tmp_path):
     def start(*arguments):
         return subprocess.Popen([sys.executable, *arguments], cwd=tmp_path, env=os.environ, stdout=subprocess.PIPE, text=True)
 
-    workers = []
-    try:
-        for _, name, output in programs:
-            if name.endswith("worker.py"):
-                workers.append(start(name))
-                continue
-            with start(*(["-m", "pytest", name] if name.startswith("test_") else [name])) as program:
-                printed = program.communicate(timeout=PATIENCE)[0]
-            assert program.returncode == 0, printed
-            assert name.startswith("test_") or printed == output, name
-        plain, timed, mixed = workers
-        plain.send_signal(signal.SIGTERM)
-        assert plain.wait(PATIENCE) == 0
-        job = fastqueue_client.queue("resize").send({"name": "b.png"}, keep=60)  # only the timed worker is left for it
-        assert job.result(timeout=PATIENCE) == "100-b.png"
-        for worker in timed, mixed:
-            worker.send_signal(signal.SIGTERM)
-            assert worker.wait(PATIENCE) == 0
-        assert f"job {job.id} took " in timed.stdout.read()
-    finally:
-        for worker in workers:
-            worker.kill()
-            worker.communicate()
+    def run(*arguments):
+        with start(*arguments) as program:
+            printed = program.communicate(timeout=PATIENCE)[0]
+        assert program.returncode == 0, printed
+        return printed
+
+    outputs = {name: output for _, name, output in programs}
+    senders = {"worker.py": "send.py", "process_worker.py": "send.py", "timed_worker.py": "send.py", "async_worker.py": "async_send.py"}
+    assert {*senders, *senders.values(), "jobs.py", "test_jobs.py"} == set(outputs)
+    run("-m", "pytest", "test_jobs.py")
+    for name, sender in senders.items():  # one at a time, so that each must run the jobs
+        with start(name) as worker:
+            try:
+                assert run(sender) == outputs[sender], name
+                worker.send_signal(signal.SIGTERM)
+                printed = worker.communicate(timeout=PATIENCE)[0]
+            finally:
+                worker.kill()
+        assert worker.returncode == 0 and (" took " in printed) == (name == "timed_worker.py"), name

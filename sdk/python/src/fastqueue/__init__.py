@@ -21,13 +21,14 @@ from ._errors import (
     UpgradeError,
     WaitTimeoutError,
 )
-from ._job import GiveUp, Job, JobCancelled, RetryAfter
+from ._job import Failure, GiveUp, Job, JobCancelled, RetryAfter
 from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings
 from ._settings import ClientOptions
-from ._status import JobStatus, SetCounts, SetStatus
+from ._status import FoundJob, JobStatus, SetCounts, SetStatus
 from ._version import __version__
-from ._worker import Worker, WorkOptions
+from ._work_options import WorkerOptions, WorkOptions
+from ._worker import Worker
 
 __all__ = [
     "AsyncClient",
@@ -39,7 +40,9 @@ __all__ = [
     "Client",
     "ClientOptions",
     "ConflictError",
+    "Failure",
     "FastQueueError",
+    "FoundJob",
     "GiveUp",
     "InvalidError",
     "Job",
@@ -62,5 +65,6 @@ __all__ = [
     "WaitTimeoutError",
     "WorkOptions",
     "Worker",
+    "WorkerOptions",
     "__version__",
 ]

@@ -3,6 +3,7 @@
 import json
 import threading
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, TypeVar, Unpack
 
@@ -11,13 +12,14 @@ from ._codec import Codec
 from ._errors import invalid
 from ._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size
 from ._operations import QueueCalls, checked_name
+from ._sets import note_follow_up
 from ._status import SetCounts
 
 In = TypeVar("In")
 Next = TypeVar("Next")
 
 _MAX_PROGRESS_BYTES = 1024
-_MAX_FOLLOW_UPS = 10
+_MAX_FOLLOW_UPS = 500
 _LONGEST_RETRY = 3650 * 86400
 
 LEASE_LOST = "the job was cancelled, or has lost its lease"
@@ -52,10 +54,32 @@ class JobCancelled(BaseException):
     """Job.check and Job.sleep raise it when the job must end. Like asyncio.CancelledError, it passes "except Exception"."""
 
 
+@dataclass(frozen=True)
+class Failure:
+    """An earlier attempt of a job."""
+
+    error: str
+    worker: str
+    failed: datetime
+
+
 class Job(Generic[In]):
     """The argument of a handler. `data` is the payload."""
 
-    __slots__ = ("_cause", "_follow_ups", "_interrupt", "_is_final", "_message", "_payloads", "_progress", "_told", "data", "queue")
+    __slots__ = (
+        "_cause",
+        "_follow_up_bytes",
+        "_follow_ups",
+        "_interrupt",
+        "_is_final",
+        "_link",
+        "_message",
+        "_payloads",
+        "_progress",
+        "_told",
+        "data",
+        "queue",
+    )
 
     data: In
     _payloads: Codec  # of its queue; the runner sets both
@@ -69,6 +93,8 @@ class Job(Generic[In]):
         self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._progress: str | None = None
         self._follow_ups: list[dict[str, Any]] = []
+        self._follow_up_bytes = 0
+        self._link: Callable[[str, Any], Any] | None = None  # to a worker in another process, or to a test
 
     def __repr__(self) -> str:
         return f"<Job {self.id} in {self.queue}>"
@@ -87,6 +113,22 @@ class Job(Generic[In]):
     def attempt(self) -> int:
         """The number of this attempt, from 1."""
         return int(self._system("ApproximateReceiveCount") or 1)
+
+    @property
+    def last_attempt(self) -> bool:
+        """True if the job is dead when this attempt fails. It is never true in a queue without max_attempts."""
+        return "Confirm" in self._message
+
+    @property
+    def failures(self) -> list[Failure]:
+        """The latest failed attempts, with the newest one last. It is empty until the cluster has level 3."""
+        given = self._message.get("Failures") or ()
+        return [Failure(one["Error"], one["Worker"], datetime.fromisoformat(one["Failed"])) for one in given]
+
+    @property
+    def died_in(self) -> str | None:
+        """The queue in which the job has died, if it has come to this one as a dead letter."""
+        return self._system("DeadLetterQueueSource")
 
     @property
     def group(self) -> str | None:
@@ -130,11 +172,14 @@ class Job(Generic[In]):
     def progress(self, text: str) -> None:
         """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
         self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
+        if self._link:
+            self._link("progress", self._progress)
 
     def send(self, queue: QueueCalls[Next, Any] | str, data: Next, **options: Unpack[SendOptions]) -> None:
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns.
 
-        A job can add 10, each with its own SendOptions. If their queue is full or missing, this attempt fails.
+        A job can add 500, each with its own SendOptions. If their queue is full, the worker waits for room, and does
+        not run the handler again. If the queue is missing or rejects one of them, the job is dead.
         With the name of another queue, the payload is JSON without a type.
         """
         if isinstance(queue, str):
@@ -142,11 +187,19 @@ class Job(Generic[In]):
             codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
             fields = {"Queue": checked_name("queue", queue), **entry(codec.encode(data), options)}
         else:
+            codec = queue._payloads
             fields = {"Queue": queue.name, **queue._entry(data, options)}
+        if "Set" in fields and fields["Set"] != self.set:
+            note_follow_up(fields["Set"])
         _tracing.inject([fields])
-        if len(self._follow_ups) == _MAX_FOLLOW_UPS or sum(map(size, [fields, *self._follow_ups])) > MAX_MESSAGE_BYTES:
+        self._add_follow_up(fields, codec, options)
+
+    def _add_follow_up(self, fields: dict[str, Any], codec: Codec, options: SendOptions) -> None:
+        total = self._follow_up_bytes + size(fields)
+        if len(self._follow_ups) == _MAX_FOLLOW_UPS or total > MAX_MESSAGE_BYTES:
             raise invalid(f"A job can have {_MAX_FOLLOW_UPS} follow-up jobs with 1 MiB together. Send more with queue.send_many.")
         self._follow_ups.append(fields)
+        self._follow_up_bytes = total
 
     def _system(self, name: str) -> str | None:
         value: str | None = self._message["SystemAttributes"].get(name)

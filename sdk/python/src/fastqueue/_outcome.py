@@ -18,7 +18,7 @@ class Outcome(NamedTuple):
 
     action: str
     fields: str = ""
-    has_follow_ups: bool = False
+    follow_ups: str = ""  # the names of their queues
     is_unexpected: bool = False  # an error that a stop signal can have caused, by ending a child process
 
 
@@ -52,7 +52,9 @@ def after_return(job: Job[Any], value: object, results: Codec) -> Outcome:
             raise GiveUp(f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}")
         if value is not None:
             fields["Result"] = text
-    return Outcome("DeleteMessage", _json(fields), "Send" in fields) if fields else DELETE
+    if not fields:
+        return DELETE
+    return Outcome("DeleteMessage", _json(fields), ", ".join(dict.fromkeys(one["Queue"] for one in job._follow_ups)))
 
 
 def after_error(job: Job[Any], error: BaseException) -> Outcome | None:

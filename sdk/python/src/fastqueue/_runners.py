@@ -2,7 +2,6 @@
 
 import asyncio
 import contextvars
-import inspect
 import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -11,40 +10,28 @@ from typing import Any
 
 from . import _tracing
 from ._clock import unfreeze_loop
-from ._errors import InvalidError
 from ._event_loop import run_job
 from ._gate import gate
-from ._job import DRAINED, GiveUp, Job
-from ._operations import QueueCalls
+from ._handler import Handling, Wait, cancel_when_told
+from ._job import DRAINED, Job
+from ._lease import Lease
 from ._outcome import Outcome, after_error, after_return
 from ._slots import Slots
-
-
-def _decode(queue: QueueCalls[Any, Any], job: Job[Any]) -> Job[Any]:
-    job._payloads = queue._payloads
-    try:
-        job.data = queue._payloads.decode(job._message["Body"])
-    except InvalidError as error:
-        raise GiveUp(f"invalid_payload: {error}") from None
-    return job
-
-
-def _cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
-    def interrupt() -> None:
-        with suppress(RuntimeError):  # the loop is closed
-            task.get_loop().call_soon_threadsafe(task.cancel, job._cause)
-
-    job._interrupt = interrupt
-    if job.cancelled:
-        interrupt()
 
 
 async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = False) -> Any:
     if in_own_loop:
         unfreeze_loop()
     if task := asyncio.current_task():
-        _cancel_when_told(job, task)
+        cancel_when_told(job, task)
     return await value
+
+
+def waiting_in(loop: asyncio.AbstractEventLoop | None) -> Wait:
+    """Without a loop, each job gets its own."""
+    if loop:
+        return lambda job, value: asyncio.run_coroutine_threadsafe(_await(job, value), loop).result()
+    return lambda job, value: run_job(_await(job, value, in_own_loop=True))
 
 
 class ThreadRunner:
@@ -52,13 +39,9 @@ class ThreadRunner:
 
     starts_at_once = 1  # each thread wakes the next, so short jobs need few
 
-    def __init__(
-        self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop | None
-    ) -> None:
+    def __init__(self, slots: Slots, run: Callable[[Lease], Outcome | None]) -> None:
         self._slots = slots
-        self._queue = queue
-        self._handler = handler
-        self._loop = loop
+        self._run = run
         self._context = contextvars.copy_context()
         self._turns: SimpleQueue[bool] = SimpleQueue()
         self._threads = 0  # without the abandoned ones
@@ -95,20 +78,9 @@ class ThreadRunner:
         is_woken = True
         while lease := self._slots.take(is_woken):
             is_woken = False
-            if not self._slots.finish(lease, self._context.copy().run(self._run, lease.job), takes_next=True):
+            if not self._slots.finish(lease, self._context.copy().run(self._run, lease), takes_next=True):
                 return False
         return True
-
-    def _run(self, job: Job[Any]) -> Outcome | None:
-        try:
-            with _tracing.processing(job.queue, job._message):
-                value = self._handler(_decode(self._queue, job))
-                if value is not None and inspect.isawaitable(value):  # from a lambda or a decorator around an async function
-                    awaiting = _await(job, value, in_own_loop=self._loop is None)
-                    value = asyncio.run_coroutine_threadsafe(awaiting, self._loop).result() if self._loop else run_job(awaiting)
-                return after_return(job, value, self._queue._results)
-        except BaseException as error:
-            return after_error(job, error)
 
 
 class TaskRunner:
@@ -116,12 +88,9 @@ class TaskRunner:
 
     starts_at_once = 100  # a turn of the event loop for each job would cost more than a short job
 
-    def __init__(
-        self, slots: Slots, queue: QueueCalls[Any, Any], handler: Callable[[Job[Any]], Any], loop: asyncio.AbstractEventLoop
-    ) -> None:
+    def __init__(self, slots: Slots, handling: Handling, loop: asyncio.AbstractEventLoop) -> None:
         self._slots = slots
-        self._queue = queue
-        self._handler = handler
+        self._handling = handling
         self._loop = loop
         self._context = contextvars.copy_context()
         self._tasks: set[asyncio.Task[None]] = set()  # an event loop has only weak references
@@ -152,10 +121,10 @@ class TaskRunner:
         self._tasks.discard(task)
 
     async def _run(self, job: Job[Any], task: asyncio.Task[None]) -> Outcome | None:
-        _cancel_when_told(job, task)
+        cancel_when_told(job, task)
         try:
             with _tracing.processing(job.queue, job._message):
-                return after_return(job, await self._handler(_decode(self._queue, job)), self._queue._results)
+                return after_return(job, await self._handling.start(self._handling.decode(job)), self._handling.results)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and task.cancelling():
                 job._cause = job._cause or DRAINED  # the event loop is shutting down

@@ -12,10 +12,12 @@ from typing import Any, Protocol
 from . import _clock as time
 from ._calls import log
 from ._errors import FastQueueError, from_fields
+from ._follow_ups import WaitingDelete, after_rejection, needs_room
 from ._gate import gate
 from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, Job
 from ._lease import Lease
 from ._outcome import UNUSED, Outcome, failure
+from ._share import Share
 from ._signals import ONE_STOP, is_near_signal
 from ._stream import Stream, Write
 
@@ -23,9 +25,11 @@ STEP = 0.1  # seconds between two calls of check, and the time for which a worke
 
 _LONGEST_AHEAD = 0.8  # seconds; then a job that has not begun returns, for other workers
 _LIMIT_HANG_TIME = 2  # seconds for which the worker waits for a job after its time limit or a lost lease
+_KILL_TIME = 1  # seconds that a child process gets instead
 _SETTLE_TIME = 300  # seconds for a delete or return
 _IDLE_HEARTBEAT = 20
 _MAX_BATCH = 1000
+_GONE = ("message_not_found", "receipt_superseded", "message_not_leased")
 
 
 class Runner(Protocol):
@@ -57,6 +61,7 @@ class Slots:
         time_limit: float,
         fail: Callable[[FastQueueError], None],
         is_stopped: Callable[[], bool],
+        share: Share | None = None,
     ) -> None:
         self.queue = queue
         self.concurrency = concurrency
@@ -65,6 +70,8 @@ class Slots:
         self.wants_jobs = True
         self.held = 0
         """The messages that are not yet deleted, returned or lost."""
+        self.delivered = 0
+        self._share = share
         self._stream = stream
         self._visibility = visibility
         self._time_limit = time_limit
@@ -72,6 +79,8 @@ class Slots:
         self._confirmed: deque[Lease] = deque()  # last attempts that have a slot and can begin
         self._running: set[Lease] = set()  # all that have a slot
         self._failed: deque[tuple[float, Lease, Outcome]] = deque()  # they wait for a signal that would explain their errors
+        self._deleting: dict[Lease, WaitingDelete] = {}  # they count for this queue's concurrency, but have no slot
+        self._is_drained = False
         self._notes: list[tuple[str, str]] = []  # IDs and texts for the log, which must not run under the lock
         self._starting = 0  # calls of take that the runner is about to make
         self._is_stalled = False  # the runner has left jobs waiting although slots were free
@@ -81,28 +90,45 @@ class Slots:
         worker = f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}"
         self._name = f'"QueueName":"{queue}"'
         self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{concurrency},"VisibilityTimeout":{visibility}'
+        self.pool = share.fields if share else ""
         with gate.lock:
             gate.members.append(self)
+            if share:
+                share.add(self)
 
     def room(self) -> tuple[int, int]:
         with gate.lock:
-            free = self.concurrency - len(self._running) - len(self._waiting)
-            if self._is_stalled or (gate.is_closed and gate.running):
-                return min(free, 0), 0
-            return free, min(max(self._begun - self.concurrency, self._begun_before - self.concurrency, 0), _MAX_BATCH)
+            return self._share.room(self) if self._share else self.own_room()
+
+    def own_room(self) -> tuple[int, int]:
+        free = self._own_free() - len(self._waiting)
+        if self._is_stalled or (gate.is_closed and gate.running):
+            return min(free, 0), 0
+        if self._deleting:
+            return free, 0
+        return free, min(max(self._begun - self.concurrency, self._begun_before - self.concurrency, 0), _MAX_BATCH)
+
+    def _own_free(self) -> int:
+        return self.concurrency - len(self._running) - len(self._deleting)
+
+    def load(self) -> tuple[int, int, int]:
+        return len(self._running), max(min(len(self._waiting), self._own_free()), 0), max(self._begun, self._begun_before)
 
     def deliver(self, messages: list[dict[str, Any]], leased: float) -> bool:
         now, renew_at = time.monotonic(), leased + self._visibility / 2
         leases = [Lease(Job(self.queue, message), now, leased, renew_at) for message in messages]
         with gate.lock:
             self.held += len(leases)
+            self.delivered += len(leases)
+            if self._share:
+                self._share.deliver(self, len(leases))
             for lease in leases:
                 if lease.is_alone and self.wants_jobs:
                     self._add_alone(lease, now)
                 else:
                     self._waiting.append(lease)
             self._return_waiting(-math.inf if self.wants_jobs else math.inf)
-            self._start_next()
+            self.start_next()
         return now <= renew_at
 
     def _add_alone(self, lease: Lease, now: float) -> None:
@@ -130,16 +156,26 @@ class Slots:
 
     def resume(self) -> None:
         if self._waiting or self._confirmed:  # a new member of the gate has no runner yet
-            self._start_next()
+            self.start_next()
         self._stream.wake()
 
-    def _can_take(self) -> bool:
-        return bool(self._waiting) and len(self._running) < self.concurrency and not gate.is_closed
+    def resize(self, concurrency: int) -> None:
+        self.concurrency, has_grown = concurrency, concurrency > self.concurrency
+        if has_grown:
+            self.resume()
 
-    def _start_next(self) -> None:
+    def _startable(self) -> int:
+        """Returns how many waiting jobs can have a slot now."""
+        if gate.is_closed or not self._waiting:
+            return 0
+        free = self.concurrency - len(self._running) - len(self._deleting)
+        if self._share:
+            free = min(free, self._share.free_for(self))
+        return min(free, len(self._waiting)) if free > 0 else 0
+
+    def start_next(self) -> None:
         if self._starting < self.runner.starts_at_once:
-            free = 0 if gate.is_closed else self.concurrency - len(self._running)
-            times = min(len(self._confirmed) + min(free, len(self._waiting)), self.runner.starts_at_once) - self._starting
+            times = min(len(self._confirmed) + self._startable(), self.runner.starts_at_once) - self._starting
             if times > 0:
                 self._starting += times
                 self.runner.wake(times)
@@ -151,12 +187,14 @@ class Slots:
             if self._is_stalled:
                 self._is_stalled = False
                 self._stream.wake()
-            while (self._confirmed or self._can_take()) and not self._is_stopped():
+            while (self._confirmed or self._startable()) and not self._is_stopped():
                 if self._confirmed:
                     lease = self._confirmed.popleft()
                 else:
                     self._running.add(lease := self._waiting.popleft())
                     gate.running += 1
+                    if self._share:
+                        self._share.begin(self, time.monotonic())
                     if lease.is_last:
                         self._renew(lease)
                         continue
@@ -165,7 +203,7 @@ class Slots:
                     continue
                 lease.began = now
                 self._begun += 1
-                self._start_next()
+                self.start_next()
                 return lease
             return None
 
@@ -185,13 +223,13 @@ class Slots:
             else:
                 self._settle(lease, outcome)
             if not takes_next:
-                self._start_next()
+                self.start_next()
             return True
 
     def _settle(self, lease: Lease, outcome: Outcome | None) -> None:
         """A last attempt keeps its slot until the result, because a crash of the next job would make it dead."""
         lease.is_over = True
-        if not (outcome and lease.began and (lease.is_last or outcome.has_follow_ups)):
+        if not (outcome and lease.began and (lease.is_last or outcome.follow_ups)):
             self._free(lease)
         if outcome:
             self._write(lease, outcome.action, outcome.fields, time.monotonic() + _SETTLE_TIME, partial(self._settled, lease, outcome))
@@ -203,21 +241,53 @@ class Slots:
         if lease in self._running:
             self._running.remove(lease)
             gate.leave(lease)
+            if self._share:
+                self._share.free(self)
 
     def _write(self, lease: Lease, action: str, fields: str, deadline: float, done: Callable[[FastQueueError | None], None]) -> None:
         self._stream.write(Write(action, f'{self._name},"ReceiptHandle":"{lease.job._message["ReceiptHandle"]}"{fields}', deadline, done))
 
     def _settled(self, lease: Lease, outcome: Outcome, error: FastQueueError | None) -> None:
-        if error and not (lease.job._cause == LEASE_LOST and _is_gone(error)):
+        if error and outcome.follow_ups and needs_room(error):
+            self._wait_for_room(lease, outcome)
+            return
+        is_rejected = error and outcome.follow_ups and error.outcome == "not_applied" and error.code not in _GONE
+        if error and is_rejected:
+            log.error("Job %s in %s has finished, but its follow-up jobs were rejected: %s", lease.job.id, self.queue, error)
+        elif error and not (lease.job._cause == LEASE_LOST and _is_gone(error)):
             log.warning("%s has failed for job %s in %s, which can run again: %s", outcome.action, lease.job.id, self.queue, error)
         with gate.lock:
-            if error and outcome.has_follow_ups and error.outcome == "not_applied":
-                self._settle(lease, failure(f"{error.code}: a follow-up job was rejected: {error.detail}"))
+            if lease in self._deleting:
+                del self._deleting[lease]
+                self.resume()
+            if error and is_rejected:
+                self._settle(lease, after_rejection(outcome, error))
                 return
             self.held -= 1
             if lease in self._running:
                 self._free(lease)
                 self.resume()
+
+    def _wait_for_room(self, lease: Lease, delete: Outcome) -> None:
+        """The job leaves its slot to other queues, because one of them may be the full one."""
+
+        def send(action: str, fields: str, done: Callable[[FastQueueError | None], None]) -> None:
+            self._write(lease, action, fields, time.monotonic() + _SETTLE_TIME, done)
+
+        waiting = WaitingDelete(lease.job, delete, self._visibility, send, partial(self._settled, lease, delete))
+        with gate.lock:
+            self._deleting[lease] = waiting
+            self._free(lease)
+            waiting.repeat()
+
+    def _check_deletes(self, now: float) -> None:
+        for lease, waiting in list(self._deleting.items()):
+            if self._is_drained and waiting.is_paused:
+                self._notes.append((lease.job.id, "will run again, because the worker stops before its follow-up jobs have room"))
+                del self._deleting[lease]
+                self._settle(lease, UNUSED)
+            else:
+                waiting.check(now)
 
     def check(self, now: float) -> None:
         """Does what is due. It replaces timers for each job."""
@@ -230,8 +300,9 @@ class Slots:
                 self._return_waiting(now - _LONGEST_AHEAD)
             gate.check(now)
             self._settle_failed(now)
+            self._check_deletes(now)
             expired = [lease for lease in list(self._running) if not lease.is_over and not self._check(lease, now)]
-            self._start_next()
+            self.start_next()
             watched = [lease for lease in self._running if lease.began and not lease.is_over and lease.leased < math.inf]
             notes, self._notes = self._notes, []
         for id, text in notes:
@@ -260,16 +331,20 @@ class Slots:
             if now - lease.since > (_LONGEST_AHEAD if lease in self._confirmed else self._visibility / 2):
                 self._is_stalled |= lease in self._confirmed
                 self._return_unbegun(lease)
-        elif now > lease.give_up_at:
+        elif now > lease.give_up_at and not lease.kill:
             self.runner.abandon()
             self._notes.append((job.id, f"has not returned, and loses its slot: {job._cause}"))
             hung = failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
             self._settle(lease, {TIME_LIMIT: hung, DRAINED: UNUSED}.get(job._cause or ""))
         else:
+            if lease.kill and now > lease.give_up_at:
+                lease.kill()  # the job keeps its slot and its lease until the child is gone
             if now - lease.began >= self._time_limit:
                 self._end(lease, TIME_LIMIT, now + _LIMIT_HANG_TIME)
-            if now + STEP > lease.leased + self._visibility:
+            if now + (3 * STEP if lease.kill else STEP) > lease.leased + self._visibility:
                 self._lose(lease)
+                if lease.kill:  # another worker can have the job in a moment
+                    lease.kill()
                 return False
             has_news = job._progress is not lease.shown and now - lease.reported >= 1
             if now > lease.renew_at or (has_news and lease.renew_at < math.inf):
@@ -282,7 +357,7 @@ class Slots:
         self._settle(lease, UNUSED)
 
     def _end(self, lease: Lease, cause: str, give_up_at: float) -> None:
-        lease.give_up_at = min(lease.give_up_at, give_up_at)
+        lease.give_up_at = min(lease.give_up_at, give_up_at, time.monotonic() + _KILL_TIME if lease.kill else math.inf)
         lease.job._tell(cause)
 
     def _lose(self, lease: Lease) -> None:
@@ -310,7 +385,7 @@ class Slots:
                 self._lose(lease)
             else:
                 lease.renew_at = time.monotonic() + 1
-            self._start_next()
+            self.start_next()
         if error:
             log.warning("The lease of job %s in %s was not renewed: %s", lease.job.id, self.queue, error)
 
@@ -345,15 +420,16 @@ class Slots:
                 if not lease.began and not lease.is_over:  # one return can make the gate postpone others
                     self._return_unbegun(lease)
             self._stream.wake()
-            return sum(not lease.is_over for lease in self._running)
+            return sum(not lease.is_over for lease in self._running) + len(self._deleting)
 
     def runs_jobs(self) -> bool:
         with gate.lock:
-            return any(not lease.is_over for lease in self._running)
+            return bool(self._deleting) or any(not lease.is_over for lease in self._running)
 
     def drain(self, give_up_at: float) -> None:
         """Tells the running jobs to end."""
         with gate.lock:
+            self._is_drained = True
             for lease in self._running:
                 if not lease.is_over:
                     self._end(lease, DRAINED, give_up_at)
@@ -364,6 +440,7 @@ class Slots:
             gate.members.remove(self)
             self._waiting.clear()
             self._confirmed.clear()
+            self._deleting.clear()
             for lease in list(self._running):
                 lease.is_over = True
                 lease.job._tell(LEASE_LOST)
@@ -371,4 +448,4 @@ class Slots:
 
 
 def _is_gone(error: FastQueueError) -> bool:
-    return error.code in ("message_not_found", "receipt_superseded", "message_not_leased", "queue_not_found")
+    return error.code in _GONE or error.code == "queue_not_found"

@@ -36,6 +36,8 @@ class Subscriber(Protocol):
     wants_jobs: bool
     subscription: str
     """The JSON of the fields of Subscribe, without the credit."""
+    pool: str
+    """More fields for nodes of level 3, if it shares its slots."""
 
     def room(self) -> tuple[int, int]:
         """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
@@ -79,6 +81,7 @@ class _Link:
         self.socket = dialed.socket
         self.address = dialed.address
         self.time = dialed.time
+        self.knows_pools = dialed.max_level >= 3
         self.heard = time.monotonic()  # or when the node began to owe a result
         self.sent: set[int] = set()  # numbers of the writes without a result
         self.repeats: deque[int] = deque()
@@ -312,6 +315,7 @@ class Stream:
                 if id(subscriber) in link.rejected:
                     continue
                 own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
+                fields += subscriber.pool if link.knows_pools else ""
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):

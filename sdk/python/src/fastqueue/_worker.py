@@ -2,53 +2,37 @@
 
 import asyncio
 import contextvars
-import inspect
 import math
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from concurrent.futures import Future, wait
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from datetime import timedelta
 from functools import partial
-from typing import Any, Self, TypeAlias, TypedDict, Unpack
+from typing import Any, Self, Unpack
 
 from . import _clock as time
+from . import _program
 from ._calls import log
 from ._errors import FastQueueError, invalid, name_queue
 from ._event_loop import run_worker
 from ._gevent import GreenletRunner, current_hub, start_real_thread
-from ._job import Job
+from ._handler import Handler as Handler
+from ._handler import Handling, checked_middleware
 from ._message import seconds
 from ._operations import In, Out, QueueCalls
-from ._runners import TaskRunner, ThreadRunner
+from ._pool import Pool
+from ._runners import TaskRunner, ThreadRunner, waiting_in
 from ._settings import Settings, check_names
+from ._share import Share
 from ._signals import stop_signals
 from ._slots import STEP, Runner, Slots
 from ._stream import MAX_SUBSCRIBERS, Stream
-
-Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
+from ._until_empty import wait_until_empty
+from ._work_options import WorkerOptions, count, pool_of, switch
+from ._work_options import WorkOptions as WorkOptions
 
 _UNSUBSCRIBE_TIME = 2  # seconds for which a stop waits for the jobs that are on their way, to return them
 _DRAINED_HANG_TIME = 2  # seconds for which it waits for jobs after the drain time
-
-
-class WorkOptions(TypedDict, total=False):
-    """How a worker runs the jobs of one queue."""
-
-    concurrency: int
-    """How many jobs run at a time. Threads share one CPU, so CPU-bound jobs need more processes instead. Default: 1."""
-    visibility_timeout: float | timedelta
-    """Seconds until other workers get the jobs of a worker that has died, from 2 to 43,200. Jobs can take longer.
-    Default: 30, whatever the setting of the queue is."""
-    time_limit: float | timedelta | None
-    """Seconds after which a job is told to end. Two seconds later, its attempt has failed.
-    A thread cannot be interrupted, so call `job.check()` in long loops. Default: none."""
-    drain_time: float | timedelta
-    """Seconds that running jobs get after a stop. Then they are told to end, and use no attempt.
-    Keep it below the time after which your platform kills the process. Default: 30."""
-    handle_signals: bool
-    """Whether SIGTERM and Ctrl-C stop the worker. With False for any of its queues, the application must stop it.
-    Default: True."""
 
 
 @dataclass
@@ -60,6 +44,7 @@ class Assignment:
     visibility: int
     time_limit: float
     drain_time: float
+    pool: Pool | None = None  # its own child processes
 
 
 class Worker:
@@ -67,9 +52,21 @@ class Worker:
 
     A handler that returns has succeeded, and its value is the result. One that raises has failed, and the settings of its queue decide
     on the next attempt. Ordinary functions run in threads, and async functions in the event loop. The connection has a thread of its own.
+    WorkerOptions can make the queues share their slots or child processes, and wrap all handlers in middleware.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, **options: Unpack[WorkerOptions]) -> None:
+        check_names(options, WorkerOptions)
+        self._pool = pool_of(options)
+        shared = self._pool.size if self._pool else options.get("concurrency")
+        self._shared = None if shared is None else count("concurrency", shared)
+        if (order := options.get("order", "turns")) not in ("turns", "added"):
+            raise invalid(f'order must be "turns" or "added", but is {order!r}.')
+        if order == "added" and not self._shared:
+            raise invalid('order="added" needs concurrency or processes, because each queue has its own slots without them.')
+        self._takes_turns = order == "turns"
+        self._middleware = checked_middleware(options.get("middleware", ()))
+        self._until_empty = switch("until_empty", options.get("until_empty", False))
         self._assignments: list[Assignment] = []
         self._stopped = math.inf  # when
         self._hurried = math.inf
@@ -79,37 +76,46 @@ class Worker:
         self._handles_signals = True
 
     def add(self, queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Unpack[WorkOptions]) -> Self:
-        """Adds a queue with its own WorkOptions, before the worker runs. By default, one of its jobs runs at a time."""
+        """Adds a queue with its own WorkOptions, before the worker runs.
+
+        By default, one of its jobs runs at a time. If the worker has concurrency or processes, it can use all of those.
+        """
         check_names(options, WorkOptions)
         if not isinstance(queue, QueueCalls) or self._has_run:
             raise invalid("Add queues from client.queue(name), before the worker runs.")
-        if not callable(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
-            raise invalid("The handler must be a function that takes a job, without yield.")
-        concurrency, limit = options.get("concurrency", 1), options.get("time_limit")
-        if type(concurrency) is not int or not 1 <= concurrency <= 100_000:
-            raise invalid(f"concurrency must be a whole number from 1 to 100,000, but is {concurrency!r}.")
+        middleware = self._middleware + checked_middleware(options.get("middleware", ()))
+        handling = Handling(handler, middleware, queue._payloads, queue._results)
+        if (own_pool := pool_of(options)) and self._pool:
+            raise invalid("The queues of this worker share its processes. Limit one of them with concurrency.")
+        concurrency = own_pool.size if own_pool else count("concurrency", options.get("concurrency", self._shared or 1))
         if not 2 <= (visibility := math.ceil(seconds("visibility_timeout", options.get("visibility_timeout", 30)))) <= 43_200:
             raise invalid(f"visibility_timeout must be from 2 to 43,200 seconds, but is {visibility}.")
-        is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
-        time_limit = seconds("time_limit", limit) if limit else math.inf
+        time_limit = seconds("time_limit", limit) if (limit := options.get("time_limit")) else math.inf
         drain_time = seconds("drain_time", options.get("drain_time", 30))
-        if not isinstance(handles_signals := options.get("handle_signals", True), bool):
-            raise invalid(f"handle_signals must be True or False, but is {handles_signals!r}.")
-        self._handles_signals &= handles_signals
+        self._handles_signals &= switch("handle_signals", options.get("handle_signals", True))
+        self._until_empty |= switch("until_empty", options.get("until_empty", False))
+        pool = own_pool or self._pool
+        in_child = partial(pool.run, pool.add(handling)) if pool else None
 
         def runner(slots: Slots, loop: asyncio.AbstractEventLoop | None) -> Runner:
-            if self._hub is not None and not is_async:
-                return GreenletRunner(self._hub, slots, queue, handler, loop)
-            return TaskRunner(slots, queue, handler, loop) if is_async and loop else ThreadRunner(slots, queue, handler, loop)
+            if in_child:
+                return ThreadRunner(slots, in_child)
+            wait = waiting_in(loop)
+            if self._hub is not None and not handling.is_async:
+                return GreenletRunner(self._hub, slots, lambda lease: handling.run(lease.job, wait))
+            if handling.is_async and loop:
+                return TaskRunner(slots, handling, loop)
+            return ThreadRunner(slots, lambda lease: handling.run(lease.job, wait))
 
-        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time))
+        is_async, concurrency = handling.is_async and not pool, min(concurrency, self._shared or concurrency)
+        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool))
         return self
 
     def run(self) -> None:
         """Runs jobs until stop, or in the main thread until SIGTERM or Ctrl-C. A second signal ends the drain time.
 
-        It outlives failures of the cluster. It raises FastQueueError if the credential is rejected, a queue is missing, or the
-        first connection cannot be made.
+        It outlives failures of the cluster. It raises FastQueueError if the credential is rejected, a queue is missing, the
+        first connection cannot be made, or a child process cannot import the program.
         """
         if asyncio._get_running_loop():
             raise invalid("This would block the event loop. Use AsyncClient and await queue.work(...), or await worker.run_async().")
@@ -169,8 +175,14 @@ class Worker:
     def _start(self, loop: asyncio.AbstractEventLoop | None) -> Future[None]:
         if self._has_run or not self._assignments:
             raise invalid("A worker runs once, and needs a queue from add first.")
-        self._has_run = True
+        if _program.is_loading:
+            raise invalid(f"The program starts a worker while a child process imports it. {_program.ADVICE}")
         self._hub = current_hub()
+        for pool in self._pools():
+            if self._hub is not None:
+                raise invalid("processes does not work under gevent. Run this worker without its monkey patches.")
+            pool.prepare()
+        self._has_run = True
         ended: Future[None] = Future()
         context = contextvars.copy_context()
 
@@ -183,30 +195,63 @@ class Worker:
         start_real_thread(serve, "fastqueue-stream")
         return ended
 
+    def _pools(self) -> list[Pool]:
+        return [pool for pool in (self._pool, *(one.pool for one in self._assignments)) if pool]
+
     async def _serve(self, loop: asyncio.AbstractEventLoop | None) -> None:
         time.unfreeze_loop()
         streams: list[Stream] = []
         latest: dict[Settings, Stream] = {}
         all_slots = []
+
+        def wake() -> None:
+            for stream in streams:
+                stream.wake()
+
+        share = Share(self._shared, self._takes_turns, wake) if self._shared else None
         for one in self._assignments:
             settings = one.queue._api.settings
             if not (stream := latest.get(settings)) or len(stream.subscribers) == MAX_SUBSCRIBERS:
                 stream = latest[settings] = Stream(settings)
                 streams.append(stream)
             fail = partial(self._fail, queue=one.queue.name)
-            slots = Slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped)
+            slots = Slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, share)
             slots.runner = one.runner(slots, loop)
             stream.add(slots, one.visibility)
             all_slots.append(slots)
-        tasks = [asyncio.create_task(self._connect(stream)) for stream in streams]
         try:
+            await self._start_children(all_slots, share)
+            if self._pools() and self._is_stopped():
+                streams.clear()
+            tasks = [asyncio.create_task(self._connect(stream)) for stream in streams]
+            if self._until_empty:
+                tasks.append(asyncio.create_task(self._stop_when_empty(all_slots)))
             await self._watch(all_slots, streams, tasks)
         finally:
             for slots in all_slots:
                 slots.close()
                 slots.runner.close()
+            for pool in self._pools():
+                pool.close()
         if self._error:
             raise self._error
+
+    async def _start_children(self, all_slots: list[Slots], share: Share | None) -> None:
+        """No queue gets a job before all children have started, so a program that they cannot import uses no attempt."""
+        if self._pool and share:
+            self._pool.open(share.resize, self._fail)
+        for slots, one in zip(all_slots, self._assignments, strict=True):
+            if one.pool:
+                one.pool.open(slots.resize, self._fail)
+        while not (self._is_stopped() or all(pool.is_ready for pool in self._pools())):
+            await asyncio.sleep(STEP / 5)
+
+    async def _stop_when_empty(self, all_slots: list[Slots]) -> None:
+        try:
+            await wait_until_empty([one.queue for one in self._assignments], all_slots)
+        except FastQueueError as error:
+            self._fail(error)
+        self.stop()
 
     async def _connect(self, stream: Stream) -> None:
         try:

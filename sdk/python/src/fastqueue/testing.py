@@ -1,4 +1,7 @@
-"""A real node for your tests. With pytest, the fixtures `fastqueue_node` and `fastqueue_client` need no import."""
+"""Tests of your jobs: `run` needs no node, and `Node` is a real one.
+
+With pytest, the fixtures `fastqueue_node` and `fastqueue_client` need no import.
+"""
 
 import os
 import secrets
@@ -19,9 +22,10 @@ from ._client import Client
 from ._errors import FastQueueError, UnavailableError, invalid
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
+from ._test_run import FollowUp, Run, RunOptions, run, run_async
 from ._worker import Handler, Worker, WorkOptions
 
-__all__ = ["Node", "working"]
+__all__ = ["FollowUp", "Node", "Run", "RunOptions", "run", "run_async", "working"]
 
 _START_SECONDS = 60
 
@@ -121,14 +125,14 @@ def working(queue: QueueCalls[In, Out], handler: Handler[In, Out], **options: Un
     worker = Worker().add(queue, handler, **options)
     ended: Future[None] = Future()
 
-    def run() -> None:
+    def work() -> None:
         try:
             worker.run()
             ended.set_result(None)
         except BaseException as error:
             ended.set_exception(error)
 
-    threading.Thread(target=run, daemon=True).start()
+    threading.Thread(target=work, daemon=True).start()
     try:
         yield
     finally:

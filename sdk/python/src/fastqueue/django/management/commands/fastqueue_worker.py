@@ -26,6 +26,7 @@ class Command(BaseCommand):
         add("--concurrency", type=int, metavar="N", help="tasks of each queue that run at a time, each in a thread (default: 1)")
         add("--time-limit", type=float, metavar="SECONDS", help="time after which a task has failed (default: none)")
         add("--drain-time", type=float, metavar="SECONDS", help="time that running tasks get after a stop (default: 30)")
+        add("--until-empty", action="store_true", help="end when no task is ready or running")
         add("--visibility-timeout", type=float, metavar="SECONDS", help="time until the tasks of a dead worker run again (default: 30)")
 
     def handle(self, *args: object, **options: Any) -> None:

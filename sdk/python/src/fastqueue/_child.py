@@ -1,0 +1,160 @@
+"""The program of a child process, which runs one job at a time.
+
+The worker sends "start", then a "job" for each job, and "close". The child responds with "ready" or "failed", and ends
+each job with "outcome". In between, it sends "log" and whatever the job passes to its link. On a pipe of its own, the
+worker tells the job to end. That happens only once, because the child then ends, too.
+"""
+
+import asyncio
+import contextvars
+import io
+import logging
+import math
+import os
+import pickle
+import select
+import signal
+import sys
+import threading
+import traceback
+from collections.abc import Awaitable
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from . import _clock as time
+from . import _program
+from ._channel import Receiver, Sender
+from ._handler import Handling
+from ._job import Job
+from ._reason import headline
+from ._runners import _await
+
+_PROGRESS_PAUSE = 0.2  # seconds between two reports
+_PLAIN = (str, int, float, bool, type(None))
+
+
+class Start(NamedTuple):
+    argv: list[str]
+    script: _program.Script | None
+    handlings: list[bytes]  # they can be read only after the script has run
+    log_levels: dict[str, int]
+
+
+class _LogForwarder(logging.Handler):
+    """Passes the records of jobs to the worker, whose logging is often set up where a child does not run."""
+
+    def __init__(self, child: "_Child") -> None:
+        super().__init__()
+        self._child = child
+
+    def emit(self, record: logging.LogRecord) -> None:
+        try:
+            text = self.format(record)  # it also sets message and exc_text
+            fields = {name: v if type(v) in _PLAIN else str(v) for name, v in vars(record).items()}
+            fields |= {"msg": record.message, "args": None, "exc_info": None}
+            logger: logging.Logger | None = logging.getLogger(record.name)
+            while logger and not any(type(handler) is not logging.NullHandler for handler in logger.handlers):
+                logger = logger.parent
+            if not self._child.report("log", (fields, logger is not logging.root)):
+                print(text, file=sys.stderr)
+        except Exception:
+            self.handleError(record)
+
+
+class _Child:
+    def __init__(self, jobs: int, reports: int, tells: int) -> None:
+        self._jobs, self._reports, self._tells = Receiver(jobs), Sender(reports), tells
+        self._pid = os.getpid()
+        self._job: Job[Any] | None = None
+        self._cause: str | None = None
+        self._progress: str | None = None  # as the worker knows it
+        self._reported = -math.inf
+        self._runner = asyncio.Runner()  # one for all jobs, because clients and pools belong to an event loop
+        os.set_inheritable(tells, False)
+
+    def serve(self) -> None:
+        kind, start = self._jobs.receive()
+        if kind != "start":
+            return
+        try:
+            handlings = self._load(start)
+        except BaseException as error:
+            traceback.print_exc()
+            self._reports.send("failed", headline(error))
+            return
+        threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
+        self._reports.send("ready", None)
+        while (message := self._jobs.receive())[0] == "job":
+            number, queue, fields = message[1]
+            self._run(handlings[number], Job(queue, fields))
+        self._runner.close()
+
+    def _load(self, start: Start) -> list[Handling]:
+        sys.argv[:], _program.is_loading = start.argv, True
+        if start.script:
+            start.script.load()
+        handlings = [pickle.loads(one) for one in start.handlings]
+        _program.is_loading = False
+        if not logging.root.handlers:
+            logging.root.addHandler(_LogForwarder(self))
+        for name, level in start.log_levels.items():
+            logging.getLogger(name).setLevel(level)
+        return handlings
+
+    def _run(self, handling: Handling, job: Job[Any]) -> None:
+        job._link, self._job, self._progress, self._reported = self._link, job, None, -math.inf
+        if self._cause:
+            job._tell(self._cause)
+        outcome = contextvars.copy_context().run(handling.run, job, self._wait)
+        for output in (sys.stdout, sys.stderr):
+            with suppress(Exception):
+                output.flush()
+        if os.getpid() != self._pid:  # a fork of the job has returned from the handler
+            os._exit(1)
+        self._job = job._link = None
+        self._reports.send("outcome", outcome and tuple(outcome))  # a plain tuple is faster
+
+    def _wait(self, job: Job[Any], value: Awaitable[Any]) -> Any:
+        return self._runner.run(_await(job, value, in_own_loop=True), context=contextvars.copy_context())
+
+    def report(self, kind: str, value: object) -> bool:
+        """Returns False between jobs, when the worker does not read, and in a fork."""
+        return self._job is not None and os.getpid() == self._pid and self._reports.send(kind, value)
+
+    def _link(self, kind: str, value: Any) -> None:
+        if kind == "progress":
+            if (now := time.monotonic()) - self._reported < _PROGRESS_PAUSE:
+                return  # _listen sends the latest one
+            self._progress, self._reported = value, now
+        self.report(kind, value)
+
+    def _listen(self) -> None:
+        poll = select.poll()
+        poll.register(self._tells, select.POLLIN)
+        while not poll.poll(1000 * _PROGRESS_PAUSE):
+            if (job := self._job) and job._progress is not self._progress:
+                self._link("progress", job._progress)
+        self._cause = os.read(self._tells, 1000).decode()
+        if not self._cause:  # the worker is gone, and so is the keeper if this process lives on
+            os.killpg(0, signal.SIGKILL)
+        if job := self._job:
+            job._tell(self._cause)
+
+
+def main() -> None:
+    stops = (signal.SIGTERM, signal.SIGINT)
+
+    def ignore(*_: object) -> None:
+        """The worker decides on the stop. Unlike SIG_IGN, the programs that a job starts do not inherit this."""
+
+    def restore() -> None:
+        for number in stops:
+            if signal.getsignal(number) is ignore:
+                signal.signal(number, signal.SIG_DFL)
+
+    for number in stops:
+        signal.signal(number, ignore)
+    os.register_at_fork(after_in_child=restore)
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)  # a kill would lose the buffer
+    _Child(*map(int, sys.argv[1:4])).serve()

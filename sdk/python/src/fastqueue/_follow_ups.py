@@ -1,0 +1,78 @@
+"""The delete of a finished job whose follow-up jobs the cluster has rejected. The handler must not run again."""
+
+import json
+import math
+import random
+from collections.abc import Callable
+from typing import Any
+
+from . import _clock as time
+from ._calls import log
+from ._errors import FastQueueError
+from ._job import Job
+from ._outcome import Outcome, failure
+
+Send = Callable[[str, str, Callable[[FastQueueError | None], None]], None]  # gets an action and its fields
+
+_FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5  # seconds
+
+
+def needs_room(error: FastQueueError) -> bool:
+    return error.outcome == "not_applied" and (error.code == "queue_full" or error.status == 507)
+
+
+def after_rejection(delete: Outcome, error: FastQueueError) -> Outcome:
+    """The job is dead if a node has rejected what it sends, because another run would end in the same way."""
+    reason = f"{error.code}: a follow-up job was rejected: {error.detail} The job sends to {delete.follow_ups}."
+    return failure(reason, Dead=error.status in (400, 403, 404, 409, 413))
+
+
+class WaitingDelete:
+    """Repeats a delete until its follow-up jobs have room, and renews the lease. It belongs to the stream's thread."""
+
+    def __init__(self, job: Job[Any], delete: Outcome, visibility: int, send: Send, done: Callable[[FastQueueError | None], None]) -> None:
+        self.is_paused = False
+        self._job = job
+        self._delete = delete
+        self._visibility = visibility
+        self._send = send
+        self._done = done
+        self._overflow = ',"Overflow":true'
+        self._pause = _FIRST_PAUSE
+        self._repeat_at = self._renew_at = math.inf
+        self._progress = ""
+
+    def repeat(self) -> None:
+        self.is_paused = False
+        self._send("DeleteMessage", self._delete.fields + self._overflow, self._deleted)
+
+    def check(self, now: float) -> None:
+        if now >= self._renew_at:
+            self._renew_at = now + self._visibility / 3
+            fields = f',"VisibilityTimeout":{self._visibility},"Progress":{json.dumps(self._progress)}'
+            self._send("RenewLease", fields, lambda _: None)  # the next delete shows whether the job is gone
+        if self.is_paused and now >= self._repeat_at:
+            self.repeat()
+
+    def _deleted(self, error: FastQueueError | None) -> None:
+        if error and self._overflow and (error.code == "upgrade_unfinished" or _is_about_overflow(error)):
+            self._overflow = ""
+            self.repeat()
+        elif error and needs_room(error):
+            self._wait(error)
+        else:
+            self._done(error)
+
+    def _wait(self, error: FastQueueError) -> None:
+        now = time.monotonic()
+        if not self._progress:
+            self._progress = f"finished, and waits for room for its follow-up jobs in {self._delete.follow_ups}"[:1000]
+            self._renew_at = now
+            log.warning("Job %s in %s has %s: %s", self._job.id, self._job.queue, self._progress, error)
+        self.is_paused, self._repeat_at = True, now + self._pause * random.uniform(0.8, 1.2)
+        self._pause = min(2 * self._pause, _LONGEST_PAUSE)
+
+
+def _is_about_overflow(error: FastQueueError) -> bool:
+    """Nodes of 0.3 do not know the field."""
+    return error.code == "invalid" and "Overflow" in error.detail and "is not a field" in error.detail

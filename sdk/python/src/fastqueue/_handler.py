@@ -1,0 +1,105 @@
+"""A handler with its middleware and the types of its queue. Threads, tasks, child processes and tests call it."""
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, ExitStack, suppress
+from typing import Any, TypeAlias
+
+from . import _tracing
+from ._codec import Codec
+from ._errors import InvalidError, invalid
+from ._job import GiveUp, Job
+from ._operations import In, Out
+from ._outcome import Outcome, after_error, after_return
+
+Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
+Middleware: TypeAlias = Callable[[Job[Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
+Wait: TypeAlias = Callable[[Job[Any], Awaitable[Any]], Any]  # runs a coroutine for a thread, and returns its value
+
+_ASYNC_MIDDLEWARE = "Async middleware needs a handler with async def. Use @contextmanager for the others."
+
+
+def checked_middleware(given: object) -> tuple[Middleware, ...]:
+    if not isinstance(given, Sequence) or not all(map(callable, given)):
+        raise invalid(f"middleware must be a list of functions with @contextmanager, but is {given!r}.")
+    for one in given:
+        if inspect.isgeneratorfunction(one) or inspect.isasyncgenfunction(one) or inspect.iscoroutinefunction(one):
+            raise invalid(f"The middleware {one!r} needs one yield, and @contextmanager or @asynccontextmanager.")
+    return tuple(given)
+
+
+def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
+    def interrupt() -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            task.get_loop().call_soon_threadsafe(task.cancel, job._cause)
+
+    job._interrupt = interrupt
+    if job.cancelled:
+        interrupt()
+
+
+class Handling:
+    def __init__(self, handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> None:
+        if not callable(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+            raise invalid("The handler must be a function that takes a job, without yield.")
+        self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
+        if not self.is_async and any(inspect.isasyncgenfunction(inspect.unwrap(one)) for one in middleware):
+            raise invalid(_ASYNC_MIDDLEWARE)
+        self.results = results
+        self.start = self._await_inside_middleware if middleware and self.is_async else handler
+        """Calls the handler. For an async one, that includes the middleware."""
+        self._handler = handler
+        self._middleware = middleware
+        self._around = () if self.is_async else middleware
+        self._payloads = payloads
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        codecs = [(*codec._path, codec.is_text) for codec in (self._payloads, self.results)]
+        return _restore, (self._handler, self._middleware, codecs)
+
+    def decode(self, job: Job[Any]) -> Job[Any]:
+        job._payloads = self._payloads
+        try:
+            job.data = self._payloads.decode(job._message["Body"])
+        except InvalidError as error:
+            raise GiveUp(f"invalid_payload: {error}") from None
+        return job
+
+    def run(self, job: Job[Any], wait: Wait) -> Outcome | None:
+        try:
+            with _tracing.processing(job.queue, job._message):
+                return after_return(job, self.call(job, wait), self.results)
+        except BaseException as error:
+            return after_error(job, error)
+
+    def call(self, job: Job[Any], wait: Wait) -> Any:
+        """A lambda or a decorator around an async function also returns something to wait for."""
+        self.decode(job)
+        if not self._around:
+            value = self.start(job)
+            return wait(job, value) if value is not None and inspect.isawaitable(value) else value
+        with ExitStack() as stack:
+            for one in self._around:
+                manager = one(job)
+                if not isinstance(manager, AbstractContextManager):
+                    raise TypeError(f"The middleware {one!r} has returned no context manager. {_ASYNC_MIDDLEWARE}")
+                stack.enter_context(manager)
+            started = self.start(job)
+            return wait(job, started) if inspect.isawaitable(started) else started
+        return None  # middleware has suppressed an error
+
+    async def _await_inside_middleware(self, job: Job[Any]) -> Any:
+        async with AsyncExitStack() as stack:
+            for one in self._middleware:
+                manager = one(job)
+                if isinstance(manager, AbstractAsyncContextManager):
+                    await stack.enter_async_context(manager)
+                else:
+                    stack.enter_context(manager)
+            return await self._handler(job)
+        return None
+
+
+def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool]]) -> Handling:
+    return Handling(handler, middleware, *(Codec(what, kind, is_text=is_text) for what, kind, is_text in codecs))

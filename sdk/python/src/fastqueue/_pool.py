@@ -1,0 +1,179 @@
+"""Runs handlers in child processes. Each child is a slot, so no job waits in a pipe or for an import."""
+
+import logging
+import os
+import pickle
+import sys
+import threading
+from collections.abc import Callable
+from functools import partial
+
+from . import _clock as time
+from . import _program
+from ._calls import log
+from ._child import Start
+from ._errors import FastQueueError, invalid
+from ._gate import gate
+from ._handler import Handling
+from ._job import DRAINED, LEASE_LOST, TIME_LIMIT
+from ._lease import Lease
+from ._outcome import UNUSED, Outcome, failure
+from ._process import Process
+
+_EXIT_TIME = 3  # seconds in which an idle child can send its last spans and errors
+_STARTS = 5  # that fail in a row before a running worker stops
+
+
+def pickled(handling: Handling) -> bytes:
+    if os.name != "posix":
+        raise invalid("processes needs Linux or macOS.")
+    try:
+        return pickle.dumps(handling)
+    except Exception as error:
+        raise invalid(
+            f"A child process cannot import the handler, its middleware or the types of its queue: {error}. Define "
+            "them at the top level of a module. Instead of a lambda or closure, use functools.partial or middleware."
+        ) from None
+
+
+class Pool:
+    """Keeps its children. The lock of the gate guards it."""
+
+    def __init__(self, size: int, jobs_per_process: float, start_timeout: float) -> None:
+        self.size = size
+        self.is_ready = False
+        """Whether all children have started once."""
+        self._jobs_per_process = jobs_per_process
+        self._start_timeout = start_timeout
+        self._handlings: list[bytes] = []
+        self._all: set[Process] = set()
+        self._idle: list[Process] = []
+        self._slots = 0  # the children that are idle or have a job
+        self._threads: set[threading.Thread] = set()
+        self._closed = threading.Event()
+
+    def add(self, handling: Handling) -> int:
+        self._handlings.append(pickled(handling))
+        return len(self._handlings) - 1
+
+    def prepare(self) -> None:
+        """Call it in the thread that starts the worker. It raises InvalidError if children cannot import the program."""
+        loggers = [logging.root, *list(logging.root.manager.loggerDict.values())]
+        levels = {one.name: one.level for one in loggers if isinstance(one, logging.Logger) and one.level}
+        levels["root"] = logging.root.level
+        self._start = Start(sys.argv, _program.main_script(), self._handlings, levels)
+
+    def open(self, resize: Callable[[int], None], fail: Callable[[FastQueueError], None]) -> None:
+        """Starts the children. It calls resize with the lock, whenever the number of usable ones changes."""
+        self._resize, self._fail = resize, fail
+        with gate.lock:
+            resize(0)
+            for _ in range(self.size):
+                self._in_background(self._add_child)
+
+    def close(self) -> None:
+        """Returns when all children are gone."""
+        with gate.lock:
+            self._closed.set()
+            for process in self._all.difference(self._idle):
+                process.kill()
+            while self._idle:
+                self._in_background(partial(self._retire, self._idle.pop()))
+            threads = list(self._threads)
+        deadline = time.monotonic() + _EXIT_TIME + 2
+        for thread in threads:
+            thread.join(deadline - time.monotonic())
+
+    def _in_background(self, target: Callable[[], None]) -> None:
+        self._threads = {thread for thread in self._threads if thread.is_alive()}
+        self._threads.add(thread := threading.Thread(target=target, name="fastqueue-pool", daemon=True))
+        thread.start()
+
+    def _add_child(self) -> None:
+        for left in reversed(range(_STARTS if self.is_ready else 1)):
+            if self._closed.is_set() or not (reason := self._start_child()) or self._closed.is_set():
+                return
+            if not left:
+                self._fail(invalid(f"A child process cannot start: {reason}", "process_failed"))
+            else:
+                log.error("A child process cannot start, and the worker will try again: %s", reason)
+                self._closed.wait(1)
+
+    def _start_child(self) -> str | None:
+        try:
+            process = Process()
+        except OSError as error:
+            return str(error)
+        with gate.lock:
+            self._all.add(process)
+            if self._closed.is_set():
+                process.kill()
+        deadline, timer = time.monotonic() + self._start_timeout, threading.Timer(self._start_timeout, process.kill)
+        timer.daemon = True
+        timer.start()
+        reason = process.start(self._start)
+        timer.cancel()
+        with gate.lock:
+            if not reason and not self._closed.is_set():
+                self._idle.append(process)
+                self._count(1)
+                return None
+            self._all.remove(process)
+        process.wait(0)
+        if time.monotonic() >= deadline:
+            return f"it has not imported the program within {self._start_timeout:g} s. Raise start_timeout if that is normal."
+        return reason
+
+    def _count(self, change: int) -> None:
+        self._slots += change
+        self.is_ready |= self._slots == self.size
+        self._resize(self._slots)
+
+    def _retire(self, process: Process) -> None:
+        process.wait(_EXIT_TIME)
+        self._add_child()
+
+    def run(self, handler: int, lease: Lease) -> Outcome | None:
+        """Runs a job. If the job was told to end or has crashed, this returns only when its processes are gone."""
+        job = lease.job
+        with gate.lock:
+            if not self._idle or job._cause:  # a job that runs alone needs no free slot
+                return None if job._cause == LEASE_LOST else UNUSED
+            process = self._idle.pop()
+            job._interrupt, lease.kill = lambda: process.tell(job._cause or ""), process.kill
+        outcome: Outcome | None = UNUSED
+        has_begun, has_returned = process.begin(handler, job), False
+        try:
+            if has_begun:
+                outcome, has_returned = process.outcome(job), True
+        except EOFError:
+            pass
+        with gate.lock:
+            if has_returned and not job._cause and not self._closed.is_set():
+                job._interrupt = lease.kill = None
+                if process.jobs < self._jobs_per_process:
+                    self._idle.append(process)
+                else:
+                    self._replace(process)
+                return outcome
+        end = process.wait()  # the slots call lease.kill when its time is over
+        with gate.lock:
+            self._replace(process)
+        if not has_begun:
+            log.warning("An idle child process %s", end)
+        return outcome if has_returned or not has_begun else _after_death(lease, end)
+
+    def _replace(self, process: Process) -> None:
+        self._all.remove(process)
+        self._count(-1)
+        self._in_background(partial(self._retire, process))
+
+
+def _after_death(lease: Lease, end: str) -> Outcome | None:
+    job = lease.job
+    if job._cause in (LEASE_LOST, DRAINED):
+        log.warning("The process of job %s in %s was killed: %s", job.id, job.queue, job._cause)
+        return UNUSED if job._cause == DRAINED else None
+    reason = f"{TIME_LIMIT}, and its process was killed" if job._cause else f"process_died: the process of the job {end}"
+    log.error("Job %s in %s has failed in attempt %d: %s", job.id, job.queue, job.attempt, reason)
+    return failure(reason)._replace(is_unexpected=not job._cause)

@@ -1,0 +1,135 @@
+"""Slots that the queues of a worker share.
+
+A delivery counts against the rate of its queue even if the job is returned. So a free slot is offered to the queue
+whose turn it is, and to the next one only if nothing comes soon. Only jobs that are short enough for all fetched ones
+to begin in time are fetched from several queues at once.
+"""
+
+import asyncio
+import itertools
+import math
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Protocol
+
+from . import _clock as time
+
+_SOON = 0.05  # seconds in which a queue that has jobs delivers one
+_FRESH = 0.7  # seconds for which an empty queue is not asked first; a job that comes in spite of that can wait so long
+_SHORTEST_TURN = 0.005  # seconds; each change of the turn wakes a thread
+
+_names = itertools.count(1)
+
+
+class Member(Protocol):
+    concurrency: int
+
+    def load(self) -> tuple[int, int, int]:
+        """Returns how many of its jobs have a slot, how many could take one, and how many began in the last step."""
+
+    def own_room(self) -> tuple[int, int]:
+        """Returns its room without regard to the other queues."""
+
+    def start_next(self) -> None: ...
+
+
+@dataclass
+class _Offer:
+    size: int = 0
+    since: float = math.inf  # since when it has not been used up
+    empty_at: float | None = None  # when the queue was last known to be empty; None: it seems to have jobs
+
+
+class Share:
+    """Callers hold the lock of the gate. It is created in the event loop of the streams."""
+
+    def __init__(self, limit: int, takes_turns: bool, wake: Callable[[], None]) -> None:
+        self.limit = limit
+        self.fields = f',"Pool":"{next(_names)}","PoolSlots":{limit}'  # of Subscribe
+        self.wake = wake
+        """Makes the streams ask for the room of all queues."""
+        self._takes_turns = takes_turns
+        self._line: list[Member] = []  # the first one has the turn
+        self._offers: dict[Member, _Offer] = {}
+        self._rooms: dict[Member, tuple[int, int]] = {}
+        self._turned = -math.inf
+        self._loop = asyncio.get_running_loop()
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, member: Member) -> None:
+        self._line.append(member)
+        self._offers[member] = _Offer()
+
+    def free_for(self, member: Member) -> int:
+        """Returns the free slots, without those that the queues before this one are about to take."""
+        free, is_before = self.limit, True
+        for one in self._line:
+            running, startable, _ = one.load()
+            is_before = is_before and one is not member
+            free -= running + (startable if is_before else 0)
+        return free
+
+    def begin(self, member: Member, now: float) -> None:
+        if self._takes_turns and now - self._turned > _SHORTEST_TURN:
+            after = self._line.index(member) + 1
+            self._line, self._turned = self._line[after:] + self._line[:after], now
+            self._start_others(member)
+
+    def free(self, member: Member) -> None:
+        self._start_others(member)
+        self.wake()
+
+    def _start_others(self, member: Member) -> None:
+        for one in self._line:
+            if one is not member:
+                one.start_next()
+
+    def resize(self, limit: int) -> None:
+        self.limit = limit
+        for one in self._line:
+            one.start_next()
+        self.wake()
+
+    def deliver(self, member: Member, count: int) -> None:
+        offer = self._offers[member]
+        if count >= offer.size:
+            offer.since, offer.empty_at = math.inf, None
+        self._rooms.clear()
+        self.wake()
+
+    def room(self, member: Member) -> tuple[int, int]:
+        """A stream asks for all its queues in a row, so one plan serves until the next turn of the event loop."""
+        if not self._rooms:
+            self._plan(time.monotonic())
+            self._loop.call_soon(self._rooms.clear)
+        return self._rooms[member]
+
+    def _plan(self, now: float) -> None:
+        running, startable, begun = map(sum, zip(*(one.load() for one in self._line), strict=True))
+        is_fast = self.limit > 0 and begun >= self.limit * max(4, len(self._line) / 2)
+        left, is_asking, due = self.limit if is_fast else self.limit - running - startable, False, math.inf
+        for one in self._line:
+            offer, (size, ahead) = self._offers[one], one.own_room()
+            if now - offer.since >= _SOON:
+                offer.empty_at = now
+            seems_empty = offer.empty_at is not None
+            if left <= 0 or (is_asking and not seems_empty):
+                size = ahead = 0
+            elif not is_fast:
+                size, ahead = max(min(size, left), 0), 0
+                if offer.empty_at is None:
+                    left -= size
+                elif size and now - offer.empty_at > _FRESH:
+                    is_asking = True
+            elif not self._takes_turns and not seems_empty and (size > 0 or any(one.load())):
+                left -= one.concurrency
+            offer.size, offer.since = size, min(offer.since, now) if size > 0 else math.inf
+            if now - offer.since < _SOON:
+                due = min(due, offer.since + _SOON)
+            self._rooms[one] = size, ahead
+        if due < math.inf and self._timer is None:
+            self._timer = self._loop.call_later(due - now + 0.001, self._ring)
+
+    def _ring(self) -> None:
+        self._timer = None
+        self.wake()

@@ -1,0 +1,129 @@
+"""Runs a handler without a node. The module testing exports it."""
+
+import asyncio
+import json
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, TypedDict, Unpack
+
+from . import _clock as time
+from ._codec import Codec
+from ._errors import invalid
+from ._handler import Handler, Handling, Middleware, Wait, checked_middleware
+from ._job import Job
+from ._message import SendOptions, entry
+from ._operations import In, Out, QueueCalls
+from ._outcome import after_return
+from ._runners import waiting_in
+from ._settings import check_names
+
+
+class RunOptions(TypedDict, total=False):
+    """What the handler of a test sees."""
+
+    queue: QueueCalls[Any, Any]
+    """The queue whose name and types apply. It gets no request. Default: none, so a dataclass arrives as a dict."""
+    middleware: Sequence[Middleware]
+    """As for a worker. Default: none."""
+    errors: Sequence[str]
+    """The reasons of earlier attempts, for `job.failures` and `job.attempt`. Default: none."""
+    last_attempt: bool
+    """The value of `job.last_attempt`. Default: False."""
+    died_in: str
+    """The value of `job.died_in`. Default: none."""
+    key: str
+    """The value of `job.key`. Default: none."""
+    group: str
+    """The value of `job.group`. Default: none."""
+    set: str
+    """The value of `job.set`. Default: none."""
+    attributes: Mapping[str, str]
+    """The value of `job.attributes`. Default: none."""
+
+
+@dataclass(frozen=True)
+class FollowUp:
+    """A call of `job.send`. `data` is what the next handler would get, and `options` are the given SendOptions."""
+
+    queue: str
+    data: Any
+    options: SendOptions
+
+
+@dataclass
+class Run:
+    """What a handler has done: its `result` or its `error`, each text of its `progress`, and its `follow_ups`.
+
+    After an error, there are no follow-up jobs, as in a worker.
+    """
+
+    result: Any = None
+    error: Exception | None = None
+    progress: list[str] = field(default_factory=list)
+    follow_ups: list[FollowUp] = field(default_factory=list)
+
+
+class _TestJob(Job[Any]):
+    def __init__(self, queue: str, message: dict[str, Any]) -> None:
+        super().__init__(queue, message)
+        self.run = Run()
+        self._link = self._record
+
+    def _record(self, kind: str, value: Any) -> None:
+        if kind == "progress":
+            self.run.progress.append(value)
+
+    def _add_follow_up(self, fields: dict[str, Any], codec: Codec, options: SendOptions) -> None:
+        super()._add_follow_up(fields, codec, options)
+        self.run.follow_ups.append(FollowUp(fields["Queue"], codec.decode(fields["MessageBody"]), options))
+
+
+def _message(body: str, options: RunOptions) -> dict[str, Any]:
+    errors = options.get("errors", ())
+    system = {
+        "ApproximateReceiveCount": str(len(errors) + 1),
+        "SentTimestamp": str(int(time.time() * 1000)),
+        "KeepSeconds": "1",
+        "DeadLetterQueueSource": options.get("died_in"),
+        "MessageDeduplicationId": options.get("key"),
+        "MessageGroupId": options.get("group"),
+        "Set": options.get("set"),
+    }
+    return {
+        "MessageId": "00000000-0000-0000-0000-000000000001",
+        "Body": body,
+        "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
+        "SystemAttributes": system,
+        "Failures": [{"Error": error, "Worker": "test", "Failed": "2000-01-01T00:00:00Z"} for error in errors],
+        **({"Confirm": True} if options.get("last_attempt") else {}),
+    }
+
+
+def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wait) -> Run:
+    check_names(options, RunOptions)
+    queue = options.get("queue")
+    payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))
+    handling = Handling(handler, checked_middleware(options.get("middleware", ())), payloads, results)
+    job = _TestJob(queue.name if queue else "test", _message(payloads.encode(data), options))
+    try:
+        text = json.loads("{" + after_return(job, handling.call(job, wait), results).fields[1:] + "}").get("Result")
+        job.run.result = results.decode(text) if text else results.missing()
+    except Exception as error:
+        job.run.error, job.run.follow_ups = error, []
+    return job.run
+
+
+def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
+    """Runs one attempt of a job without a node. RunOptions give it the types of a queue, and earlier attempts.
+
+    Values pass through JSON, and the result is checked like that of a kept job. An error of the handler is returned
+    and not raised, so check `error`.
+    """
+    if asyncio._get_running_loop():
+        raise invalid("This would block the event loop. Use await testing.run_async(...).")
+    return _run(handler, data, options, waiting_in(None))
+
+
+async def run_async(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
+    """Like run, with the same RunOptions. An async handler runs in the current event loop."""
+    return await asyncio.to_thread(_run, handler, data, options, waiting_in(asyncio.get_running_loop()))

@@ -1,0 +1,85 @@
+import itertools
+import threading
+import time
+
+import pytest
+from conftest import PATIENCE
+
+from fastqueue import Client, InvalidError, Worker
+
+
+@pytest.fixture
+def queues(fastqueue_client):
+    return [fastqueue_client.queue(name).create() for name in "abc"]
+
+
+def run(queues, handler, **options):
+    worker = Worker(until_empty=True, **options)
+    for queue in queues:
+        worker.add(queue, handler)
+    worker.run()
+    return worker
+
+
+def test_queues_together_use_the_slots_and_no_more(queues):
+    together, lock, running, most = threading.Barrier(4), threading.Lock(), set(), []
+
+    def handle(job):
+        with lock:
+            running.add(job)
+            most.append(len(running))
+        together.wait(PATIENCE)
+        running.remove(job)
+
+    for queue, jobs in zip(queues, (200, 40, 0), strict=True):
+        queue.send_many(range(jobs))
+    run(queues, handle, concurrency=4)
+    assert (max(most), len(most)) == (4, 240)
+
+
+@pytest.mark.parametrize(("order", "wanted"), [("turns", "acacac"), ("added", "aaaccc")])
+def test_order_without_fetching_for_a_slot_that_is_taken(queues, order, wanted, monkeypatch):
+    monkeypatch.setattr("fastqueue._share._SOON", 0.2)  # also a busy machine delivers in time
+    ran, leased = [], []
+
+    def handle(job):
+        ran.append(job.queue)
+        time.sleep(0.11)
+        leased.append(sum(queue.details()["leased"] for queue in queues))
+
+    for queue in queues[::2]:
+        queue.send_many(range(3))
+    run(queues, handle, concurrency=1, order=order)
+    assert ("".join(ran), set(leased)) == (wanted, {1})
+
+
+def test_short_jobs_of_one_queue_do_not_starve_another(queues):
+    ran = []
+    for queue in queues[:2]:
+        queue.send_many(range(3000))
+    run(queues, lambda job: ran.append(job.queue), concurrency=2)
+    assert len(ran) == 6000 and len(list(itertools.groupby(ran))) > 3
+
+
+def test_until_empty_follows_jobs_but_skips_paused_and_delayed_ones(queues, fastqueue_client, key_with):
+    paused = fastqueue_client.queue("paused").create(paused=True)
+    paused.send(1)
+    queues[0].send(1, delay=3600)
+    queues[2].send(2)
+    client, ran = Client(api_key=key_with("receive *", "send a", "send b")), []
+
+    def handle(job):
+        ran.append(job.queue)
+        if job.data:
+            job.send("ab"[job.data - 1], job.data - 1)
+
+    run([client.queue(name) for name in ("a", "b", "c", "paused")], handle)
+    assert ran == ["c", "b", "a"]
+
+
+@pytest.mark.parametrize(
+    "options", [{"concurrency": 0}, {"order": "added"}, {"order": "random"}, {"until_empty": 1}, {"middleware": print}]
+)
+def test_wrong_option(options):
+    with pytest.raises(InvalidError, match=next(iter(options))):
+        Worker(**options)
