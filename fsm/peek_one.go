@@ -28,7 +28,7 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}}}
 }
 
-// named finds the job with the ID or the key of a query. For a key, it follows the same order as state.namedByKey.
+// named finds the job with the ID or the key of a query.
 func (v *View) named(by *caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (*fsmpb.PeekedMessage, *fsmpb.Error) {
 	if c.Key == "" {
 		return v.numbered(by, q, c.Number)
@@ -37,7 +37,21 @@ func (v *View) named(by *caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (*fsmpb.
 		return nil, reject(CodeKeyWithoutGroup)
 	}
 	text := keyText(q.Settings, c.Group, c.Key)
-	k, notFound := v.takenKey(q, text), reject(CodeKeyNotTaken)
+	wasFrozen, k := v.r != nil, v.takenKey(q, text)
+	m, err := v.keyed(by, q, text, k, c.Ended)
+	if wasFrozen || err == nil && m.State < dead || v.r == nil && v.takenKey(q, text) == k {
+		return m, err
+	}
+	v.freeze() // a newer job may have replaced it between two reads
+	if now := get(v, store.QueueKey(q.Name), &fsmpb.Queue{}); now.GetId() == q.Id {
+		q = now
+	}
+	return v.keyed(by, q, text, v.takenKey(q, text), c.Ended)
+}
+
+// keyed finds the job of a key whose record is k. It follows the same order as state.namedByKey.
+func (v *View) keyed(by *caller, q *fsmpb.Queue, text string, k takenKey, ended bool) (*fsmpb.PeekedMessage, *fsmpb.Error) {
+	notFound := reject(CodeKeyNotTaken)
 	if k.number != 0 && !k.expired(v.now()) {
 		m, err := v.numbered(by, q, k.number)
 		if err.GetCode() != CodeMessageNotFound {
@@ -45,7 +59,7 @@ func (v *View) named(by *caller, q *fsmpb.Queue, c *fsmpb.PeekMessages) (*fsmpb.
 		}
 		k, notFound = takenKey{}, err
 	}
-	if number := v.newestInIndex(q, text, k.number, c.Ended); number != 0 {
+	if number := v.newestInIndex(q, text, k.number, ended); number != 0 {
 		return v.numbered(by, q, number)
 	}
 	return nil, notFound
