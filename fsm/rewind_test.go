@@ -162,6 +162,28 @@ receive limited
 	}
 }
 
+// The delay of a job that waits for a lease is right if it began before the jump.
+func TestRewindKeepsTheDelayOfAWaitingJob(t *testing.T) {
+	s := newScenario(t)
+	right := s.now + 5_000
+	s.run(`create-queue q visibility=2h
+send q older name=k
+receive q
+send q newer name=k delay=3h if-exists=replace
+tick 1h
+----`)
+	s.fsm.Rewind(right, nil)
+	checkState(t, s.fsm)
+	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}
+	for _, step := range []struct{ minutes, ready int64 }{{121, 0}, {179, 0}, {181, 1}} {
+		d.now = right + step.minutes*60_000
+		d.apply()
+		if ready, _ := s.fsm.ReadyMessages("q"); ready != step.ready {
+			t.Errorf("after %d minutes, %d messages are ready, want %d", step.minutes, ready, step.ready)
+		}
+	}
+}
+
 // After a rewind, the timers of every scenario must still find their records.
 func TestRewindOfScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
