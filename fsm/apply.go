@@ -24,7 +24,7 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 	s.moved, s.sets.sent = 0, 0
 	s.batch.Step()
 	s.advance(entry.NowMs)
-	s.endSets()
+	s.endCommand()
 	results := make([]*fsmpb.Result, len(entry.Commands))
 	command := &fsmpb.Command{}
 	for i, data := range entry.Commands {
@@ -40,6 +40,14 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 	}
 	s.storeNumbered(s.addToHash(index, results))
 	return results
+}
+
+// endCommand does what a command, an operation or the timers of an entry have left for their end.
+func (s *state) endCommand() {
+	if len(s.reports) > 0 {
+		s.tellParents()
+	}
+	s.endSets()
 }
 
 // carryOut has one line for each command. These commands check the caller themselves or need none.
@@ -100,6 +108,8 @@ func (s *state) applyOfCaller(by *caller, c *fsmpb.Command) *fsmpb.Result {
 		return s.applyDeleteMessage(by, op.DeleteMessage)
 	case *fsmpb.Command_ChangeVisibility:
 		return s.applyChangeVisibility(by, op.ChangeVisibility)
+	case *fsmpb.Command_SignalMessage:
+		return s.applySignalMessage(by, op.SignalMessage)
 	case *fsmpb.Command_MergedSends:
 		return s.applyMerged(c.Principal, by, op.MergedSends)
 	case *fsmpb.Command_Merged:

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/fnv"
 	"strings"
@@ -29,6 +30,9 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	} else {
 		s.recordFailure(q, m, reason, next, at)
 	}
+	if died && r.GetFailedStep() != "" {
+		s.blame(q, m, r.FailedStep)
+	}
 	if r != nil || died || reason == "" {
 		m.received = 0 // the consumer can no longer renew the lease
 	}
@@ -37,6 +41,9 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 
 // returnByID restarts a message in the queue to, unless another message has its deduplication key there.
 func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	if err := cmp.Or(s.mayEndWait(m, r), s.mayReviveChild(q, m, r)); err != nil {
+		return err
+	}
 	key, err := s.keyToTake(q, to, m, r)
 	if err != nil {
 		return err
@@ -53,8 +60,13 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 // restart gives a message that was returned by its ID all its attempts again. The receipt of a current
 // lease becomes invalid, and the message no longer expires.
 func (s *state) restart(q, to *queue, m *message, r *fsmpb.MessageReturn) {
-	died := dies(q, m, r)
-	next, at := s.stateAfter(m, died, to != q, int64(r.GetDelayS())*1000)
+	died, delay := dies(q, m, r), int64(r.GetDelayS())*1000
+	if m.waitsOn != noWait {
+		delay = s.returnWaiting(q, m, r)
+	} else if !died {
+		s.voidCause(q, m)
+	}
+	next, at := s.stateAfter(m, died, to != q, delay)
 	if m.state == dead || m.source != "" || m.state == delayed || next == delayed {
 		s.startAge(m, max(s.now, at))
 	}
@@ -68,7 +80,7 @@ func (s *state) restart(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 // queue, dead messages are ready.
 func (s *state) stateAfter(m *message, died, moves bool, delay int64) (next fsmpb.MessageState, at int64) {
 	switch {
-	case m.replacedBy != 0:
+	case m.isReplaced():
 		return cancelled, 0
 	case died && !moves:
 		return dead, s.now
@@ -88,6 +100,10 @@ func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageSta
 	}
 	if died {
 		q.countDeath()
+		s.childEnds(q, m, dead, "")
+	}
+	if m.replacedBy != 0 && (died || to != q) {
+		s.endWait(q, m)
 	}
 	s.memberReturns(q, to, m, died)
 	switch {

@@ -57,7 +57,7 @@ func (s *state) loadAudit(r scanner) (err error) {
 func (s *state) applyCommand(c *fsmpb.Command) *fsmpb.Result {
 	r := s.auditRecordOf(c)
 	result := s.carryOut(c)
-	if s.endSets(); r == nil {
+	if s.endCommand(); r == nil {
 		return result
 	}
 	r.Error, _, _ = strings.Cut(result.Error.GetCode(), ".")

@@ -21,6 +21,7 @@ type budgets struct {
 	singleDeletes, firstOfGroup           int
 	recordKeys, recordBytes, indexedKeys  int
 	sessionResults, callerKeys, sets      int
+	steps, stepsBytes, signalsBytes       int
 }
 
 var defaultBudgets = budgets{
@@ -30,6 +31,7 @@ var defaultBudgets = budgets{
 	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
 	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
+	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -42,6 +42,9 @@
 // The function finish ends a message. A job that is kept stays as a finished job with its result (finished.go), and callers can
 // wait for that (wait.go). A set counts its members on every way out, and sends a message after the last one (set.go).
 //
+// A job can have durable steps (step.go). It then waits as a delayed message (step_wait.go), for a time, a signal (step_signal.go)
+// or child jobs (step_child.go).
+//
 // # Credentials
 //
 // The node checks the signature of an access token, or hashes an API key, and sends a principal with

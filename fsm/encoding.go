@@ -74,3 +74,11 @@ func (s *state) decode(key, value []byte, m proto.Message) {
 		s.corrupt(fmt.Errorf("record under %q: %w", string(key), err)) // a copy, as in Batch.read
 	}
 }
+
+func (s *state) storedRecord(key []byte) []byte {
+	v, ok := s.batch.Get(key)
+	if !ok {
+		s.corrupt(fmt.Errorf("the record under %q is missing", string(key))) // a copy, as in Batch.read
+	}
+	return v
+}

@@ -55,6 +55,18 @@ const (
 	CodeReceiptSuperseded = "receipt_superseded"
 	CodeMessageNotLeased  = "message_not_leased"
 	CodeLeaseExpired      = "message_not_leased.fifo"
+	CodeKeyHasSteps       = "key_taken.steps" // a job with steps is never replaced
+	CodeStepNameTaken     = "invalid_step.name"
+	CodeTooManySteps      = "invalid_step.too_many"
+	CodeStepsTooLarge     = "invalid_step.too_large"
+	CodeOtherItems        = "invalid_step.items" // after a retry, a call has another number of them
+	CodeChildInOwnGroup   = "invalid_step.group" // it would wait for its parent
+	CodeChildrenNeverFit  = "invalid_step.children"
+	CodeTooManySignals    = "limit_reached.signals"
+	CodeSignalsTooLarge   = "limit_reached.signal_bytes"
+	CodeJobWaits          = "job_waits" // a task does not end a wait
+	CodeHasChildren       = "job_waits.children"
+	CodeHasParent         = "has_parent"
 	CodeTaskRunning       = "task_running"
 	CodeTaskNotFound      = "task_not_found"
 	CodeTaskEnded         = "task_ended"
@@ -102,7 +114,7 @@ type Error struct {
 	Code       string
 	Count      uint64        // how many there are
 	Limit      uint64        // how many are allowed
-	FollowUp   int           // position of the follow-up job that could not be sent, from 1 on; 0: it is not about one
+	FollowUp   int           // position of the follow-up job or child that could not be sent, from 1 on; 0: it is not about one
 	Names      []string      // members: first the one of the request. Or the other queue or message, or the missing right
 	Detail     string        // replaces the sentence of the code
 	Unknown    bool          // a write may have taken effect, or still may

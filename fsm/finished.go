@@ -32,6 +32,7 @@ const (
 	largeResult               // it is under store.OutputKey
 	isEarly                   // it is in earlyLine
 	diedHere                  // of a note: the job has moved to a dead-letter queue
+	hasEntries                // its state says how many
 )
 
 func (f finishedFlags) state() fsmpb.MessageState { return fsmpb.MessageState(f & stateBits) }
@@ -135,6 +136,9 @@ func (s *state) keepFinished(q *queue, m message, how fsmpb.MessageState, output
 	m.state, m.since, m.at = how, s.now, (s.now+999)/1000*1000+int64(keep)*1000
 	m.keep, m.set, m.readyMS, m.output = keep+1, 0, 0, output
 	m.replacement = replacement{replacedBy: m.replacedBy}
+	if m.dropWait(); m.entries > 0 {
+		m.flags |= hasEntries
+	}
 	if m.flags |= finishedFlags(how); m.failed {
 		m.flags |= hasFailures
 	}
@@ -176,8 +180,13 @@ func (s *state) countFinished(q *queue, j finishedJob, n int) {
 	}
 }
 
-// removeFinished deletes a finished job or a note with everything that is stored about it.
-func (s *state) removeFinished(q *queue, j finishedJob) {
+// removeFinished deletes a finished job or a note with everything that is stored about it. It returns the number of its entries.
+func (s *state) removeFinished(q *queue, j finishedJob) (entries int) {
+	if j.flags&hasEntries != 0 {
+		m, _ := s.storedOrFinished(q, j.number)
+		s.deleteSteps(q, &m)
+		entries = int(m.entries)
+	}
 	for _, line := range j.lines() {
 		s.batch.Delete(j.key(q.rec.Id, line))
 		q.finishedWindow(line).remove(j)
@@ -195,6 +204,7 @@ func (s *state) removeFinished(q *queue, j finishedJob) {
 	s.removeFromIndex(q, j.number)
 	s.countFinished(q, j, -1)
 	q.rec.Finished.ToTrim = min(q.rec.Finished.ToTrim, q.rec.Finished.Count)
+	return entries
 }
 
 func (q *queue) maxFinished() uint64 {
@@ -206,11 +216,11 @@ func (q *queue) hasTooManyFinished() bool {
 }
 
 // trimOldest removes the oldest finished job of a queue that has one.
-func (s *state) trimOldest(q *queue) {
+func (s *state) trimOldest(q *queue) (entries int) {
 	all := q.rec.Finished
 	all.ToTrim, all.Trimmed = max(all.ToTrim, 1)-1, all.Trimmed+1
 	oldest, _ := s.firstFinished(q, finishedLine)
-	s.removeFinished(q, oldest)
+	return s.removeFinished(q, oldest)
 }
 
 // firstToExpire returns a finished job that has expired, or else the next one that will.
@@ -233,12 +243,12 @@ func (s *state) finishedDue(q *queue) (handled int, more bool) {
 		case first.until > s.now && !q.hasTooManyFinished():
 			s.schedule(q, store.DueFinished, first.until)
 			return max(1, handled), false
-		case handled == s.budget.duePerTurn:
+		case handled >= s.budget.duePerTurn:
 			return handled, true
 		case first.until > s.now:
-			s.trimOldest(q)
+			handled += s.trimOldest(q) / entriesPerTimer
 		default:
-			s.removeFinished(q, first)
+			handled += s.removeFinished(q, first) / entriesPerTimer
 		}
 	}
 }

@@ -57,7 +57,10 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.Delete
 		if err := s.unsendable(to, f.Message); err != nil {
 			return i, err
 		}
-		exists := s.followUpExists(to, f.Message, m, keys)
+		exists, err := s.followUpExists(to, f.Message, m, keys)
+		if err != nil {
+			return i, err
+		}
 		if exists && !replaces(f.Message) {
 			continue
 		}
@@ -94,23 +97,24 @@ type keyInQueue struct {
 
 // followUpExists reports whether a follow-up job is a duplicate or replaces a job, so that it needs no room. parent is about to
 // end. stored has the keys of the earlier follow-up jobs.
-func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, stored map[keyInQueue]bool) (exists bool) {
+func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, stored map[keyInQueue]bool) (exists bool, err *fsmpb.Error) {
 	key := q.keyOf(n)
 	if key == "" {
-		return false
+		return false, nil
 	}
 	one := keyInQueue{q, keyText(q.rec.Settings, n.Group, key)}
 	switch {
 	case stored[one]:
-		return true
+		return true, nil
 	case n.IfExists == byWindow:
 		k := s.takenKey(q, one.text)
 		exists = k.number != 0 && (k.number != parent.number || k.until != 0)
 	default:
-		exists = s.openJob(q, one.text, parent.number) != nil
+		older := s.openJob(q, one.text, parent.number)
+		exists, err = older != nil, irreplaceable(older, n)
 	}
 	stored[one] = !exists || replaces(n)
-	return exists
+	return exists, err
 }
 
 // followUpRejected rejects a command because of one of its follow-up jobs.

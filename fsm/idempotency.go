@@ -260,14 +260,6 @@ func (s *state) oldest(c *scope) recordHead {
 	return head
 }
 
-func (s *state) storedRecord(key []byte) []byte {
-	v, ok := s.batch.Get(key)
-	if !ok {
-		s.corrupt(fmt.Errorf("the remembered results under %q are missing", string(key))) // a copy, as in Batch.read
-	}
-	return v
-}
-
 // forgetOldest deletes the first record of a scope that is not empty.
 func (s *state) forgetOldest(c *scope) {
 	s.touchScope(c)

@@ -14,6 +14,8 @@ import (
 //     of its group, so that a steady stream of changes cannot put the job off, not even in a long queue.
 //   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
 //     job is cancelled (see stateAfter).
+//   - A job with steps is never replaced, because nobody would undo them. If it gets its first entry after the send, it goes on, and
+//     the new job waits until it ends, dies or moves.
 //
 // A send replaces only the one job that its key names. Sends without IfExists, moves and operators can leave other open jobs with
 // that key, which go on.
@@ -23,13 +25,24 @@ const byWindow = fsmpb.IfExists_BY_WINDOW
 // replacement is the part of a message's state that only IfExists uses.
 type replacement struct {
 	position   uint64 // among the ready messages; 0: its number
-	replacedBy uint64 // number of the newer job; 0: none. Only leased and finished jobs have one
+	replacedBy uint64 // number of the newer job; 0: none. Only jobs that are leased or finished, or have steps
 	waitsFor   uint64 // number of the leased job that this one has replaced; 0: none
 	dueMS      int64  // while it waits: when its own delay ends
 }
 
 // untilLeaseEnds is the delay of a job that waits for a lease. Its timer only fires if the clock jumps by 20 years.
 var untilLeaseEnds = 2 * MaxDelay.Milliseconds()
+
+// isReplaced reports whether a job is cancelled when its lease ends.
+func (m *message) isReplaced() bool { return m.replacedBy != 0 && !m.hasSteps() }
+
+// irreplaceable returns an error if a new message must not replace an older one, which can be nil.
+func irreplaceable(older *message, n *fsmpb.NewMessage) *fsmpb.Error {
+	if older == nil || !replaces(n) || !older.hasSteps() {
+		return nil
+	}
+	return &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number}
+}
 
 func replaces(n *fsmpb.NewMessage) bool {
 	return n.GetIfExists() == fsmpb.IfExists_REPLACE || n.GetIfExists() == fsmpb.IfExists_UPDATE
@@ -81,6 +94,9 @@ func (s *state) freeKey(q *queue, text string) {
 // endWait lets the job that waits for the lease of an older one go on. It may have been cancelled or returned in the meantime.
 func (s *state) endWait(q *queue, older *message) {
 	m, ok := s.stored(q, older.replacedBy)
+	if older.hasSteps() {
+		older.replacedBy = 0
+	}
 	if !ok || m.waitsFor != older.number {
 		return
 	}

@@ -69,6 +69,16 @@ const (
 
 	MaxFollowUps = 500 // messages that a delete sends
 
+	// A job can have MaxSteps entries of its own, and as many signals. Names, values and errors count for their sizes.
+	MaxSteps           = 1_000
+	MaxStepsBytes      = 1 << 20
+	MaxSignalsBytes    = 512 << 10
+	MaxStepBytes       = 256 << 10 // value of a step or a signal
+	MaxStepNameBytes   = 128
+	MaxChildren        = 500 // of a call
+	maxChildErrorBytes = 512
+	stepOverhead       = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
+
 	MaxResultBytes     = 256 << 10
 	MaxProgressBytes   = 1 << 10
 	MaxKeep            = maxKeepSeconds * time.Second // of a finished job
@@ -120,8 +130,9 @@ const (
 
 	// maxDuePerEntry is the number of timers that one log entry handles (see advance). A queue can use
 	// maxDuePerTurn of them before it is the turn of the next queue.
-	maxDuePerEntry = 1_000
-	maxDuePerTurn  = 100
+	maxDuePerEntry  = 1_000
+	maxDuePerTurn   = 100
+	entriesPerTimer = 10 // the removal of this many entries of a job counts as one more timer
 
 	// One log entry moves at most maxMoved messages with maxMovedBytes of contents to other queues, but
 	// always one.

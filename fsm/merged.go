@@ -88,6 +88,10 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 				out.Message, out.Duplicate = m.Number, m.Duplicate
 			}
 		}
+	case o.Signal != nil:
+		o.Signal.Queue = queue
+		result = s.applySignalMessage(by, o.Signal)
+		out.Message = result.GetSignalled()
 	case isDelivery(o.Delete):
 		result = s.applyDeleteMessage(by, &fsmpb.DeleteMessage{
 			Queue: queue, Receipts: []*fsmpb.Receipt{o.Delete}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
@@ -106,7 +110,7 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 	default:
 		result = rejected(CodeInvalid)
 	}
-	s.endSets()
+	s.endCommand()
 	out.Replayed = result.Replayed == fsmpb.Replayed_BY_IDEMPOTENCY_KEY
 	if out.Error = result.Error; out.Error == nil && failed.GetCode() != "" {
 		out.Error = failed

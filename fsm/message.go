@@ -17,10 +17,11 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 		visibility = int64(*c.VisibilityTimeoutS)
 	}
 	all := &struct { // one allocation instead of four
-		result  fsmpb.Result
-		value   fsmpb.Result_Receive
-		receive fsmpb.ReceiveResult
-		first   [1]*fsmpb.Delivery
+		result   fsmpb.Result
+		value    fsmpb.Result_Receive
+		receive  fsmpb.ReceiveResult
+		first    [1]*fsmpb.Delivery
+		attempts uint32
 	}{}
 	result := &all.receive
 	result.Queue, result.Deliveries = q.rec.Id, all.first[:0]
@@ -36,6 +37,10 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	}
 	result.Limited = c.Pushed && q.isLimited()
 	s.lease(q, c, visibility, result)
+	if c.History && len(result.Deliveries) > 0 {
+		all.attempts = q.rec.Settings.GetMaxAttempts()
+		result.MaxAttempts = &all.attempts
+	}
 	if result.Repeatable && len(result.Deliveries) > 0 {
 		s.storeSend(by.id, &fsmpb.StoredResult{Name: attemptName(q, c.AttemptId), Result: s.encode(&all.result)})
 	}
@@ -49,7 +54,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	bytes, room := 0, q.room(s.now)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) {
 		from, m, ok := s.next(q, g)
-		size := int(m.size)
+		size := m.weight()
 		if c.History && m.failed {
 			size += maxFailuresBytes
 		}
@@ -66,6 +71,9 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		until := s.now + visibility*1000
 		d := s.deliver(&m, c.Worker, until)
 		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
+		if m.child == openChild { // so that its worker sends the result
+			d.KeepS = max(d.KeepS, 1)
+		}
 		if c.History {
 			d.Last, d.Failed = isLastAttempt(q, &m), m.failed
 		}
@@ -92,13 +100,13 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 func (s *state) deliver(m *message, worker string, until int64) *fsmpb.Delivery {
 	m.deliveries++
 	m.attempts++
-	m.received, m.worker, m.unconfirmed = s.now, worker, false
+	m.received, m.worker, m.unconfirmed, m.seen = s.now, worker, false, m.signals
 	if m.first == 0 {
 		m.first = s.now
 	}
 	return &fsmpb.Delivery{
 		Number: m.number, Delivery: m.deliveries, Count: m.attempts, DeadlineMs: until, FirstReceiveMs: m.first,
-		Source: m.source,
+		Source: m.source, StepCount: uint32(m.entries),
 	}
 }
 
@@ -246,6 +254,11 @@ func (s *state) changeVisibility(q *queue, c *fsmpb.VisibilityChange) *fsmpb.Err
 	if m.received == 0 {
 		return reject(CodeMessageNotLeased)
 	}
+	if c.Step != nil {
+		if err := s.saveStep(q, &m, c.Step); err != nil {
+			return err
+		}
+	}
 	until := s.now + int64(c.VisibilityTimeoutS)*1000
 	if c.Renewal && m.state == leased {
 		until = max(until, m.at)
@@ -275,8 +288,13 @@ func (s *state) expire(q *queue, m *message, r *fsmpb.MessageReturn) {
 // applyReturnMessage returns messages to their queue. A node does so without a principal if the
 // response to a receive did not reach the client.
 func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Result {
+	var by *caller
 	if p != nil {
-		if err := s.mayReturn(p, c); err != nil {
+		known, err := s.caller(p)
+		if by = &known; err == nil {
+			err = s.mayReturn(by, c)
+		}
+		if err != nil {
 			return &fsmpb.Result{Error: err}
 		}
 	}
@@ -290,7 +308,7 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 			result.Messages = append(result.Messages, &fsmpb.ReturnedMessage{Error: reject(CodeMessageNotFound)})
 			continue
 		}
-		returned := s.returnMessage(q, r)
+		returned := s.returnMessage(by, q, r)
 		if returned.Error.GetCode() == CodeLeaseExpired && s.returnLate(q, r, p == nil) {
 			returned = &fsmpb.ReturnedMessage{State: ready}
 		}
@@ -300,16 +318,12 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 }
 
 // mayReturn checks the rights on the queue, and on those to which messages should move.
-func (s *state) mayReturn(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Error {
-	by, err := s.caller(p)
-	if err != nil {
-		return err
-	}
+func (s *state) mayReturn(by *caller, c *fsmpb.ReturnMessage) *fsmpb.Error {
 	verb := fsmpb.Verb_RECEIVE
 	for _, r := range c.Returns {
 		verb = max(verb, verbToReturn(r.Receipt))
 	}
-	if _, err := s.queueFor(&by, verb, c.Queue); err != nil {
+	if _, err := s.queueFor(by, verb, c.Queue); err != nil {
 		return err
 	}
 	for _, r := range c.Returns {
@@ -321,8 +335,9 @@ func (s *state) mayReturn(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Err
 }
 
 // returnMessage ends an attempt, or the wait for one. If a consumer has returned the message before, or
-// if it is in the other queue already, it only reports the state, so that clients can retry the request.
-func (s *state) returnMessage(q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
+// if it is in the other queue already, it only reports the state, so that clients can retry the request. by is nil for
+// nodes and tasks.
+func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
 	id, err := s.withoutKey(q, r.Receipt)
 	if err != nil {
 		return &fsmpb.ReturnedMessage{Error: err}
@@ -331,11 +346,15 @@ func (s *state) returnMessage(q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedM
 	m, err := s.named(q, r.Receipt)
 	to, byID := q, isID(r.Receipt)
 	switch {
+	case byID && r.Wait != nil:
+		err = reject(CodeInvalid)
+	case err == nil && r.Wait != nil && m.received != 0:
+		err = s.beginWait(by, q, &m, r)
 	case err != nil && byID && s.queues[r.Queue] != nil:
 		to = s.queues[r.Queue]
 		m, err = s.named(to, r.Receipt)
 	case err == nil && (byID || m.received != 0):
-		if to, err = s.destination(q, &m, r); err == nil && !byID && !dies(q, &m, r) && m.replacedBy == 0 {
+		if to, err = s.destination(q, &m, r); err == nil && !byID && !dies(q, &m, r) && !m.isReplaced() && !m.began {
 			err = tooLateFor(to.rec.Settings, r.GetDelayS())
 		}
 		if err != nil {
@@ -355,7 +374,7 @@ func (s *state) returnMessage(q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedM
 	if to != q {
 		returned.Queue = to.rec.Name
 	}
-	if m.state == delayed {
+	if m.state == delayed && !m.isEndless() {
 		returned.UntilMs = m.at
 	}
 	return returned

@@ -50,6 +50,8 @@ type admission struct {
 	key   string   // its deduplication key; empty: none
 	set   *set     // that it joins; nil: none
 	older *message // that it replaces; nil: none
+
+	parent *fsmpb.Parent // nil: it is no child
 }
 
 // admitMessage checks a new message. With an exception, it is not stored even if the queue has room.
@@ -68,6 +70,9 @@ func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *
 		if first != 0 {
 			return a, &fsmpb.SendException{Duplicate: first}
 		}
+		if err := irreplaceable(a.older, n); err != nil {
+			return a, &fsmpb.SendException{Error: err}
+		}
 	}
 	if a.set, err = s.setToJoin(by, n.Set, parent); err != nil {
 		return a, &fsmpb.SendException{Error: err}
@@ -77,7 +82,9 @@ func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *
 
 // push stores a new message, which is ready at once or after a delay. sender is the ID of a user or an API key.
 func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) {
-	content := &fsmpb.Message{SentMs: s.now, Content: n.Content, Group: n.Group, Key: a.key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS}
+	content := &fsmpb.Message{
+		SentMs: s.now, Content: n.Content, Group: n.Group, Key: a.key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS, Parent: a.parent,
+	}
 	if a.set != nil {
 		content.Set, content.SetId = a.set.rec.Name, a.set.rec.Id
 		s.join(a.set, q)

@@ -63,12 +63,14 @@ type extras struct {
 	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send. From level 3
 
 	replacement
+	workflow
 }
 
 // These bits are stored with the flags of the extras. Each says that more numbers follow.
 const (
 	readyTimeBit   = 1 << 8
 	replacementBit = 1 << 9
+	workflowBit    = 1 << 10
 )
 
 // extrasOf returns the extras of a new message.
@@ -76,6 +78,9 @@ func extrasOf(content *fsmpb.Message) extras {
 	e := extras{set: content.SetId}
 	if content.KeepS != nil {
 		e.keep = *content.KeepS + 1
+	}
+	if content.Parent != nil {
+		e.child = openChild
 	}
 	return e
 }
@@ -89,7 +94,7 @@ const maxContentRead = 4 << 10
 // needsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
 // priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *message) needsRecord() bool {
-	return m.uniqueKey != "" || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
+	return m.uniqueKey != "" || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
 }
 
 // Bits of the first byte, which also has the state.
@@ -135,6 +140,9 @@ func (m *message) encode() []byte {
 		if m.replacement != (replacement{}) {
 			flags |= replacementBit
 		}
+		if m.workflow != (workflow{}) {
+			flags |= workflowBit
+		}
 		for _, v := range [...]uint64{uint64(m.state), flags, uint64(m.keep), m.set, m.sender} {
 			b = binary.AppendUvarint(b, v)
 		}
@@ -145,6 +153,9 @@ func (m *message) encode() []byte {
 			for _, v := range [...]uint64{m.position, m.replacedBy, m.waitsFor, uint64(m.dueMS)} {
 				b = binary.AppendUvarint(b, v)
 			}
+		}
+		if flags&workflowBit != 0 {
+			b = m.appendWorkflow(b)
 		}
 		b = appendText(b, m.output)
 	}
@@ -249,6 +260,11 @@ func (m *message) cutExtras(b []byte) (rest []byte, ok bool) {
 			return nil, false
 		}
 		m.replacement = replacement{position: v[0], replacedBy: v[1], waitsFor: v[2], dueMS: int64(v[3])}
+	}
+	if flags&workflowBit != 0 {
+		if b, ok = m.cutWorkflow(b); !ok {
+			return nil, false
+		}
 	}
 	m.output, rest, ok = cutText(b)
 	return rest, ok

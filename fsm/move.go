@@ -14,11 +14,12 @@ import (
 func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queue, *fsmpb.Error) {
 	died, to := dies(q, m, r), q
 	switch {
-	case m.replacedBy != 0: // it is cancelled
+	case m.isReplaced(): // it is cancelled
 	case r.GetQueue() != "":
 		to = s.queues[r.Queue]
 	case died:
 		to = s.similar(q, q.rec.Settings.GetDeadLetterQueue())
+	case m.waitsOn != noWait: // only its wait ends
 	case isID(r.GetReceipt()) && s.similar(q, m.source) != nil: // needs no right there: it has chosen q, and gets its own message
 		to = s.queues[m.source]
 	}
@@ -59,7 +60,7 @@ func otherOrder(to *queue) *fsmpb.Error {
 // dies reports whether a return ends the attempts of a message. r is nil if the lease has expired.
 func dies(q *queue, m *message, r *fsmpb.MessageReturn) bool {
 	switch {
-	case r.GetQueue() != "", m.replacedBy != 0:
+	case r.GetQueue() != "", m.isReplaced():
 		return false
 	case r.GetDead():
 		return true
@@ -70,7 +71,7 @@ func dies(q *queue, m *message, r *fsmpb.MessageReturn) bool {
 }
 
 // moveCost returns the part of maxMovedBytes that a message uses.
-func (s *state) moveCost(m *message) int { return max(int(m.size), s.budget.movedBytes/s.budget.moved) }
+func (s *state) moveCost(m *message) int { return max(m.weight(), s.budget.movedBytes/s.budget.moved) }
 
 // move takes a message that has left its old state to another queue, with its content and failures.
 func (s *state) move(from, to *queue, m *message) {
@@ -82,6 +83,8 @@ func (s *state) move(from, to *queue, m *message) {
 	}
 	s.rename(store.MessageKey(from.rec.Id, m.number), store.MessageKey(to.rec.Id, m.number))
 	s.moveRetention(from, to, m)
+	s.moveSteps(from, to, m)
+	s.childMoves(from, to, m)
 	if m.failed {
 		s.rename(store.FailuresKey(from.rec.Id, m.number), store.FailuresKey(to.rec.Id, m.number))
 	}
@@ -98,7 +101,7 @@ func (s *state) leaveNote(from, to *queue, m *message, note message, died bool) 
 	if keep == 0 {
 		return false
 	}
-	m.keep, note.sender = keep+1, s.content(to, m.number).Sender
+	m.keep, note.sender, note.workflow = keep+1, s.content(to, m.number).Sender, workflow{}
 	if note.failed = note.failed && died; note.failed { // the dead-letter queue may delete it
 		failures, _ := s.batch.Get(store.FailuresKey(to.rec.Id, m.number))
 		s.batch.Add(store.FailuresKey(from.rec.Id, m.number), bytes.Clone(failures))

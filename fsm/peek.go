@@ -171,7 +171,8 @@ func (p *page) find(number uint64) *fsmpb.PeekedMessage {
 func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, ok bool) {
 	m, f := p.v.messageState(p.queue.Id, number), p.query.Filter
 	other := m.state != ready && f.GetGroup() != "" && f.GetGroup() != m.group ||
-		m.stored && f.GetOpenIn() != 0 && (m.set != f.GetOpenIn() || m.state >= dead)
+		m.stored && f.GetOpenIn() != 0 && (m.set != f.GetOpenIn() || m.state >= dead) ||
+		f.GetWaitName() != "" && f.GetWaitName() != m.waitName
 	if other || m.attempts < f.GetMinAttempts() || f.GetWorker() != "" && f.GetWorker() != m.worker {
 		return m, nil, false
 	}
@@ -219,11 +220,13 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 	}
 	p := &fsmpb.PeekedMessage{
 		Number: m.number, Message: content, State: m.state, SinceMs: m.since, Attempts: m.attempts, Failures: failures, Source: m.source,
-		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy,
+		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy, Waiting: m.waiting(), StepCount: uint32(m.entries),
 	}
 	switch m.state {
 	case delayed:
-		p.UntilMs = cmp.Or(m.dueMS, m.at)
+		if !m.isEndless() {
+			p.UntilMs = cmp.Or(m.dueMS, m.at)
+		}
 	case leased:
 		p.UntilMs, p.Worker, p.Progress = m.at, m.worker, m.output
 		if p.SinceMs = m.received; m.since > m.received {

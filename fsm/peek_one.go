@@ -25,7 +25,25 @@ func (v *View) peekOne(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
+	if m.StepCount > 0 && !v.addSteps(by, q, m) && v.r == nil {
+		v.freeze() // it has ended or moved between two reads
+		return v.peekOne(by, c)
+	}
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m}}}}
+}
+
+// addSteps adds the entries to a job that was found through q, and reports whether it still has them.
+func (v *View) addSteps(by *caller, q *fsmpb.Queue, m *fsmpb.PeekedMessage) (ok bool) {
+	if m.Queue != "" {
+		q = get(v, store.QueueKey(m.Queue), &fsmpb.Queue{})
+	}
+	m.Steps, ok = v.steps(q.GetId(), m.Number, m.StepCount)
+	if by.lacks(fsmpb.Verb_RECEIVE, q.GetName()) != nil {
+		for _, e := range m.Steps {
+			e.Value = ""
+		}
+	}
+	return ok
 }
 
 // named finds the job with the ID or the key of a query.
@@ -107,7 +125,7 @@ func (v *View) follow(by *caller, first *fsmpb.Queue, number uint64) (*fsmpb.Pee
 		}
 		if q = get(v, store.QueueKey(m.output), &fsmpb.Queue{}); m.flags&diedHere != 0 {
 			if content := v.Message(q.GetId(), number); content != nil {
-				found.Message = content
+				found.Message, found.StepCount = content, uint32(v.messageState(q.Id, number).entries)
 			}
 			found.State, found.Queue = dead, m.output
 			return found, nil

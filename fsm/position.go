@@ -18,6 +18,9 @@ func (s *state) enter(q *queue, m *message, state fsmpb.MessageState, at int64) 
 	}
 	m.state, m.at, m.since = state, at, s.now
 	*q.counter(state)++
+	if m.waitsOn != noWait {
+		s.stepsOf(q).Waiting++
+	}
 	if m.stored {
 		s.batch.Set(store.StateKey(q.rec.Id, m.number), m.encode())
 	} else if state != ready || m.deliveries > 0 || m.needsRecord() {
@@ -39,6 +42,9 @@ func (s *state) enter(q *queue, m *message, state fsmpb.MessageState, at int64) 
 func (s *state) leave(q *queue, m *message) {
 	s.touch(q)
 	*q.counter(m.state)--
+	if m.waitsOn != noWait {
+		s.stepsOf(q).Waiting--
+	}
 	s.leaveGroup(q, m)
 	if m.state == ready {
 		return
@@ -58,7 +64,8 @@ func (s *state) finish(q *queue, m *message, how fsmpb.MessageState, result stri
 // end is finish for a message that has left its state.
 func (s *state) end(q *queue, m *message, how fsmpb.MessageState, result string) {
 	s.memberEnds(q, m, how)
-	if m.state == leased && m.replacedBy != 0 {
+	s.childEnds(q, m, how, result)
+	if m.replacedBy != 0 {
 		s.endWait(q, m)
 	}
 	if keepOf(q.rec, m) == 0 {
@@ -75,6 +82,7 @@ func (s *state) delete(q *queue, m *message) {
 	s.leaveRetention(q, m)
 	s.freeUnique(q, m)
 	s.removeFromIndex(q, m.number)
+	s.deleteSteps(q, m)
 	s.batch.Delete(store.MessageKey(q.rec.Id, m.number))
 	if m.stored {
 		s.batch.Delete(store.StateKey(q.rec.Id, m.number))
@@ -94,8 +102,9 @@ func (s *state) deleteMessages(q *queue) {
 	s.unschedule(q, store.DueRetention)
 	q.rec.ExpireLow = s.nextNumber // none of the deleted messages must be found
 	s.cancelMembers(q)
+	s.orphanChildren(q)
 	s.changes.All = true
-	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= uint64(s.budget.singleDeletes)
+	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount()+q.rec.Steps.GetRecords() <= uint64(s.budget.singleDeletes)
 	if s.deleteFinished(q, few); few {
 		for _, m := range s.messages(q) {
 			s.leave(q, &m)
@@ -120,6 +129,7 @@ func (s *state) deleteMessages(q *queue) {
 		q.rec.Keys = 0
 	}
 	s.deleteIndex(q)
+	s.deleteAllSteps(q)
 	q.rec.Ready, q.rec.Delayed, q.rec.Leased, q.rec.Dead = 0, 0, 0, 0
 	q.rec.Plain, q.rec.Grouped, q.rec.Turns = &fsmpb.Group{}, 0, nil
 	q.forgetGroups()

@@ -15,7 +15,9 @@ func (s *state) pushed(q *queue, m *message, d *fsmpb.Delivery) {
 	m.unconfirmed = true
 	if d.Confirm = isLastAttempt(q, m); d.Confirm {
 		// The job runs alone after an expired lease, because it may have crashed its worker.
-		d.Alone = slices.ContainsFunc(s.earlierFailures(q, m), func(f *fsmpb.Failure) bool { return f.Error == LeaseExpired })
+		d.Alone = slices.ContainsFunc(s.earlierFailures(q, m), func(f *fsmpb.Failure) bool {
+			return f.Error == LeaseExpired && f.Delivery >= m.progressIn
+		})
 	}
 }
 
@@ -60,7 +62,7 @@ const lateReturnLevel = 3
 // returns with an expired receipt, which must not delay or move a message.
 func (s *state) returnLate(q *queue, r *fsmpb.MessageReturn, byNode bool) bool {
 	m, _ := s.received(q, r.Receipt)
-	isPlain := r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == ""
+	isPlain := r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
 	if !s.hasLevel(lateReturnLevel) || !isPlain || !byNode && !m.unconfirmed {
 		return false
 	}

@@ -258,7 +258,7 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 		Name: rec.Name, Settings: rec.Settings,
 		Ready: rec.Ready, Leased: rec.Leased, Delayed: rec.Delayed, Dead: rec.Dead,
 		CreatedMs: rec.CreatedMs, ModifiedMs: rec.ModifiedMs, Expired: rec.Expired,
-		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(),
+		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(), Waiting: rec.Steps.GetWaiting(),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 // A message is deleted when the retention of its queue has passed since it was sent. Messages are numbered in the order in
 // which they were sent, so the state machine only looks at the oldest ones. Queue.expire_low is the position up to which it
-// has looked: the messages before it are dead or were returned by an operator, and they never expire.
+// has looked: the messages before it are dead, have steps or were returned by an operator, and they never expire.
 //
 // As in SQS, the retention starts again when a message dies in a FIFO queue and moves to its dead-letter queue. These messages
 // are not in the order of their numbers, so they have a timeline.
@@ -46,6 +46,7 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 	}
 	for _, m := range old {
 		s.expireMessage(q, m)
+		handled += int(m.entries) / entriesPerTimer
 	}
 	if next != 0 {
 		s.schedule(q, store.DueRetention, next)
@@ -79,7 +80,7 @@ func (s *state) expireMessage(q *queue, m message) {
 	if m.waitsFor != 0 { // the job for which it waits may have just expired
 		m = s.listed(q, m.number)
 	}
-	if m.state < dead && !m.kept {
+	if m.state < dead && !m.kept && !m.began {
 		s.finish(q, &m, expired, "")
 		q.rec.Expired++
 	}

@@ -159,6 +159,7 @@ func (r *rewind) messages(q *queue) {
 	id := q.rec.Id
 	r.records(&fsmpb.Message{})(store.Messages(id))
 	r.records(&fsmpb.Failures{})(store.Failures(id))
+	r.steps(id)
 	r.timeline(id, restarted)
 	lower, upper := store.States(id)
 	r.old.Scan(lower, upper, func(key, value []byte) bool {
@@ -182,6 +183,19 @@ func (r *rewind) messages(q *queue) {
 			r.finished(id, before, m.finishedJob())
 		} else if m.state != ready {
 			r.move(store.TimelineKey(id, byte(m.state), at, m.number), store.TimelineKey(id, byte(m.state), m.at, m.number), nil)
+		}
+		return true
+	})
+}
+
+// steps rewinds the entries of the jobs of a queue.
+func (r *rewind) steps(queue uint64) {
+	lower, upper := store.Steps(queue)
+	r.old.Scan(lower, upper, func(key, value []byte) bool {
+		if e := (&fsmpb.Step{}); !store.IsNameSlot(key) {
+			r.f.state.decode(key, value, e)
+			r.fields(e.ProtoReflect())
+			r.set(key, r.f.state.encode(e))
 		}
 		return true
 	})

@@ -40,6 +40,7 @@ type state struct {
 	schedules []*fsmpb.Schedule // by name, without their messages
 
 	sets    sets
+	reports []report // of the current command
 	needs   *queueNeeds
 	changes Changes // of the current batch
 	kept    uint64  // finished jobs of all queues

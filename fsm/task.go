@@ -99,8 +99,8 @@ func (s *state) handleMessages(t *fsmpb.Task, numbers []uint64) bool {
 	q, size := s.byID[t.Queue], 0
 	for _, number := range numbers {
 		m, err := s.ofTask(q, number, t.Create.Filter)
-		size += int(m.size)
-		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(s.budget.taskBytes, int(m.size)) {
+		size += m.weight()
+		if quota, _ := TaskQuota(t, s.now); quota == 0 || size > max(s.budget.taskBytes, m.weight()) {
 			return false
 		}
 		if err == nil {
@@ -159,12 +159,15 @@ func (s *state) handleMessage(q *queue, m *message, c *fsmpb.CreateTask) *fsmpb.
 		s.finish(q, m, cancelled, "")
 		return nil
 	}
+	if m.waitsOn != noWait && r.Queue == "" && !r.Dead {
+		return reject(CodeJobWaits)
+	}
 	if c.MustMove && r.Queue == "" && !r.Dead && s.similar(q, m.source) == nil {
 		return reject(CodeNoSource)
 	}
 	r = proto.CloneOf(r)
 	r.Receipt = &fsmpb.Receipt{Number: m.number}
-	return s.returnMessage(q, r).Error
+	return s.returnMessage(nil, q, r).Error
 }
 
 // taskMax returns how many messages a task can return or delete.

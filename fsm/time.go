@@ -62,6 +62,8 @@ func (s *state) handleDue(d store.Due) (handled int, more bool) {
 		s.rateDue(s.byID[d.Owner])
 	case store.DueGroupRate:
 		return s.groupRatesDue(s.byID[d.Owner])
+	case store.DueOrphans:
+		return s.orphansDue(d.Owner), false
 	case store.DueClock: // the new time is the only effect
 	}
 	return 1, false
@@ -86,6 +88,11 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 			continue
 		}
 		m := s.listed(q, first.number)
+		if m.waitsOn != noWait {
+			s.leave(q, &m)
+			s.waitDue(q, &m)
+			continue
+		}
 		if state == delayed {
 			s.leave(q, &m)
 			m.waitsFor, m.dueMS = 0, 0 // see untilLeaseEnds

@@ -27,6 +27,7 @@ const maxProblems = 100
 // or of its blocks goes to Options.Fatal.
 func (f *FSM) Verify() []Problem {
 	v := &verifier{view: f.View(), timers: map[store.Due]int64{}, open: map[setInQueue]uint64{}, ids: map[uint64]bool{}}
+	v.childLists = map[uint64]bool{}
 	defer v.view.Close()
 	if v.view.closed {
 		return []Problem{{Text: "the state is closed"}}
@@ -45,6 +46,9 @@ type verifier struct {
 	open   map[setInQueue]uint64 // members that were found
 	ids    map[uint64]bool       // that are in use
 
+	childLists map[uint64]bool // that belong to a queue or a timer
+	awaited    uint64          // sum of the weights of parents, for each open child
+
 	problems, harmless []Problem
 }
 
@@ -60,6 +64,7 @@ func (v *verifier) all() {
 	v.tables()
 	v.ownersOfTimers()
 	v.queues()
+	v.parents()
 	v.sets()
 	v.tasks()
 	v.callers()
@@ -187,13 +192,14 @@ func (v *verifier) tables() {
 var (
 	tablesOfQueues = []func(uint64) (lower, upper []byte){
 		store.Messages, store.States, store.Ready, store.Timelines, store.Failures, store.Outputs, store.Groups, store.Turns, store.Keys,
-		store.Index, store.IndexOf, store.GroupRates,
+		store.Index, store.IndexOf, store.GroupRates, store.Steps,
 	}
 	tablesOfScopes = []func(uint64) (lower, upper []byte){store.Results, store.ResultsOf}
 	singleRecords  = [][]byte{store.ClusterKey(), store.ClockKey(), store.KeysKey(), store.IssuersKey()}
 	otherTables    = [][]byte{
 		store.QueueKey(""), store.SetKey(""), store.SetMessageKey(0), store.TaskKey(0), store.ScheduleKey(""), store.UserKey(""),
 		store.APIKey(nil), store.MemberKey(""), store.ScopeKey(0), store.ClientKey(0), store.AuditKey(0), store.Due{}.Key(),
+		store.OrphansKey(0),
 	}
 )
 

@@ -36,11 +36,11 @@ func (v *queueVerifier) keyIndex() {
 
 // replacement checks that a job which waits for a lease will go on.
 func (v *queueVerifier) replacement(m *message) {
-	v.must(m.replacedBy == 0 || m.state == leased, m, "is replaced, but neither leased nor cancelled")
+	v.must(m.replacedBy == 0 || m.state == leased || m.hasSteps() && m.state != dead, m, "is replaced, but neither leased nor cancelled")
 	if m.waitsFor == 0 {
 		return
 	}
 	value, _ := v.Get(store.StateKey(v.id, m.waitsFor))
 	older, ok := decodeMessage(m.waitsFor, value)
-	v.must(ok && m.state == delayed && older.state == leased && older.replacedBy == m.number, m, "waits for a lease that will not end its wait")
+	v.must(ok && m.state == delayed && older.state < dead && older.replacedBy == m.number, m, "waits for a lease that will not end its wait")
 }

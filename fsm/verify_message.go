@@ -36,6 +36,8 @@ func (v *queueVerifier) message(key []byte, content *fsmpb.Message) {
 		v.retention(m, content)
 	}
 	v.indexed(m)
+	v.steps(m)
+	v.wait(m, content)
 }
 
 // notes checks the states that have no content.
@@ -90,7 +92,7 @@ func (v *queueVerifier) retention(m *message, content *fsmpb.Message) {
 		from = content.DeadLetterMs
 		isFound = v.has(&v.reached.timeline, store.TimelineKey(v.id, byte(restarted), from, m.number), nil)
 	}
-	if m.state == dead || m.kept {
+	if m.state == dead || m.kept || m.began {
 		return
 	}
 	v.must(isFound, m, "is hidden from the retention")
@@ -107,7 +109,7 @@ func (v *queueVerifier) finished(m *message) {
 	v.messages[m.state]++
 	v.failures(m)
 	j := m.finishedJob()
-	v.must(j.flags.state() == m.state && (j.flags&hasFailures != 0) == m.failed, m, "has flags that do not fit its state")
+	v.must(j.flags.state() == m.state && (j.flags&hasFailures != 0) == m.failed && (j.flags&hasEntries != 0) == (m.entries > 0), m, "has flags that do not fit its state")
 	v.must(j.until <= v.q.rec.Finished.GetLastMs(), m, "expires after the last finished job")
 	for _, line := range j.lines() {
 		v.must(v.has(&v.reached.timeline, j.key(v.id, line), j.value()), m, "is missing or wrong among the finished jobs")

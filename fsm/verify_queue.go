@@ -15,16 +15,17 @@ type queueVerifier struct {
 	id   uint64
 	name string // for problems
 
-	messages       [moved + 1]uint64 // by state
-	early, members uint64
-	index          struct{ open, ended uint64 }
-	work           map[store.DueKind]int64 // when each timer must expire
+	messages          [moved + 1]uint64 // by state
+	early, members    uint64
+	waiting, children uint64
+	index             struct{ open, ended uint64 }
+	work              map[store.DueKind]int64 // when each timer must expire
 
 	// Sums of the weights of the groups of held messages. They take the place of a counter for each group.
 	held, heldDelayed uint64
 
 	// Records that belong to something.
-	reached struct{ states, ready, timeline, failures, outputs, keys, turns, index uint64 }
+	reached struct{ states, ready, timeline, failures, outputs, keys, turns, index, steps uint64 }
 }
 
 // weightOfGroup is odd, so that any wrong count of one group changes a sum.
@@ -42,6 +43,7 @@ func (v *verifier) queues() {
 		one.groups()
 		one.groupRates()
 		one.counters()
+		one.stepCounters()
 		one.leftovers()
 		one.timersOfQueue()
 	})

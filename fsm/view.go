@@ -303,7 +303,7 @@ func (v *View) answerAdmin(q *fsmpb.Query) *fsmpb.QueryResult {
 	return &fsmpb.QueryResult{Error: reject(CodeUpgradeUnfinished)}
 }
 
-// FillMessages adds the contents to the deliveries of a receive. It removes messages that were
+// FillMessages adds the contents and entries to the deliveries of a receive. It removes messages that were
 // deleted in the meantime.
 func (f *FSM) FillMessages(r *fsmpb.ReceiveResult) {
 	if len(r.GetDeliveries()) == 0 {
@@ -333,7 +333,11 @@ func (f *FSM) FillMessages(r *fsmpb.ReceiveResult) {
 			all := get(v, store.FailuresKey(queue, d.Number), &fsmpb.Failures{}).GetFailures()
 			d.Failures = slices.DeleteFunc(all, func(f *fsmpb.Failure) bool { return f.Delivery >= d.Delivery })
 		}
-		if d.Message != nil {
+		isWhole := d.Message != nil
+		if isWhole && d.StepCount > 0 {
+			d.Steps, isWhole = v.steps(queue, d.Number, d.StepCount)
+		}
+		if isWhole {
 			kept = append(kept, d)
 		}
 	}

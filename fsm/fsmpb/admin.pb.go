@@ -3961,6 +3961,7 @@ type MessageFilter struct {
 	Set           string                 `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                                        // name of the set that the message has joined
 	OpenIn        uint64                 `protobuf:"varint,10,opt,name=open_in,json=openIn,proto3" json:"open_in,omitempty"`                  // Set.id of the set of which it is an open member
 	SentAfterMs   int64                  `protobuf:"varint,11,opt,name=sent_after_ms,json=sentAfterMs,proto3" json:"sent_after_ms,omitempty"` // includes this time
+	WaitName      string                 `protobuf:"bytes,12,opt,name=wait_name,json=waitName,proto3" json:"wait_name,omitempty"`             // of the time, the signal or the call for which the job waits
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4070,6 +4071,13 @@ func (x *MessageFilter) GetSentAfterMs() int64 {
 		return x.SentAfterMs
 	}
 	return 0
+}
+
+func (x *MessageFilter) GetWaitName() string {
+	if x != nil {
+		return x.WaitName
+	}
+	return ""
 }
 
 // PeekPosition is the position of a message in the order in which queries return them.
@@ -5175,13 +5183,16 @@ type PeekedMessage struct {
 	Failures  []*Failure             `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"` // from oldest to newest
 	Source    string                 `protobuf:"bytes,10,opt,name=source,proto3" json:"source,omitempty"`    // as in Delivery
 	// The fields of a finished job are those of its last attempt, but until_ms is when it is removed.
-	ReceivedMs    int64  `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
-	Progress      string `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
-	Result        string `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
-	KeepS         uint32 `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
-	Queue         string `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
-	WaitsFor      uint64 `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
-	ReplacedBy    uint64 `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
+	ReceivedMs    int64    `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
+	Progress      string   `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result        string   `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
+	KeepS         uint32   `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
+	Queue         string   `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
+	WaitsFor      uint64   `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
+	ReplacedBy    uint64   `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
+	Waiting       *Waiting `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // absent: it does not wait. Without a deadline, until_ms is 0
+	StepCount     uint32   `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps         []*Step  `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"` // only for a query that names the job. Values need the right receive
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5335,6 +5346,27 @@ func (x *PeekedMessage) GetReplacedBy() uint64 {
 	return 0
 }
 
+func (x *PeekedMessage) GetWaiting() *Waiting {
+	if x != nil {
+		return x.Waiting
+	}
+	return nil
+}
+
+func (x *PeekedMessage) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
+}
+
+func (x *PeekedMessage) GetSteps() []*Step {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
 type QueueList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queues        []*QueueInfo           `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -5465,6 +5497,7 @@ type QueueInfo struct {
 	Finished      uint64                 `protobuf:"varint,12,opt,name=finished,proto3" json:"finished,omitempty"`
 	Trimmed       uint64                 `protobuf:"varint,13,opt,name=trimmed,proto3" json:"trimmed,omitempty"`                  // finished jobs that were removed before their time
 	NeededBy      *QueueNeeds            `protobuf:"bytes,14,opt,name=needed_by,json=neededBy,proto3" json:"needed_by,omitempty"` // set together with oldest_ms. Absent: nothing needs it
+	Waiting       uint64                 `protobuf:"varint,15,opt,name=waiting,proto3" json:"waiting,omitempty"`                  // delayed jobs that wait for a time, a signal or children
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5595,6 +5628,13 @@ func (x *QueueInfo) GetNeededBy() *QueueNeeds {
 		return x.NeededBy
 	}
 	return nil
+}
+
+func (x *QueueInfo) GetWaiting() uint64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
 }
 
 // QueueNeeds counts what will send to a queue. See fsm/queue_need.go.
@@ -6935,7 +6975,7 @@ var File_fsm_fsmpb_admin_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
+	"\x15fsm/fsmpb/admin.proto\x12\x13fastqueue.fsm.admin\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\x1a\x13fsm/fsmpb/set.proto\"U\n" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
@@ -7247,7 +7287,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\"W\n" +
 	"\tFoundJobs\x126\n" +
 	"\x04jobs\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\x04jobs\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\"\x8d\x03\n" +
+	"\x04next\x18\x02 \x01(\tR\x04next\"\xb0\x03\n" +
 	"\rMessageFilter\x126\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateH\x00R\x05state\x88\x01\x01\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x14\n" +
@@ -7262,7 +7302,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1d\n" +
 	"\aopen_in\x18\n" +
 	" \x01(\x04B\x04\x88\xb5\x18\x02R\x06openIn\x12(\n" +
-	"\rsent_after_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x03R\vsentAfterMsB\b\n" +
+	"\rsent_after_ms\x18\v \x01(\x03B\x04\x88\xb5\x18\x03R\vsentAfterMs\x12!\n" +
+	"\twait_name\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\bwaitNameB\b\n" +
 	"\x06_state\"\xc1\x01\n" +
 	"\fPeekPosition\x121\n" +
 	"\x05state\x18\x01 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x13\n" +
@@ -7343,7 +7384,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
-	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xcb\x04\n" +
+	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xd9\x05\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -7365,7 +7406,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05queue\x18\x0f \x01(\tB\x04\x88\xb5\x18\x02R\x05queue\x12!\n" +
 	"\twaits_for\x18\x10 \x01(\x04B\x04\x88\xb5\x18\x03R\bwaitsFor\x12%\n" +
 	"\vreplaced_by\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\n" +
-	"replacedBy\"W\n" +
+	"replacedBy\x126\n" +
+	"\awaiting\x18\x12 \x01(\v2\x16.fastqueue.fsm.WaitingB\x04\x88\xb5\x18\x03R\awaiting\x12#\n" +
+	"\n" +
+	"step_count\x18\x13 \x01(\rB\x04\x88\xb5\x18\x03R\tstepCount\x12/\n" +
+	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -7373,7 +7418,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xe5\x03\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x85\x04\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -7392,7 +7437,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"long_polls\x18\v \x01(\rH\x00R\tlongPolls\x88\x01\x01\x12 \n" +
 	"\bfinished\x18\f \x01(\x04B\x04\x88\xb5\x18\x02R\bfinished\x12\x1e\n" +
 	"\atrimmed\x18\r \x01(\x04B\x04\x88\xb5\x18\x02R\atrimmed\x12B\n" +
-	"\tneeded_by\x18\x0e \x01(\v2\x1f.fastqueue.fsm.admin.QueueNeedsB\x04\x88\xb5\x18\x03R\bneededByB\r\n" +
+	"\tneeded_by\x18\x0e \x01(\v2\x1f.fastqueue.fsm.admin.QueueNeedsB\x04\x88\xb5\x18\x03R\bneededBy\x12\x1e\n" +
+	"\awaiting\x18\x0f \x01(\x04B\x04\x88\xb5\x18\x03R\awaitingB\r\n" +
 	"\v_long_polls\"l\n" +
 	"\n" +
 	"QueueNeeds\x12\x16\n" +
@@ -7663,7 +7709,9 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*NewMessage)(nil),        // 106: fastqueue.fsm.NewMessage
 	(*Message)(nil),           // 107: fastqueue.fsm.Message
 	(*Failure)(nil),           // 108: fastqueue.fsm.Failure
-	(*Burst)(nil),             // 109: fastqueue.fsm.Burst
+	(*Waiting)(nil),           // 109: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 110: fastqueue.fsm.Step
+	(*Burst)(nil),             // 111: fastqueue.fsm.Burst
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	79,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
@@ -7753,28 +7801,30 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	107, // 84: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
 	101, // 85: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
 	108, // 86: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	76,  // 87: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	81,  // 88: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	80,  // 89: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	95,  // 90: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	77,  // 91: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	0,   // 92: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	29,  // 93: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	109, // 94: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	103, // 95: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	93,  // 96: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	90,  // 97: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	93,  // 98: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	86,  // 99: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	96,  // 100: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	93,  // 101: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	85,  // 102: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	91,  // 103: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	104, // [104:104] is the sub-list for method output_type
-	104, // [104:104] is the sub-list for method input_type
-	104, // [104:104] is the sub-list for extension type_name
-	104, // [104:104] is the sub-list for extension extendee
-	0,   // [0:104] is the sub-list for field type_name
+	109, // 87: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	110, // 88: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	76,  // 89: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	81,  // 90: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	80,  // 91: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	95,  // 92: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	77,  // 93: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	0,   // 94: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	29,  // 95: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	111, // 96: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	103, // 97: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	93,  // 98: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	90,  // 99: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	93,  // 100: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	86,  // 101: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	96,  // 102: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	93,  // 103: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	85,  // 104: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	91,  // 105: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	106, // [106:106] is the sub-list for method output_type
+	106, // [106:106] is the sub-list for method input_type
+	106, // [106:106] is the sub-list for extension type_name
+	106, // [106:106] is the sub-list for extension extendee
+	0,   // [0:106] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -7784,6 +7834,7 @@ func file_fsm_fsmpb_admin_proto_init() {
 	}
 	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_message_proto_init()
+	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()
 	file_fsm_fsmpb_admin_proto_msgTypes[20].OneofWrappers = []any{}
 	file_fsm_fsmpb_admin_proto_msgTypes[24].OneofWrappers = []any{}

@@ -127,6 +127,7 @@ type Command struct {
 	//	*Command_ChangeVisibility
 	//	*Command_MergedSends
 	//	*Command_Merged
+	//	*Command_SignalMessage
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -613,6 +614,15 @@ func (x *Command) GetMerged() *Merged {
 	return nil
 }
 
+func (x *Command) GetSignalMessage() *SignalMessage {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SignalMessage); ok {
+			return x.SignalMessage
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -805,6 +815,10 @@ type Command_Merged struct {
 	Merged *Merged `protobuf:"bytes,46,opt,name=merged,proto3,oneof"` // without sends
 }
 
+type Command_SignalMessage struct {
+	SignalMessage *SignalMessage `protobuf:"bytes,47,opt,name=signal_message,json=signalMessage,proto3,oneof"`
+}
+
 func (*Command_Tick) isCommand_Op() {}
 
 func (*Command_InitCluster) isCommand_Op() {}
@@ -899,6 +913,8 @@ func (*Command_MergedSends) isCommand_Op() {}
 
 func (*Command_Merged) isCommand_Op() {}
 
+func (*Command_SignalMessage) isCommand_Op() {}
+
 // Session numbers the commands of a node process, so that a retry is not applied again.
 type Session struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -983,6 +999,7 @@ type Result struct {
 	//	*Result_Merged
 	//	*Result_Set
 	//	*Result_Issuer
+	//	*Result_Signalled
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1190,6 +1207,15 @@ func (x *Result) GetIssuer() *Issuer {
 	return nil
 }
 
+func (x *Result) GetSignalled() uint64 {
+	if x != nil {
+		if x, ok := x.Value.(*Result_Signalled); ok {
+			return x.Signalled
+		}
+	}
+	return 0
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1258,6 +1284,10 @@ type Result_Issuer struct {
 	Issuer *Issuer `protobuf:"bytes,25,opt,name=issuer,proto3,oneof"`
 }
 
+type Result_Signalled struct {
+	Signalled uint64 `protobuf:"varint,26,opt,name=signalled,proto3,oneof"` // number of the job
+}
+
 func (*Result_User) isResult_Value() {}
 
 func (*Result_Family) isResult_Value() {}
@@ -1290,11 +1320,13 @@ func (*Result_Set) isResult_Value() {}
 
 func (*Result_Issuer) isResult_Value() {}
 
+func (*Result_Signalled) isResult_Value() {}
+
 var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\x9e\x1b\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\xeb\x1b\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1359,13 +1391,14 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x0ereturn_message\x18+ \x01(\v2\x1c.fastqueue.fsm.ReturnMessageH\x00R\rreturnMessage\x12N\n" +
 	"\x11change_visibility\x18, \x01(\v2\x1f.fastqueue.fsm.ChangeVisibilityH\x00R\x10changeVisibility\x12@\n" +
 	"\fmerged_sends\x18- \x01(\v2\x15.fastqueue.fsm.MergedB\x04\x88\xb5\x18\x02H\x00R\vmergedSends\x125\n" +
-	"\x06merged\x18. \x01(\v2\x15.fastqueue.fsm.MergedB\x04\x88\xb5\x18\x02H\x00R\x06mergedB\x04\n" +
+	"\x06merged\x18. \x01(\v2\x15.fastqueue.fsm.MergedB\x04\x88\xb5\x18\x02H\x00R\x06merged\x12K\n" +
+	"\x0esignal_message\x18/ \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03H\x00R\rsignalMessageB\x04\n" +
 	"\x02op\"^\n" +
 	"\aSession\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\xc7\b\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\xed\b\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
@@ -1386,7 +1419,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\bschedule\x18\x16 \x01(\v2\x1d.fastqueue.fsm.admin.ScheduleH\x00R\bschedule\x12;\n" +
 	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06merged\x122\n" +
 	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12;\n" +
-	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\x06issuerB\a\n" +
+	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\x06issuer\x12$\n" +
+	"\tsignalled\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x03H\x00R\tsignalledB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1461,22 +1495,23 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*ReturnMessage)(nil),     // 49: fastqueue.fsm.ReturnMessage
 	(*ChangeVisibility)(nil),  // 50: fastqueue.fsm.ChangeVisibility
 	(*Merged)(nil),            // 51: fastqueue.fsm.Merged
-	(*Error)(nil),             // 52: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 53: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 54: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 55: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 56: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 57: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 58: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 59: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 60: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 61: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 62: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 63: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 64: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 65: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 66: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 67: fastqueue.fsm.admin.Set
+	(*SignalMessage)(nil),     // 52: fastqueue.fsm.SignalMessage
+	(*Error)(nil),             // 53: fastqueue.fsm.Error
+	(*AuditRecord)(nil),       // 54: fastqueue.fsm.admin.AuditRecord
+	(*User)(nil),              // 55: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 56: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 57: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 58: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 59: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 60: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 61: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 62: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 63: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 64: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 65: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 66: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 67: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 68: fastqueue.fsm.admin.Set
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1529,30 +1564,31 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	50, // 47: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
 	51, // 48: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
 	51, // 49: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	52, // 50: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 51: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	53, // 52: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	54, // 53: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	55, // 54: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	56, // 55: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	57, // 56: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	58, // 57: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	59, // 58: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	59, // 59: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	60, // 60: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	61, // 61: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	62, // 62: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	63, // 63: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	64, // 64: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	65, // 65: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	66, // 66: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	67, // 67: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	28, // 68: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
-	69, // [69:69] is the sub-list for method output_type
-	69, // [69:69] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	52, // 50: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
+	53, // 51: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 52: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	54, // 53: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	55, // 54: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	56, // 55: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	57, // 56: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	58, // 57: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	59, // 58: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	60, // 59: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	60, // 60: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	61, // 61: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	62, // 62: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	63, // 63: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	64, // 64: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	65, // 65: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	66, // 66: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	67, // 67: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	68, // 68: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	28, // 69: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1613,6 +1649,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_ChangeVisibility)(nil),
 		(*Command_MergedSends)(nil),
 		(*Command_Merged)(nil),
+		(*Command_SignalMessage)(nil),
 	}
 	file_fsm_fsmpb_command_proto_msgTypes[2].OneofWrappers = []any{
 		(*Result_User)(nil),
@@ -1631,6 +1668,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Result_Merged)(nil),
 		(*Result_Set)(nil),
 		(*Result_Issuer)(nil),
+		(*Result_Signalled)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -137,7 +137,7 @@ func (x *Part) GetQueue() string {
 	return ""
 }
 
-// Operation has one of send, delete, return and change. It names a message only by the receipt of a delivery.
+// Operation has one of send, signal, delete, return and change. The last three name a message only by the receipt of a delivery.
 type Operation struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Number         uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`               // in the session
@@ -151,6 +151,7 @@ type Operation struct {
 	Result         string                 `protobuf:"bytes,9,opt,name=result,proto3" json:"result,omitempty"`                                       // of delete
 	Queue          string                 `protobuf:"bytes,10,opt,name=queue,proto3" json:"queue,omitempty"`                                        // empty: that of the part
 	Overflow       bool                   `protobuf:"varint,11,opt,name=overflow,proto3" json:"overflow,omitempty"`                                 // of delete with follow_ups
+	Signal         *SignalMessage         `protobuf:"bytes,12,opt,name=signal,proto3" json:"signal,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -262,6 +263,13 @@ func (x *Operation) GetOverflow() bool {
 	return false
 }
 
+func (x *Operation) GetSignal() *SignalMessage {
+	if x != nil {
+		return x.Signal
+	}
+	return nil
+}
+
 type MergedResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Results       []*OperationResult     `protobuf:"bytes,1,rep,name=results,proto3" json:"results,omitempty"` // one for each operation of all parts
@@ -309,7 +317,7 @@ func (x *MergedResult) GetResults() []*OperationResult {
 type OperationResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Error         *Error                 `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
-	Message       uint64                 `protobuf:"varint,2,opt,name=message,proto3" json:"message,omitempty"`     // number of the sent message
+	Message       uint64                 `protobuf:"varint,2,opt,name=message,proto3" json:"message,omitempty"`     // number of the sent or signalled message
 	Duplicate     bool                   `protobuf:"varint,3,opt,name=duplicate,proto3" json:"duplicate,omitempty"` // it is the number of an earlier message with the same key
 	Returned      *ReturnedMessage       `protobuf:"bytes,4,opt,name=returned,proto3" json:"returned,omitempty"`    // without an error
 	Sent          []*SendResult          `protobuf:"bytes,5,rep,name=sent,proto3" json:"sent,omitempty"`            // one for each follow-up job
@@ -505,7 +513,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xdf\x03\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\"\x9b\x04\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -519,7 +527,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\x06result\x18\t \x01(\tR\x06result\x12\x14\n" +
 	"\x05queue\x18\n" +
 	" \x01(\tR\x05queue\x12 \n" +
-	"\boverflow\x18\v \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\"H\n" +
+	"\boverflow\x18\v \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12:\n" +
+	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03R\x06signal\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\x98\x02\n" +
 	"\x0fOperationResult\x12*\n" +
@@ -565,9 +574,10 @@ var file_fsm_fsmpb_merged_proto_goTypes = []any{
 	(*VisibilityChange)(nil), // 9: fastqueue.fsm.VisibilityChange
 	(*QueuedMessage)(nil),    // 10: fastqueue.fsm.QueuedMessage
 	(*IdempotencyKey)(nil),   // 11: fastqueue.fsm.IdempotencyKey
-	(*Error)(nil),            // 12: fastqueue.fsm.Error
-	(*ReturnedMessage)(nil),  // 13: fastqueue.fsm.ReturnedMessage
-	(*SendResult)(nil),       // 14: fastqueue.fsm.SendResult
+	(*SignalMessage)(nil),    // 12: fastqueue.fsm.SignalMessage
+	(*Error)(nil),            // 13: fastqueue.fsm.Error
+	(*ReturnedMessage)(nil),  // 14: fastqueue.fsm.ReturnedMessage
+	(*SendResult)(nil),       // 15: fastqueue.fsm.SendResult
 }
 var file_fsm_fsmpb_merged_proto_depIdxs = []int32{
 	1,  // 0: fastqueue.fsm.Merged.parts:type_name -> fastqueue.fsm.Part
@@ -578,15 +588,16 @@ var file_fsm_fsmpb_merged_proto_depIdxs = []int32{
 	9,  // 5: fastqueue.fsm.Operation.change:type_name -> fastqueue.fsm.VisibilityChange
 	10, // 6: fastqueue.fsm.Operation.follow_ups:type_name -> fastqueue.fsm.QueuedMessage
 	11, // 7: fastqueue.fsm.Operation.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	4,  // 8: fastqueue.fsm.MergedResult.results:type_name -> fastqueue.fsm.OperationResult
-	12, // 9: fastqueue.fsm.OperationResult.error:type_name -> fastqueue.fsm.Error
-	13, // 10: fastqueue.fsm.OperationResult.returned:type_name -> fastqueue.fsm.ReturnedMessage
-	14, // 11: fastqueue.fsm.OperationResult.sent:type_name -> fastqueue.fsm.SendResult
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	12, // 8: fastqueue.fsm.Operation.signal:type_name -> fastqueue.fsm.SignalMessage
+	4,  // 9: fastqueue.fsm.MergedResult.results:type_name -> fastqueue.fsm.OperationResult
+	13, // 10: fastqueue.fsm.OperationResult.error:type_name -> fastqueue.fsm.Error
+	14, // 11: fastqueue.fsm.OperationResult.returned:type_name -> fastqueue.fsm.ReturnedMessage
+	15, // 12: fastqueue.fsm.OperationResult.sent:type_name -> fastqueue.fsm.SendResult
+	13, // [13:13] is the sub-list for method output_type
+	13, // [13:13] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_merged_proto_init() }

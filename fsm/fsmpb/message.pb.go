@@ -940,6 +940,7 @@ type VisibilityChange struct {
 	VisibilityTimeoutS uint32                 `protobuf:"varint,2,opt,name=visibility_timeout_s,json=visibilityTimeoutS,proto3" json:"visibility_timeout_s,omitempty"` // from now on. 0: the message is ready at once
 	Renewal            bool                   `protobuf:"varint,3,opt,name=renewal,proto3" json:"renewal,omitempty"`                                                   // a lease that expires later stays as it is
 	Progress           *string                `protobuf:"bytes,4,opt,name=progress,proto3,oneof" json:"progress,omitempty"`                                            // absent: unchanged
+	Step               *Step                  `protobuf:"bytes,5,opt,name=step,proto3" json:"step,omitempty"`                                                          // to save, with a name and a value or an error. Absent: none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1002,6 +1003,13 @@ func (x *VisibilityChange) GetProgress() string {
 	return ""
 }
 
+func (x *VisibilityChange) GetStep() *Step {
+	if x != nil {
+		return x.Step
+	}
+	return nil
+}
+
 // ReturnMessage ends attempts without deleting their messages. By their IDs, messages also return from
 // other states. A node uses it without a principal and a queue to return messages whose response did not
 // reach the client.
@@ -1060,10 +1068,12 @@ func (x *ReturnMessage) GetReturns() []*MessageReturn {
 type MessageReturn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Receipt       *Receipt               `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
-	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`                        // why the attempt failed. Empty: it did not fail and does not count
-	DelayS        *uint32                `protobuf:"varint,3,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"` // absent: the back-off of the queue after an error, otherwise 0
-	Dead          bool                   `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`                         // no further attempts
-	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                        // move the message to this queue. Empty: see destination in fsm/move.go
+	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`                             // why the attempt failed. Empty: it did not fail and does not count
+	DelayS        *uint32                `protobuf:"varint,3,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"`      // absent: the back-off of the queue after an error, otherwise 0
+	Dead          bool                   `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`                              // no further attempts
+	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                             // move the message to this queue. Empty: see destination in fsm/move.go
+	Wait          *Wait                  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`                               // only with the receipt of a delivery. Absent: none
+	FailedStep    string                 `protobuf:"bytes,7,opt,name=failed_step,json=failedStep,proto3" json:"failed_step,omitempty"` // with dead: the name of the entry of which the job dies
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1133,6 +1143,166 @@ func (x *MessageReturn) GetQueue() string {
 	return ""
 }
 
+func (x *MessageReturn) GetWait() *Wait {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *MessageReturn) GetFailedStep() string {
+	if x != nil {
+		return x.FailedStep
+	}
+	return ""
+}
+
+// Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
+type Wait struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          StepKind               `protobuf:"varint,1,opt,name=kind,proto3,enum=fastqueue.fsm.StepKind" json:"kind,omitempty"` // SLEEP, which needs a delay, SIGNAL, which can have one, or CALL
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Queue         string                 `protobuf:"bytes,3,opt,name=queue,proto3" json:"queue,omitempty"` // of the children
+	Children      []*NewMessage          `protobuf:"bytes,4,rep,name=children,proto3" json:"children,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Wait) Reset() {
+	*x = Wait{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Wait) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Wait) ProtoMessage() {}
+
+func (x *Wait) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Wait.ProtoReflect.Descriptor instead.
+func (*Wait) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Wait) GetKind() StepKind {
+	if x != nil {
+		return x.Kind
+	}
+	return StepKind_STEP
+}
+
+func (x *Wait) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Wait) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Wait) GetChildren() []*NewMessage {
+	if x != nil {
+		return x.Children
+	}
+	return nil
+}
+
+// SignalMessage appends a signal to a job.
+type SignalMessage struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Queue          string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"` // of an operation: that of the operation
+	Job            *Receipt               `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`     // an ID or a key
+	Name           string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Value          string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // absent: the client does not retry the request
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *SignalMessage) Reset() {
+	*x = SignalMessage{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignalMessage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignalMessage) ProtoMessage() {}
+
+func (x *SignalMessage) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
+func (*SignalMessage) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *SignalMessage) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *SignalMessage) GetJob() *Receipt {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *SignalMessage) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SignalMessage) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *SignalMessage) GetIdempotencyKey() *IdempotencyKey {
+	if x != nil {
+		return x.IdempotencyKey
+	}
+	return nil
+}
+
 // Receipt identifies one delivery of a message. A receipt with only a number is the ID of a message, and one with only a key
 // is its deduplication key. Both are valid in every state.
 type Receipt struct {
@@ -1151,7 +1321,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1333,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1346,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -1244,7 +1414,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1426,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1439,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Error) GetCode() string {
@@ -1335,7 +1505,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1517,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1530,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -1410,7 +1580,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1592,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1605,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -1463,16 +1633,17 @@ type ReceiveResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Deliveries    []*Delivery            `protobuf:"bytes,2,rep,name=deliveries,proto3" json:"deliveries,omitempty"`
-	DeleteErrors  []*Error               `protobuf:"bytes,3,rep,name=delete_errors,json=deleteErrors,proto3" json:"delete_errors,omitempty"` // one for each receipt of ReceiveMessage.delete. An empty code means deleted
-	Repeatable    bool                   `protobuf:"varint,4,opt,name=repeatable,proto3" json:"repeatable,omitempty"`                        // the receive had an attempt_id, so a retry may have got these messages
-	Limited       bool                   `protobuf:"varint,5,opt,name=limited,proto3" json:"limited,omitempty"`                              // only of pushed receives: workers must not fetch ahead
+	DeleteErrors  []*Error               `protobuf:"bytes,3,rep,name=delete_errors,json=deleteErrors,proto3" json:"delete_errors,omitempty"`     // one for each receipt of ReceiveMessage.delete. An empty code means deleted
+	Repeatable    bool                   `protobuf:"varint,4,opt,name=repeatable,proto3" json:"repeatable,omitempty"`                            // the receive had an attempt_id, so a retry may have got these messages
+	Limited       bool                   `protobuf:"varint,5,opt,name=limited,proto3" json:"limited,omitempty"`                                  // only of pushed receives: workers must not fetch ahead
+	MaxAttempts   *uint32                `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"` // of the queue. Only with ReceiveMessage.history and deliveries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1484,7 +1655,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1497,7 +1668,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -1535,6 +1706,13 @@ func (x *ReceiveResult) GetLimited() bool {
 	return false
 }
 
+func (x *ReceiveResult) GetMaxAttempts() uint32 {
+	if x != nil && x.MaxAttempts != nil {
+		return *x.MaxAttempts
+	}
+	return 0
+}
+
 // Delivery is one received message. The content is added after the commit, outside the state
 // machine.
 type Delivery struct {
@@ -1556,13 +1734,15 @@ type Delivery struct {
 	Last          bool       `protobuf:"varint,13,opt,name=last,proto3" json:"last,omitempty"` // the message dies if this attempt fails
 	Failed        bool       `protobuf:"varint,14,opt,name=failed,proto3" json:"failed,omitempty"`
 	Failures      []*Failure `protobuf:"bytes,15,rep,name=failures,proto3" json:"failures,omitempty"`
+	StepCount     uint32     `protobuf:"varint,16,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps         []*Step    `protobuf:"bytes,17,rep,name=steps,proto3" json:"steps,omitempty"` // added with the content
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1754,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +1767,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -1695,6 +1875,20 @@ func (x *Delivery) GetFailures() []*Failure {
 	return nil
 }
 
+func (x *Delivery) GetStepCount() uint32 {
+	if x != nil {
+		return x.StepCount
+	}
+	return 0
+}
+
+func (x *Delivery) GetSteps() []*Step {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
 type DeleteResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Errors        []*Error               `protobuf:"bytes,1,rep,name=errors,proto3" json:"errors,omitempty"` // one for each receipt. An empty code means success
@@ -1705,7 +1899,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +1911,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +1924,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -1756,7 +1950,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1962,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1975,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -1795,7 +1989,7 @@ type ReturnedMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Error         *Error                 `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
 	State         MessageState           `protobuf:"varint,2,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
-	UntilMs       int64                  `protobuf:"varint,3,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // when the delay expires; 0: the message is not delayed
+	UntilMs       int64                  `protobuf:"varint,3,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // when the delay expires; 0: the message is not delayed, or waits without a deadline
 	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`                     // where the message is now. Empty: it has not moved
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1803,7 +1997,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +2009,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +2022,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -1878,7 +2072,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +2084,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2097,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -1990,7 +2184,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2002,7 +2196,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2015,7 +2209,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -2051,7 +2245,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2257,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2270,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -2141,7 +2335,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2153,7 +2347,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2166,7 +2360,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -2361,7 +2555,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2567,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2580,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Tag) GetName() string {
@@ -2435,13 +2629,14 @@ type Queue struct {
 	InPeriod      []*Burst               `protobuf:"bytes,29,rep,name=in_period,json=inPeriod,proto3" json:"in_period,omitempty"`             // deliveries of the last rate_period, if max_per_period is set
 	GroupRates    *GroupRates            `protobuf:"bytes,30,opt,name=group_rates,json=groupRates,proto3" json:"group_rates,omitempty"`       // absent: no group has ever had a rate
 	KeyIndex      *KeyIndex              `protobuf:"bytes,31,opt,name=key_index,json=keyIndex,proto3" json:"key_index,omitempty"`             // absent: no job has ever been in the index
+	Steps         *QueueSteps            `protobuf:"bytes,32,opt,name=steps,proto3" json:"steps,omitempty"`                                   // absent: it has never had a job with steps, or a child
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2453,7 +2648,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2466,7 +2661,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -2679,6 +2874,13 @@ func (x *Queue) GetKeyIndex() *KeyIndex {
 	return nil
 }
 
+func (x *Queue) GetSteps() *QueueSteps {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
 // KeyIndex has the counters of the jobs that are found by their key, although they have not taken it. See fsm/key_index.go.
 type KeyIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2691,7 +2893,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2703,7 +2905,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2716,7 +2918,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -2752,7 +2954,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2764,7 +2966,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,7 +2979,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -2813,7 +3015,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2825,7 +3027,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2838,7 +3040,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -2878,7 +3080,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2890,7 +3092,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2903,7 +3105,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -2966,7 +3168,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3180,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3193,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -3029,7 +3231,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3041,7 +3243,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3054,7 +3256,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Group) GetName() string {
@@ -3141,13 +3343,14 @@ type Message struct {
 	KeepS         *uint32 `protobuf:"varint,8,opt,name=keep_s,json=keepS,proto3,oneof" json:"keep_s,omitempty"` // as in NewMessage
 	Set           string  `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
 	SetId         uint64  `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
+	Parent        *Parent `protobuf:"bytes,11,opt,name=parent,proto3" json:"parent,omitempty"` // absent: it is no child
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3362,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3375,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -3245,6 +3448,13 @@ func (x *Message) GetSetId() uint64 {
 	return 0
 }
 
+func (x *Message) GetParent() *Parent {
+	if x != nil {
+		return x.Parent
+	}
+	return nil
+}
+
 // Failures are the last failed attempts of a message, from oldest to newest.
 type Failures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3255,7 +3465,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3267,7 +3477,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3280,7 +3490,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -3304,7 +3514,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3316,7 +3526,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3329,7 +3539,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -3388,7 +3598,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3400,7 +3610,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3413,7 +3623,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Content) GetBody() string {
@@ -3452,7 +3662,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3674,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3687,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Attribute) GetName() string {
@@ -3539,7 +3749,7 @@ var File_fsm_fsmpb_message_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xd7\x01\n" +
+	"\x17fsm/fsmpb/message.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x14fsm/fsmpb/step.proto\"\xd7\x01\n" +
 	"\tPrincipal\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\x04R\x04user\x12\x18\n" +
@@ -3602,24 +3812,39 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xca\x01\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xf9\x01\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x1e\n" +
 	"\arenewal\x18\x03 \x01(\bB\x04\x88\xb5\x18\x02R\arenewal\x12%\n" +
-	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01B\v\n" +
+	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01\x12-\n" +
+	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x04stepB\v\n" +
 	"\t_progress\"]\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xab\x01\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\x81\x02\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
 	"\adelay_s\x18\x03 \x01(\rH\x00R\x06delayS\x88\x01\x01\x12\x12\n" +
 	"\x04dead\x18\x04 \x01(\bR\x04dead\x12\x14\n" +
-	"\x05queue\x18\x05 \x01(\tR\x05queueB\n" +
+	"\x05queue\x18\x05 \x01(\tR\x05queue\x12-\n" +
+	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitB\x04\x88\xb5\x18\x03R\x04wait\x12%\n" +
+	"\vfailed_step\x18\a \x01(\tB\x04\x88\xb5\x18\x03R\n" +
+	"failedStepB\n" +
 	"\n" +
-	"\b_delay_s\"\xb7\x01\n" +
+	"\b_delay_s\"\x94\x01\n" +
+	"\x04Wait\x12+\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
+	"\x05queue\x18\x03 \x01(\tR\x05queue\x125\n" +
+	"\bchildren\x18\x04 \x03(\v2\x19.fastqueue.fsm.NewMessageR\bchildren\"\xc1\x01\n" +
+	"\rSignalMessage\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
+	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\tR\x05value\x12F\n" +
+	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\"\xb7\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
@@ -3648,7 +3873,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\xd9\x01\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\x98\x02\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
@@ -3658,7 +3883,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"repeatable\x18\x04 \x01(\bR\n" +
 	"repeatable\x12\x1e\n" +
-	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\"\x84\x04\n" +
+	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\x12,\n" +
+	"\fmax_attempts\x18\x06 \x01(\rB\x04\x88\xb5\x18\x03H\x00R\vmaxAttempts\x88\x01\x01B\x0f\n" +
+	"\r_max_attempts\"\xda\x04\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -3676,7 +3903,10 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06member\x18\f \x01(\bB\x04\x88\xb5\x18\x02R\x06member\x12\x18\n" +
 	"\x04last\x18\r \x01(\bB\x04\x88\xb5\x18\x03R\x04last\x12\x1c\n" +
 	"\x06failed\x18\x0e \x01(\bB\x04\x88\xb5\x18\x03R\x06failed\x128\n" +
-	"\bfailures\x18\x0f \x03(\v2\x16.fastqueue.fsm.FailureB\x04\x88\xb5\x18\x03R\bfailures\"k\n" +
+	"\bfailures\x18\x0f \x03(\v2\x16.fastqueue.fsm.FailureB\x04\x88\xb5\x18\x03R\bfailures\x12#\n" +
+	"\n" +
+	"step_count\x18\x10 \x01(\rB\x04\x88\xb5\x18\x03R\tstepCount\x12/\n" +
+	"\x05steps\x18\x11 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\"k\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\"J\n" +
@@ -3742,7 +3972,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0efresh_attempts\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03R\rfreshAttempts\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x87\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xbe\b\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -3781,7 +4011,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\tin_period\x18\x1d \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x03R\binPeriod\x12@\n" +
 	"\vgroup_rates\x18\x1e \x01(\v2\x19.fastqueue.fsm.GroupRatesB\x04\x88\xb5\x18\x03R\n" +
 	"groupRates\x12:\n" +
-	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexB\x04\x88\xb5\x18\x03R\bkeyIndex\"N\n" +
+	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexB\x04\x88\xb5\x18\x03R\bkeyIndex\x125\n" +
+	"\x05steps\x18  \x01(\v2\x19.fastqueue.fsm.QueueStepsB\x04\x88\xb5\x18\x03R\x05steps\"N\n" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
@@ -3818,7 +4049,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
 	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
 	"\alimited\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xa6\x02\n" +
+	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xdb\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -3830,7 +4061,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06keep_s\x18\b \x01(\rB\x04\x88\xb5\x18\x02H\x00R\x05keepS\x88\x01\x01\x12\x16\n" +
 	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1b\n" +
 	"\x06set_id\x18\n" +
-	" \x01(\x04B\x04\x88\xb5\x18\x02R\x05setIdB\t\n" +
+	" \x01(\x04B\x04\x88\xb5\x18\x02R\x05setId\x123\n" +
+	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentB\x04\x88\xb5\x18\x03R\x06parentB\t\n" +
 	"\a_keep_s\">\n" +
 	"\bFailures\x122\n" +
 	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xac\x01\n" +
@@ -3896,7 +4128,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -3914,32 +4146,38 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*VisibilityChange)(nil), // 13: fastqueue.fsm.VisibilityChange
 	(*ReturnMessage)(nil),    // 14: fastqueue.fsm.ReturnMessage
 	(*MessageReturn)(nil),    // 15: fastqueue.fsm.MessageReturn
-	(*Receipt)(nil),          // 16: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 17: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 18: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 19: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 20: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 21: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 22: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 23: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 24: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 25: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 26: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 27: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 28: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 29: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 30: fastqueue.fsm.Queue
-	(*KeyIndex)(nil),         // 31: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 32: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 33: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 34: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 35: fastqueue.fsm.Burst
-	(*Group)(nil),            // 36: fastqueue.fsm.Group
-	(*Message)(nil),          // 37: fastqueue.fsm.Message
-	(*Failures)(nil),         // 38: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 39: fastqueue.fsm.Failure
-	(*Content)(nil),          // 40: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 41: fastqueue.fsm.Attribute
+	(*Wait)(nil),             // 16: fastqueue.fsm.Wait
+	(*SignalMessage)(nil),    // 17: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 18: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 19: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 20: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 21: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 22: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 23: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 24: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 25: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 26: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 27: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 28: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 29: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 30: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 31: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 32: fastqueue.fsm.Queue
+	(*KeyIndex)(nil),         // 33: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 34: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 35: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 36: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 37: fastqueue.fsm.Burst
+	(*Group)(nil),            // 38: fastqueue.fsm.Group
+	(*Message)(nil),          // 39: fastqueue.fsm.Message
+	(*Failures)(nil),         // 40: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 41: fastqueue.fsm.Failure
+	(*Content)(nil),          // 42: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 43: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 44: fastqueue.fsm.Step
+	(StepKind)(0),            // 45: fastqueue.fsm.StepKind
+	(*QueueSteps)(nil),       // 46: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 47: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -3948,45 +4186,54 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	7,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
 	8,  // 5: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	16, // 6: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	16, // 7: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	18, // 6: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	18, // 7: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
 	9,  // 8: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
 	7,  // 9: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	13, // 10: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	16, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	15, // 12: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	16, // 13: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	5,  // 14: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	17, // 15: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	19, // 16: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	17, // 17: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	21, // 18: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	17, // 19: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	37, // 20: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	39, // 21: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	17, // 22: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	18, // 23: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	24, // 24: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	17, // 25: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 26: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	27, // 27: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	29, // 28: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	29, // 29: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	28, // 30: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	36, // 31: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	35, // 32: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	34, // 33: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	35, // 34: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	32, // 35: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	31, // 36: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	35, // 37: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	39, // 38: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	41, // 39: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	40, // [40:40] is the sub-list for method output_type
-	40, // [40:40] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	18, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	44, // 12: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	15, // 13: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	18, // 14: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	16, // 15: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	45, // 16: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 17: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	18, // 18: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 19: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 20: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	19, // 21: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	21, // 22: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	19, // 23: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	23, // 24: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	19, // 25: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	39, // 26: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	41, // 27: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	44, // 28: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	19, // 29: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	20, // 30: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	26, // 31: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	19, // 32: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 33: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	29, // 34: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	31, // 35: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	31, // 36: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	30, // 37: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	38, // 38: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	37, // 39: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	36, // 40: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	37, // 41: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	34, // 42: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	33, // 43: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	46, // 44: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	37, // 45: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	47, // 46: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	41, // 47: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	43, // 48: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	49, // [49:49] is the sub-list for method output_type
+	49, // [49:49] is the sub-list for method input_type
+	49, // [49:49] is the sub-list for extension type_name
+	49, // [49:49] is the sub-list for extension extendee
+	0,  // [0:49] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -3995,12 +4242,14 @@ func file_fsm_fsmpb_message_proto_init() {
 		return
 	}
 	file_fsm_fsmpb_level_proto_init()
+	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[7].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[12].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[34].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[38].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[19].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[36].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[40].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -4010,7 +4259,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

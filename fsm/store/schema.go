@@ -7,11 +7,15 @@ import "encoding/binary"
 // Package fsm writes all others.
 //
 //	table  key                              value                  written by
+//	'E'    queue ID, number, position       fsmpb.Step             a step, a wait that ends, a signal, a call, the end of a child
+//	'E'    queue ID, number, bucket         hashes, positions      a step or a call (see fsm/step.go)
 //	'I'    -                                fsmpb.IssuerList       every command on a trusted issuer
 //	'K'    queue ID, deduplication key,     empty                  a job that has not taken its key (see fsm/key_index.go)
 //	       ended, inverted number
 //	'M'    set ID                           fsmpb.NewMessage       the creation of a set, until the set has sent it
 //	'N'    queue ID, number                 ended, key             the same jobs as 'K'
+//	'O'    list ID, number                  fsmpb.Parent           a child whose parent waits (see fsm/step_child.go)
+//	'O'    list ID, 0                       number                 the purge of a queue with such children
 //	'R'    queue ID, group                  fsmpb.GroupRate        a group with recent deliveries (see fsm/rate_group.go)
 //	'S'    set name                         fsmpb.Set              every command on the set or its members, once per batch
 //	'a'    SHA-256 of the key               fsmpb.APIKey           every command on the API key, and its use once an hour
@@ -58,10 +62,12 @@ import "encoding/binary"
 const (
 	tableHead      = 'B'
 	tableValues    = 'C'
+	tableStep      = 'E'
 	tableIssuers   = 'I'
 	tableIndex     = 'K'
 	tableSetSend   = 'M'
 	tableIndexOf   = 'N'
+	tableChild     = 'O'
 	tableGroupRate = 'R'
 	tableSet       = 'S'
 	tableAPIKey    = 'a'

@@ -33,6 +33,7 @@ const (
 	DueSet      DueKind = 13 // a set may expire, send its message or be deleted. The owner is its ID
 
 	DueGroupRate DueKind = 14 // a group may deliver again, or be idle. The owner is the queue ID
+	DueOrphans   DueKind = 15 // parents must learn that their children were purged. The owner is the ID of their list
 )
 
 // Due is a timer, stored as a key under 'd'.

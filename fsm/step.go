@@ -1,0 +1,199 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"iter"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A job can have a list of entries: the outcomes of its steps, waits and children, and its signals. The list only grows, comes with
+// each delivery, and ends with the job. A worker runs the handler from its first line, and a call that finds its entry returns at once.
+//
+// Entries are stored by position, so a job is moved or deleted by counting. Steps and calls are also found by their names: up to
+// nameBuckets more records list the hash and the position of each.
+
+// StepsLevel is the level of steps, waits, signals and children.
+const StepsLevel = 3
+
+const (
+	nameBuckets = 16
+	nameBytes   = 4 + 2 // hash and position
+)
+
+// stepsOf returns the counters of a queue for a change.
+func (s *state) stepsOf(q *queue) *fsmpb.QueueSteps {
+	if s.touch(q); q.rec.Steps == nil {
+		q.rec.Steps = &fsmpb.QueueSteps{}
+	}
+	return q.rec.Steps
+}
+
+// sizeOfStep returns what an entry counts for MaxStepsBytes or MaxSignalsBytes.
+func sizeOfStep(e *fsmpb.Step) int { return len(e.Name) + len(e.Value) + len(e.Error) }
+
+// isValidStep repeats checks of the nodes on which the limits rely.
+func isValidStep(name, value string) bool {
+	return name != "" && len(name) <= MaxStepNameBytes && len(value) <= MaxStepBytes
+}
+
+// noRoomForSteps returns an error unless a job can get more entries. Signals have their own room.
+func (s *state) noRoomForSteps(m *message, entries, bytes int) *fsmpb.Error {
+	if n := int(m.entries-m.signals) + entries; n > s.budget.steps {
+		return limitReached(CodeTooManySteps, n, s.budget.steps).Error
+	}
+	if n := int(m.stepBytes) + bytes; n > s.budget.stepsBytes {
+		return limitReached(CodeStepsTooLarge, n, s.budget.stepsBytes).Error
+	}
+	return nil
+}
+
+// appendStep adds an entry to a job. The caller stores the state of the job.
+func (s *state) appendStep(q *queue, m *message, e *fsmpb.Step) {
+	e.AtMs = s.now
+	s.batch.Add(store.StepKey(q.rec.Id, m.number, m.entries), s.encode(e))
+	s.stepsOf(q).Records++
+	if e.Kind == fsmpb.StepKind_STEP || e.Kind == fsmpb.StepKind_CALL {
+		s.addName(q, m, e.Name)
+		m.cause = 0
+	}
+	if m.entries++; e.Kind == fsmpb.StepKind_SIGNAL {
+		m.signals++
+		m.signalBytes += uint32(sizeOfStep(e))
+	} else {
+		m.stepBytes += uint32(sizeOfStep(e))
+	}
+}
+
+// step reads an entry that exists.
+func (s *state) step(q *queue, m *message, position uint16) *fsmpb.Step {
+	key, e := store.StepKey(q.rec.Id, m.number, position), &fsmpb.Step{}
+	s.decode(key, s.storedRecord(key), e)
+	return e
+}
+
+// stepsBackward reads the entries of a job from newest to oldest.
+func (s *state) stepsBackward(q *queue, m *message) iter.Seq2[uint16, *fsmpb.Step] {
+	return func(yield func(uint16, *fsmpb.Step) bool) {
+		for position := m.entries; position > 0 && yield(position-1, s.step(q, m, position-1)); position-- {
+		}
+	}
+}
+
+func hashOfStep(name string) (hash uint32, bucket int) {
+	h := fnv.New32a()
+	h.Write([]byte(name))
+	hash = h.Sum32()
+	return hash, int(hash>>16^hash) % nameBuckets
+}
+
+// addName records that the next entry has this name.
+func (s *state) addName(q *queue, m *message, name string) {
+	hash, bucket := hashOfStep(name)
+	key := store.StepKey(q.rec.Id, m.number, store.NameSlot(bucket))
+	item := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, hash), m.entries)
+	if m.buckets&(1<<bucket) != 0 {
+		s.batch.Set(key, slices.Concat(item, s.storedRecord(key))) // the newest comes first
+		return
+	}
+	m.buckets |= 1 << bucket
+	s.stepsOf(q).Records++
+	s.batch.Add(key, item)
+}
+
+// stepNamed returns the newest step or call with a name, or nil.
+func (s *state) stepNamed(q *queue, m *message, name string) *fsmpb.Step {
+	hash, bucket := hashOfStep(name)
+	if m.buckets&(1<<bucket) == 0 {
+		return nil
+	}
+	for item := range slices.Chunk(s.storedRecord(store.StepKey(q.rec.Id, m.number, store.NameSlot(bucket))), nameBytes) {
+		if binary.BigEndian.Uint32(item) != hash {
+			continue
+		}
+		if e := s.step(q, m, binary.BigEndian.Uint16(item[4:])); e.Name == name {
+			return e
+		}
+	}
+	return nil
+}
+
+// saveStep appends the outcome of a step, unless the job has one with this name. The job then has all its attempts again.
+func (s *state) saveStep(q *queue, m *message, c *fsmpb.Step) *fsmpb.Error {
+	if !isValidStep(c.Name, c.Value) || len(c.Error) > MaxErrorBytes {
+		return reject(CodeInvalid)
+	}
+	switch known := s.stepNamed(q, m, c.Name); {
+	case known == nil || known.VoidMs != 0:
+	case known.Kind == fsmpb.StepKind_STEP:
+		return nil
+	default:
+		return reject(CodeStepNameTaken)
+	}
+	e := &fsmpb.Step{Name: c.Name, Value: c.Value, Error: c.Error, By: m.worker}
+	if err := s.noRoomForSteps(m, 1, sizeOfStep(e)); err != nil {
+		return err
+	}
+	s.appendStep(q, m, e)
+	m.began, m.progressIn, m.attempts = true, m.deliveries, 1
+	return nil
+}
+
+// slots returns the slots of all records of a job under store.StepKey.
+func (w *workflow) slots(yield func(uint16) bool) {
+	for position := range w.entries {
+		if !yield(position) {
+			return
+		}
+	}
+	for bucket := range nameBuckets {
+		if w.buckets&(1<<bucket) != 0 && !yield(store.NameSlot(bucket)) {
+			return
+		}
+	}
+}
+
+func (s *state) deleteSteps(q *queue, m *message) {
+	if m.entries == 0 {
+		return
+	}
+	for slot := range m.slots {
+		s.batch.Delete(store.StepKey(q.rec.Id, m.number, slot))
+	}
+	s.stepsOf(q).Records -= m.records()
+}
+
+func (s *state) moveSteps(from, to *queue, m *message) {
+	if m.entries == 0 {
+		return
+	}
+	for slot := range m.slots {
+		s.rename(store.StepKey(from.rec.Id, m.number, slot), store.StepKey(to.rec.Id, m.number, slot))
+	}
+	s.stepsOf(from).Records -= m.records()
+	s.stepsOf(to).Records += m.records()
+}
+
+// deleteAllSteps deletes the entries of all jobs of a queue without reading them.
+func (s *state) deleteAllSteps(q *queue) {
+	if all := q.rec.Steps; all != nil {
+		if all.Records > 0 {
+			s.batch.DeleteRange(store.Steps(q.rec.Id))
+		}
+		all.Records, all.Waiting = 0, 0
+	}
+}
+
+// steps reads the first entries of a job. It returns false if the job has ended or moved since it had that many.
+func (v *View) steps(queue, number uint64, count uint32) ([]*fsmpb.Step, bool) {
+	all := make([]*fsmpb.Step, count)
+	for position := range all {
+		if all[position] = get(v, store.StepKey(queue, number, uint16(position)), &fsmpb.Step{}); all[position] == nil {
+			return nil, false
+		}
+	}
+	return all, true
+}

@@ -1,0 +1,110 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// workflow is the part of a message's state that only steps use. Nothing in it grows with the number of entries.
+type workflow struct {
+	waitName string
+	waitsOn  waitKind
+
+	began bool // it has saved a step or has waited, so it never expires
+	child childState
+
+	entries uint16 // with the signals
+	signals uint16
+	seen    uint16 // signals that its latest delivery had
+	buckets uint16 // one bit for each record with names (see step.go)
+	cause   uint16 // position of the entry of which it has died, plus 1; 0: none (see step_retry.go)
+	items   uint16 // of the call for which it waits
+	open    uint16 // children of that call that have not ended
+
+	stepBytes, signalBytes uint32
+	progressIn             uint32 // the delivery in which it last saved a step or began a wait
+}
+
+// waitKind is what a delayed job waits for.
+type waitKind uint8
+
+const (
+	noWait waitKind = iota
+	onTime
+	onSignalOrTime
+	onSignal
+	onChildren
+)
+
+// childState says whether a job has a parent.
+type childState uint8
+
+const (
+	noChild childState = iota
+	openChild
+	reportedChild // its parent knows that it has died
+)
+
+// hasSteps reports whether a job has something that a replacement would lose.
+func (w *workflow) hasSteps() bool { return w.began || w.entries > 0 }
+
+// isEndless reports whether a job waits without a deadline.
+func (w *workflow) isEndless() bool { return w.waitsOn >= onSignal }
+
+// records returns the number of its records under store.StepKey.
+func (w *workflow) records() uint64 { return uint64(w.entries) + uint64(bits.OnesCount16(w.buckets)) }
+
+// stepWeight returns what its entries count for the limits of responses and log entries.
+func (w *workflow) stepWeight() int {
+	return int(w.stepBytes) + int(w.signalBytes) + int(w.entries)*stepOverhead
+}
+
+// weight returns the size of a message's content and entries.
+func (m *message) weight() int { return int(m.size) + m.stepWeight() }
+
+// waiting returns what a job waits for, or nil.
+func (w *workflow) waiting() *fsmpb.Waiting {
+	switch w.waitsOn {
+	case noWait:
+		return nil
+	case onTime:
+		return &fsmpb.Waiting{Kind: fsmpb.StepKind_SLEEP, Name: w.waitName}
+	case onChildren:
+		return &fsmpb.Waiting{Kind: fsmpb.StepKind_CALL, Name: w.waitName, Children: uint32(w.items), Open: uint32(w.open)}
+	}
+	return &fsmpb.Waiting{Kind: fsmpb.StepKind_SIGNAL, Name: w.waitName}
+}
+
+// dropWait ends the wait of a job that has left its state.
+func (w *workflow) dropWait() { w.waitsOn, w.waitName, w.items, w.open = noWait, "", 0, 0 }
+
+func (w *workflow) appendWorkflow(b []byte) []byte {
+	flags := uint64(w.waitsOn)<<3 | uint64(w.child)<<1
+	if w.began {
+		flags |= 1
+	}
+	for _, v := range [...]uint64{
+		flags, uint64(w.entries), uint64(w.signals), uint64(w.seen), uint64(w.buckets), uint64(w.cause), uint64(w.items), uint64(w.open),
+		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn),
+	} {
+		b = binary.AppendUvarint(b, v)
+	}
+	return appendText(b, w.waitName)
+}
+
+// cutWorkflow reads what appendWorkflow wrote, and returns the rest.
+func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
+	var v [11]uint64
+	if b, ok = cutNumbers(b, v[:]); !ok {
+		return nil, false
+	}
+	*w = workflow{
+		began: v[0]&1 != 0, child: childState(v[0] >> 1 & 3), waitsOn: waitKind(v[0] >> 3),
+		entries: uint16(v[1]), signals: uint16(v[2]), seen: uint16(v[3]), buckets: uint16(v[4]), cause: uint16(v[5]),
+		items: uint16(v[6]), open: uint16(v[7]), stepBytes: uint32(v[8]), signalBytes: uint32(v[9]), progressIn: uint32(v[10]),
+	}
+	w.waitName, rest, ok = cutText(b)
+	return rest, ok && w.waitsOn <= onChildren && w.child <= reportedChild
+}

@@ -1,0 +1,123 @@
+package fsm
+
+import (
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// A job that waits is a delayed message that knows why. Exactly one of three things ends its wait, and each appends an entry: the end
+// of its delay, a signal (step_signal.go), or the end of its last child (step_child.go).
+
+// beginWait ends the attempt of a message, and delays it. With an error, nothing changes.
+func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	w, kind := r.Wait, waitKindOf(r)
+	if by == nil || kind == noWait || !isValidStep(w.Name, "") || r.Error != "" || r.Dead || r.Queue != "" {
+		return reject(CodeInvalid)
+	}
+	var err *fsmpb.Error
+	switch {
+	case kind == onChildren:
+		err = s.call(by, q, m, w)
+	case kind != onTime && s.hasNewSignal(q, m, w.Name):
+		kind = noWait
+	case kind != onSignal:
+		err = s.noRoomForSteps(m, 1, len(w.Name))
+	}
+	if err != nil {
+		return err
+	}
+	s.leave(q, m)
+	m.began, m.progressIn, m.attempts = true, m.deliveries, 1
+	s.uncount(q, m)
+	m.received, m.output, m.unconfirmed = 0, "", false
+	if kind == noWait {
+		s.wake(q, m, s.now)
+		return nil
+	}
+	m.waitsOn, m.waitName = kind, w.Name
+	switch delay := int64(r.GetDelayS()) * 1000; {
+	case m.isEndless():
+		s.enter(q, m, delayed, s.now+untilLeaseEnds)
+	case delay > 0:
+		s.enter(q, m, delayed, s.now+delay)
+	default:
+		m.since = s.now
+		s.timeOut(q, m)
+		s.wake(q, m, s.now)
+	}
+	return nil
+}
+
+// waitKindOf returns noWait if the wait of a return makes no sense.
+func waitKindOf(r *fsmpb.MessageReturn) waitKind {
+	switch hasDelay, hasChildren := r.DelayS != nil, len(r.Wait.Children) > 0; {
+	case r.Wait.Kind == fsmpb.StepKind_CALL && hasChildren && !hasDelay && len(r.Wait.Children) <= MaxChildren:
+		return onChildren
+	case hasChildren:
+	case r.Wait.Kind == fsmpb.StepKind_SLEEP && hasDelay:
+		return onTime
+	case r.Wait.Kind == fsmpb.StepKind_SIGNAL && hasDelay:
+		return onSignalOrTime
+	case r.Wait.Kind == fsmpb.StepKind_SIGNAL:
+		return onSignal
+	}
+	return noWait
+}
+
+// wake makes a job ready that has left its state. Its age counts from the end of its wait.
+func (s *state) wake(q *queue, m *message, at int64) {
+	m.dropWait()
+	s.startAge(m, at)
+	s.enter(q, m, ready, 0)
+}
+
+// timeOut ends the wait of a job that has left its state, and appends that its time is over.
+func (s *state) timeOut(q *queue, m *message) {
+	e := &fsmpb.Step{Kind: fsmpb.StepKind_TIMEOUT, Name: m.waitName, BeganMs: m.since}
+	if m.waitsOn == onTime {
+		e.Kind = fsmpb.StepKind_SLEEP
+	}
+	s.appendStep(q, m, e)
+	m.dropWait()
+}
+
+// waitDue handles the end of the delay of a job that waits and has left its state.
+func (s *state) waitDue(q *queue, m *message) {
+	if m.isEndless() { // the clock has jumped by years
+		s.enter(q, m, delayed, s.now+untilLeaseEnds)
+		return
+	}
+	s.timeOut(q, m)
+	s.wake(q, m, m.at)
+}
+
+// mayEndWait returns an error if an operator cannot return a job because of its wait.
+func (s *state) mayEndWait(m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	switch {
+	case m.waitsOn == onChildren:
+		return &fsmpb.Error{Code: CodeHasChildren, Count: uint64(m.open)}
+	case m.waitsOn == onSignal && !r.Dead && r.Queue == "": // it has reserved no room for a timeout
+		return s.noRoomForSteps(m, 1, len(m.waitName))
+	}
+	return nil
+}
+
+// returnWaiting is the part of restart for a job that waits. It returns the delay in ms. A move keeps the deadline, and a delay replaces it.
+func (s *state) returnWaiting(q *queue, m *message, r *fsmpb.MessageReturn) (delay int64) {
+	switch delay = int64(r.GetDelayS()) * 1000; {
+	case r.Dead: // after a retry, the handler waits again
+		m.dropWait()
+	case r.Queue != "":
+		return max(1, m.at-s.now)
+	case delay == 0:
+		s.timeOut(q, m)
+	case m.waitsOn == onSignal:
+		m.waitsOn = onSignalOrTime
+	}
+	return delay
+}
+
+// storeState writes the state of a message that stays in its list.
+func (s *state) storeState(q *queue, m *message) {
+	s.batch.Set(store.StateKey(q.rec.Id, m.number), m.encode())
+}

@@ -1,0 +1,38 @@
+package store
+
+import "encoding/binary"
+
+// The keys of the tables 'E' and 'O' in schema.go.
+
+// firstNameSlot is the slot of the first record with the names of a job's steps. Positions of entries are lower.
+const firstNameSlot = 0xff00
+
+// NameSlot returns the slot for StepKey of a record with names.
+func NameSlot(bucket int) uint16 { return firstNameSlot + uint16(bucket) }
+
+// IsNameSlot reports whether a key of StepKey has names instead of an entry.
+func IsNameSlot(key []byte) bool { return binary.BigEndian.Uint16(key[len(key)-2:]) >= firstNameSlot }
+
+// StepKey returns the key of a job's entry, whose slot is its position, or of a record with names.
+func StepKey(queue, number uint64, slot uint16) []byte {
+	b := append(make([]byte, 0, 19), tableStep)
+	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, queue), number)
+	return binary.BigEndian.AppendUint16(b, slot)
+}
+
+// Steps returns the bounds for a scan over the keys of StepKey of a queue.
+func Steps(queue uint64) (lower, upper []byte) { return owned(tableStep, queue) }
+
+// ChildKey returns the key of a job whose parent waits for it.
+func ChildKey(list, number uint64) []byte { return pair(tableChild, list, number) }
+
+// OrphansKey returns the key that marks the list of a purged queue. Its value says where a timer goes on.
+func OrphansKey(list uint64) []byte { return ChildKey(list, 0) }
+
+// Children returns the bounds for a scan over a list of children, from a number on.
+func Children(list, from uint64) (lower, upper []byte) {
+	return ChildKey(list, max(from, 1)), OrphansKey(list + 1)
+}
+
+// ChildList returns the ID of the list in a key of ChildKey.
+func ChildList(key []byte) uint64 { return binary.BigEndian.Uint64(key[1:]) }

@@ -1,0 +1,97 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// steps compares the entries of a job with its state.
+func (v *queueVerifier) steps(m *message) {
+	var found workflow
+	var names [nameBuckets][]byte
+	for position := range m.entries {
+		key, e := store.StepKey(v.id, m.number, position), &fsmpb.Step{}
+		value, ok := v.Get(key)
+		if v.must(ok, m, "has lost a step"); !ok || !v.decodes(key, value, e) {
+			return
+		}
+		v.reached.steps++
+		switch e.Kind {
+		case fsmpb.StepKind_SIGNAL:
+			found.signals++
+			found.signalBytes += uint32(sizeOfStep(e))
+			continue
+		case fsmpb.StepKind_STEP, fsmpb.StepKind_CALL:
+			hash, bucket := hashOfStep(e.Name)
+			found.buckets |= 1 << bucket
+			names[bucket] = slices.Concat(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, hash), position), names[bucket])
+		}
+		found.stepBytes += uint32(sizeOfStep(e))
+	}
+	fits := found.signals == m.signals && found.signalBytes == m.signalBytes && found.stepBytes == m.stepBytes && found.buckets == m.buckets
+	v.must(fits && m.seen <= m.signals && m.cause <= m.entries, m, "has a state that does not fit its steps")
+	for bucket, want := range names {
+		if want != nil {
+			v.must(v.has(&v.reached.steps, store.StepKey(v.id, m.number, store.NameSlot(bucket)), want), m, "has lost the names of its steps")
+		}
+	}
+}
+
+// wait checks the wait of a job, and its place among the children.
+func (v *queueVerifier) wait(m *message, content *fsmpb.Message) {
+	if m.waitsOn != noWait {
+		v.waiting++
+	}
+	v.must(m.waitsOn == noWait || m.state == delayed, m, "waits, but is not delayed")
+	v.must((m.waitsOn == onChildren) == (m.open > 0), m, "has a wrong count of children")
+	v.awaited += uint64(m.open) * weightOfGroup(m.number<<1)
+	if m.child == openChild {
+		want, _ := content.Parent.MarshalVT()
+		isListed := v.has(&v.children, store.ChildKey(v.q.rec.Steps.GetChildList(), m.number), want)
+		v.must(isListed && m.state < dead, m, "is missing or wrong among the children")
+	}
+}
+
+// stepCounters runs after all calls of steps and wait.
+func (v *queueVerifier) stepCounters() {
+	all := v.q.rec.Steps
+	v.counts(v.name, "records of steps", all.GetRecords(), v.reached.steps)
+	v.counts(v.name, "jobs that wait", all.GetWaiting(), v.waiting)
+	v.counts(v.name, "children", all.GetChildren(), v.children)
+	v.nothingElse(v.name, "steps", between(store.Steps(v.id)), v.reached.steps)
+	if list := all.GetChildList(); list != 0 {
+		v.hasID("the list of children of "+v.name, list)
+		v.childLists[list] = true
+		v.nothingElse(v.name, "children", between(store.Children(list, 0)), v.children)
+	}
+}
+
+// parents checks that each job which waits for children will get as many reports as it needs. It runs after queues.
+func (v *verifier) parents() {
+	var expected uint64 // a sum of weights, like queueVerifier.held
+	v.each(tableOf(store.OrphansKey(0)), func(key, value []byte) {
+		list, parent := store.ChildList(key), &fsmpb.Parent{}
+		switch {
+		case bytes.Equal(key, store.OrphansKey(list)):
+			v.childLists[list] = true
+			v.needsTimer("a list of purged children", store.Due{At: v.s.now, Kind: store.DueOrphans, Owner: list})
+			if len(value) != 8 {
+				v.damaged(key)
+			}
+		case !v.childLists[list]:
+			v.report("the child %s is in a list that belongs to nothing", MessageID(store.Number(key)))
+		case v.decodes(key, value, parent) && v.s.queues[parent.Queue] != nil:
+			state, _ := v.Get(store.StateKey(v.s.queues[parent.Queue].rec.Id, parent.Number))
+			if m, ok := decodeMessage(parent.Number, state); ok && m.state <= dead {
+				expected += weightOfGroup(m.number << 1)
+			}
+		}
+	})
+	if expected != v.awaited {
+		v.report("a job has a wrong count of the children for which it waits")
+	}
+}
