@@ -14,7 +14,7 @@ func newSetAPI(t *testing.T) *api {
 	a := newQueueAPI(t, "")
 	a.must("POST", "/v1/queues", `{"name":"end","max_length":1}`)
 	a.expect("POST", "/v1/sets", `{"name":"s","queue":"end","message":{"MessageBody":"17","MessageAttributes":{"a":"b"}}}`, 201,
-		`{"name":"s","queue":"end","status":"open","sealed":false,"total":0,"open":0,"done":0,"dead":0,"cancelled":0,"expired":0,`+
+		`{"id":"4","name":"s","queue":"end","status":"open","sealed":false,"total":0,"open":0,"done":0,"dead":0,"cancelled":0,"expired":0,`+
 			`"has_message":true,"created":"2027-01-15T08:00:00Z","created_by":"admin","ended":null}`)
 	return a
 }
