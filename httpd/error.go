@@ -87,7 +87,7 @@ var explanations = map[string]explanation{
 	fsm.CodeNoSource:        {http.StatusNotFound, "The message was not moved, because it did not die in a queue that still exists. Name a queue."},
 	fsm.CodeMessageNotFound: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue."},
 	fsm.CodeKeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. Its job has ended or moved, or was never sent. " +
-		"With Ended, a key also finds a dead or kept job."},
+		"With Ended (--ended in commands), a key also finds a dead or kept job."},
 	fsm.CodeReceiptInvalid: {http.StatusNotFound, fmt.Sprintf("This cluster has not created this ReceiptHandle. "+
 		"Use the one from the response to ReceiveMessage, which has %d characters.", fsm.ReceiptHandleBytes)},
 	fsm.CodeReceiptSuperseded:  {http.StatusNotFound, "The message was received again or returned by its ID. Use the newest receipt handle."},

@@ -25,6 +25,8 @@ func (f fieldTest) message(number int) (m client.Message) {
 		switch to := reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Addr().Interface().(type) {
 		case *string:
 			*to = text
+		case *client.IfExists:
+			*to = []client.IfExists{client.IfExistsReplace, client.IfExistsUpdate}[number%2]
 		case *int:
 			*to = number
 		case *time.Duration:
@@ -91,6 +93,7 @@ func (f fieldTest) wantMessage(got any, want client.Message) {
 		wanted := reflect.ValueOf(want).FieldByIndex(field.Index)
 		switch {
 		case !value.IsValid() && wanted.IsZero():
+		case !value.IsValid() && field.Name == "IfExists": // it acts at the send, so only schedules store it
 		case !value.IsValid():
 			f.Errorf("%T has no %s", got, field.Name)
 		case !reflect.DeepEqual(value.Interface(), wanted.Interface()):
@@ -225,7 +228,7 @@ func (f fieldTest) sendCommand() {
 	}
 	send(f.message(1), "send", f.name)
 	line := f.message(2)
-	line.Key = "" // does not work with --lines
+	line.Key, line.IfExists = "", "" // does not work with --lines
 	send(line, "send", f.name, "--lines")
 }
 
@@ -233,7 +236,7 @@ func (f fieldTest) sendCommand() {
 func (f fieldTest) setCommand() {
 	f.createQueue()
 	m := f.withoutSet(1)
-	m.Key = ""
+	m.Key, m.IfExists = "", ""
 	flags := m
 	flags.Body = ""
 	f.command("", append([]string{"set", "create", f.name, m.Body, "--queue", f.name}, flagsOfMessage(flags, fieldsOfMessage...)...)...)

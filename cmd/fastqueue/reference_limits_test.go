@@ -29,7 +29,7 @@ var limitRows = map[string]string{
 	"Long poll,":                "MaxWait",
 	"Name of a worker":          "MaxWorkerBytes MaxErrorBytes",
 	"Failures":                  "maxFailures maxOlderErrorBytes",
-	"Follow-up":                 "MaxFollowUps",
+	"Follow-up":                 "MaxFollowUps MaxMessageBytes",
 	"Result;":                   "MaxResultBytes MaxProgressBytes",
 	"Errors or results":         "MaxMessageBytes",
 	"Keeping":                   "MaxKeep",

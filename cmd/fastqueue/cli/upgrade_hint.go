@@ -14,14 +14,14 @@ import (
 	"github.com/fastqueue/fastqueue/internal/since"
 )
 
-// unknownToOlderNodes finds the errors with which older nodes reject the new options of a message, and waiting.
+// unknownToOlderNodes finds the errors with which older nodes reject the new options of a message or a filter, and waiting.
 var unknownToOlderNodes = regexp.MustCompile(
-	`\b(` + strings.Join(slices.Sorted(maps.Keys(since.Message)), "|") + `|WaitTimeSeconds) is not a field of this request`)
+	`\b(` + strings.Join(slices.Sorted(maps.Keys(since.Message)), "|") + `|WaitTimeSeconds|Ended|SentAfter) is not a field of this request`)
 
 // FinishedStates are the values of --state that select finished jobs.
 var FinishedStates = []string{string(client.Done), string(client.Cancelled), string(client.Expired), string(client.Finished)}
 
-// WithUpgradeHint explains the error of a node that is too old for results and sets. Such a node calls the request invalid.
+// WithUpgradeHint explains the error of a node that is too old for a flag or a command. Such a node calls the request invalid.
 func WithUpgradeHint(c *cobra.Command, err error) error {
 	failed, _ := errors.AsType[*client.Error](err)
 	if failed == nil || !isTooOld(c, failed) {
@@ -31,7 +31,7 @@ func WithUpgradeHint(c *cobra.Command, err error) error {
 	if ExitCode(err) == ExitPartly {
 		code = ExitPartly
 	}
-	const advice = `the cluster needs an upgrade, because its nodes do not know results, waiting and sets. Install this version on all nodes; ` +
+	const advice = `the cluster needs an upgrade, because its nodes are too old for this request. Install this version on all nodes; ` +
 		`"fastqueue cluster status" shows their versions`
 	return WithExitCode(Explained(err, strings.Replace(err.Error(), failed.Error(), advice, 1)), code)
 }

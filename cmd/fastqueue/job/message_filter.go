@@ -24,10 +24,11 @@ type filterFlags struct {
 	state      string
 	attributes []string
 	sentBefore string
+	sentAfter  string
 }
 
 // filterNames are the flags of filterFlags.
-var filterNames = []string{"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before"}
+var filterNames = []string{"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after"}
 
 func (o *filterFlags) add(f *pflag.FlagSet) {
 	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
@@ -40,6 +41,7 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.filter.Text, "text", "", "part of the body")
 	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
 	f.StringVar(&o.sentBefore, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
+	f.StringVar(&o.sentAfter, "sent-after", "", "time such as 2026-12-17T03:15:00Z, or the largest age, such as 2h or 30d")
 }
 
 // parse returns the filter. An empty value is an error, because it is often an unset variable of a
@@ -58,20 +60,28 @@ func (o *filterFlags) parse(f *pflag.FlagSet, now time.Time) (client.Filter, err
 	}
 	o.filter.State = client.State(o.state)
 	var err error
-	if o.filter.Attributes, err = parseAttributes(o.attributes); err != nil || o.sentBefore == "" {
+	if o.filter.Attributes, err = parseAttributes(o.attributes); err != nil {
 		return o.filter, err
 	}
-	if o.filter.SentBefore, err = parseSentBefore(o.sentBefore, now); err != nil {
+	if o.filter.SentBefore, err = parseSent(o.sentBefore, now); err != nil {
 		return o.filter, fmt.Errorf("--sent-before %q: %w", o.sentBefore, err)
+	}
+	if o.filter.SentAfter, err = parseSent(o.sentAfter, now); err != nil {
+		return o.filter, fmt.Errorf("--sent-after %q: %w", o.sentAfter, err)
+	}
+	if o.sentBefore != "" && o.sentAfter != "" && !o.filter.SentAfter.Before(o.filter.SentBefore) {
+		return o.filter, errors.New("--sent-after is not earlier than --sent-before, so no message can match: swap them")
 	}
 	return o.filter, nil
 }
 
-// parseSentBefore reads a time or an age. A number alone could be seconds, days or a year, and the
+// parseSent reads a time or an age, if one is given. A number alone could be seconds, days or a year, and the
 // filter may delete messages.
-func parseSentBefore(text string, now time.Time) (time.Time, error) {
+func parseSent(text string, now time.Time) (time.Time, error) {
 	age, err := input.Duration(text)
 	switch {
+	case text == "":
+		return time.Time{}, nil
 	case err == nil && age != 0 && !strings.ContainsFunc(text, unicode.IsLetter):
 		return now, errors.New("the number has no unit: use an age such as 2h or 30d, or a time such as 2026-12-17 03:15")
 	case err == nil:
@@ -102,15 +112,22 @@ func parseAttributes(list []string) (map[string]client.Attribute, error) {
 }
 
 // keyFlag names one message by its key, instead of arguments.
-type keyFlag struct{ key string }
+type keyFlag struct {
+	key   string
+	ended bool
+}
 
 func (o *keyFlag) add(f *pflag.FlagSet) {
 	f.StringVar(&o.key, "key", "", "key of the only message; add its --group if each group has its own keys")
+	f.BoolVar(&o.ended, "ended", false, "let --key also find a job that is dead, or kept after its end")
 }
 
 // check reports whether the command line names messages. Then flags that select many of them are errors, except for shared.
 func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (named bool, err error) {
 	hasKey := f.Changed("key")
+	if !hasKey && cli.IsTyped(f.Lookup("ended")) {
+		return false, errors.New("--ended has no effect without --key: IDs and --state find such jobs without it")
+	}
 	if !hasKey && len(arguments) == 0 {
 		return false, nil
 	}
@@ -132,7 +149,11 @@ func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (na
 // named returns the messages that the command line names, and their names for errors.
 func (o *keyFlag) named(arguments []string, group string) (names []string, messages []client.Ref) {
 	if o.key != "" {
-		return []string{"key " + o.key}, []client.Ref{client.ByKey(o.key).InGroup(group)}
+		m := client.ByKey(o.key).InGroup(group)
+		if o.ended {
+			m = m.OrEnded()
+		}
+		return []string{"key " + o.key}, []client.Ref{m}
 	}
 	for _, a := range arguments {
 		messages = append(messages, refOf(a))

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/pflag"
@@ -20,11 +21,14 @@ type messageFlags struct {
 	priority   int
 	group      string
 	key        string
+	ifExists   string
 }
 
 func (o *messageFlags) add(f *pflag.FlagSet) {
 	o.addWithoutKey(f)
 	f.StringVar(&o.key, "key", "", "name of the job; while it is taken, the queue does not store another message with it")
+	cli.AddChoice(f, &o.ifExists, "if-exists", "", "what happens if a job with the --key has not ended: ignore keeps that job, "+
+		"replace cancels it, and update also takes its time", "ignore", "replace", "update")
 }
 
 func (o *messageFlags) addWithoutKey(f *pflag.FlagSet) {
@@ -66,6 +70,9 @@ func (o *messageFlags) put(f *pflag.FlagSet, m *client.Message) error {
 		m.Priority = o.priority
 	}
 	m.Group, m.Key = cmp.Or(o.group, m.Group), cmp.Or(o.key, m.Key)
+	if m.IfExists = cmp.Or(client.IfExists(o.ifExists), m.IfExists); m.IfExists != "" && m.Key == "" {
+		return errors.New("--if-exists needs --key, because it compares the keys of jobs")
+	}
 	return nil
 }
 

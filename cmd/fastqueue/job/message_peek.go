@@ -40,8 +40,8 @@ func NewPeekCommand() *cobra.Command {
 Without IDs, the command lists the messages that match all filters. Dead messages come first, from newest to oldest. Then come leased
 and delayed ones, and ready ones in the order of delivery. With IDs or a --key, it shows the history and the body of each message.
 
-Jobs that are kept after their end are listed only with --state done, cancelled or expired, or finished for all three. IDs and keys
-find them too, with their results.
+Jobs that are kept after their end are listed only with --state done, cancelled or expired, or finished for all three. IDs find
+them too, with their results, and so does --key with --ended.
 
 To retry messages, give their IDs to "fastqueue return". To cancel them, give the IDs to "fastqueue delete".`,
 		Example: `  fastqueue peek jobs --state dead
@@ -121,6 +121,10 @@ func details(m *client.Peeked) string {
 	switch {
 	case m.State == client.Done:
 		return m.Result
+	case m.State == client.Cancelled && m.ReplacedBy != "":
+		return "replaced by job " + shortID(m.ReplacedBy)
+	case m.WaitsFor != "":
+		return "waits for job " + shortID(m.WaitsFor)
 	case m.State == client.Leased && m.Progress != "":
 		return m.Progress + ", leased" + by(m.Worker)
 	case m.State == client.Leased:
@@ -171,6 +175,7 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
+	b.WriteString(Labelled("replaced by job", shortID(m.ReplacedBy)))
 	if m.KeepSeconds > 0 && m.Finished == nil {
 		fmt.Fprintf(&b, "kept for %s after its end\n", cli.ShownSeconds(m.KeepSeconds))
 	}
@@ -193,7 +198,9 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	if m.Finished != nil {
 		b.WriteString(", kept")
 	}
-	if m.Until != nil {
+	if m.WaitsFor != "" {
+		fmt.Fprintf(&b, " until the lease of job %s ends", shortID(m.WaitsFor))
+	} else if m.Until != nil {
 		fmt.Fprintf(&b, " until %s", cli.ShownTime(m.Until))
 	}
 	fmt.Fprintf(&b, "\n%s\n\n", m.Body)

@@ -114,7 +114,7 @@ func returnedStates(results []client.EntryResult) string {
 		}
 	}
 	var parts []string
-	for _, state := range []client.State{client.Delayed, client.Ready, client.Leased, client.Dead} {
+	for _, state := range []client.State{client.Delayed, client.Ready, client.Leased, client.Dead, client.Cancelled} {
 		if count[state] > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", count[state], state))
 		}

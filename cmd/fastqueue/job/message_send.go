@@ -54,6 +54,10 @@ With --key, the message is a job with a name. While the name is taken, the comma
 message. The queue decides how long this is: see "fastqueue queue create --help". You can cancel the job with "fastqueue delete
 QUEUE --key KEY".
 
+With --if-exists, the key is taken until its job has ended. ignore then sends nothing. replace cancels the older job, and the new one
+has its own delay, which is a debounce. update does the same, but the new job is ready when the older one would have been. If the
+older job runs, both wait for its end.
+
 With --keep, the job stays after its end, and "fastqueue wait" prints its result. --wait does both: the command prints the result
 instead of the ID, and has the exit codes of "fastqueue wait". Unless --keep or the queue says how long, it keeps the job for an hour.
 
@@ -72,6 +76,7 @@ func NewSendCommand() *cobra.Command {
   fastqueue send jobs --attribute customer=17 --delay 1m --body-file order.json
   fastqueue send webhooks "order paid" --group shop-17 --priority 5
   fastqueue send reminders "order 4711 is not paid" --key order-4711 --delay 3d
+  fastqueue send index "product 17" --key product-17 --if-exists update --delay 10s
   fastqueue send reports "daily totals" --at "2030-12-24 18:00 Europe/Berlin"
   fastqueue send jobs --idempotency-key order-4711 --body-file order.json
   fastqueue send resize '{"image": "a.png"}' --wait 30s

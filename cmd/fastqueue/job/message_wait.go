@@ -59,6 +59,9 @@ func NewWaitCommand() *cobra.Command {
 		default:
 			w.name = []string{"--key", key.key, "--group", group}
 		}
+		if key.key != "" && key.ended {
+			w.name = append(w.name, "--ended")
+		}
 		job, err := w.wait(c, api)
 		if err != nil {
 			return err
@@ -145,6 +148,10 @@ func (w *jobWait) print(c *cobra.Command, out *cli.Output, job *client.Peeked) (
 	case job.State == client.Dead:
 		reason := strings.TrimSuffix(": "+details(job), ": ")
 		return cli.WithExitCode(fmt.Errorf("job %s is dead%s\nTo see its attempts: %s", id, reason, commandLine(c, "peek", w.queue, id)), cli.ExitDead)
+	case job.ReplacedBy != "":
+		newer := shortID(job.ReplacedBy)
+		return cli.WithExitCode(fmt.Errorf("job %s was replaced by job %s. To wait for that one: %s",
+			id, newer, commandLine(c, "wait", w.queue, newer)), cli.ExitCancelled)
 	case job.State == client.Expired:
 		return cli.WithExitCode(fmt.Errorf("job %s has expired: it was not done within the retention of its queue", id), cli.ExitCancelled)
 	default:

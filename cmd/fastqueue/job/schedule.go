@@ -20,7 +20,7 @@ func NewScheduleCommand() *cobra.Command {
 		Long: `Send messages at planned times, such as every night.
 
 A schedule sends its message to a queue at the times of a cron expression. After an outage, it sends one message for all missed times.
-With --key, it sends nothing while the key is taken. So in a queue with --deduplication-window 0, a job never overlaps itself.`,
+With --key and --if-exists ignore, it sends nothing until the previous job has ended, so a job never overlaps itself.`,
 		Example: `  fastqueue schedule create reports-nightly --cron "15 2 * * *" --time-zone Europe/Berlin --queue reports --body "{}"
   fastqueue schedule list`,
 	}

@@ -43,6 +43,7 @@ var messageFields = []field{
 	{name: "Priority", form: number, min: -fsm.MaxPriority, max: fsm.MaxPriority, initial: int64(0), help: "Higher ones are delivered first."},
 	{name: "MessageGroupId", help: "The group of the message."},
 	{name: "MessageDeduplicationId", help: "The deduplication key of the message."},
+	{name: "IfExists", help: "ignore, replace or update: what happens if a job with the key has not ended."},
 	{name: "KeepSeconds", form: seconds, max: int64(fsm.MaxKeep.Seconds()), help: "By default, keep_finished of the queue."},
 }
 

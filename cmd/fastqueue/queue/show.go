@@ -84,6 +84,10 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 	number("max leased", q.MaxLeased, fsm.MaxLeasesPerQueue)
 	number("max leased per group", q.MaxLeasedPerGroup, 0)
 	number("max per second", q.MaxPerSecond, 0)
+	period := cli.ShownSeconds(q.RatePeriod)
+	add("max per period", fmt.Sprintf("%d in %s", q.MaxPerPeriod, period), q.MaxPerPeriod > 0)
+	add("max per period per group", fmt.Sprintf("%d in %s", q.MaxPerPeriodPerGroup, period), q.MaxPerPeriodPerGroup > 0)
+	add("fresh attempts", "for dead letters that arrive here", q.FreshAttempts)
 	window := "keys are taken for " + cli.ShownSeconds(q.DeduplicationWindow)
 	if q.DeduplicationWindow == 0 {
 		window = "keys are taken while their message exists"
@@ -104,7 +108,8 @@ func newQueueGroupsCommand() *cobra.Command {
 		Short: "List the groups of a queue with their ready and leased messages",
 		Long: `List the groups of a queue with their ready and leased messages.
 
-The group of a message names the customer, order or import that it belongs to. "fastqueue send --group" sets it.`,
+The group of a message names the customer, order or import that it belongs to. "fastqueue send --group" sets it. While a group
+has reached --max-per-period-per-group, the list shows until when.`,
 		Example: `  fastqueue queue groups webhooks
   fastqueue queue groups webhooks -o json`,
 		Args: cobra.ExactArgs(1),
@@ -117,13 +122,22 @@ The group of a message names the customer, order or import that it belongs to. "
 			return cmp.Or(cmp.Compare(b.Ready, a.Ready), strings.Compare(a.Name, b.Name))
 		})
 		return out.Print(c.OutOrStdout(), map[string][]client.Group{"groups": groups}, func(t *tabwriter.Writer) {
-			fmt.Fprintln(t, "GROUP\tREADY\tLEASED\tOLDEST READY MESSAGE")
+			limited := slices.ContainsFunc(groups, func(g client.Group) bool { return g.LimitedUntil != nil })
+			fmt.Fprint(t, "GROUP\tREADY\tLEASED\tOLDEST READY MESSAGE")
+			if limited {
+				fmt.Fprint(t, "\tLIMITED UNTIL")
+			}
+			fmt.Fprintln(t)
 			for _, g := range groups {
 				oldest := "-"
 				if g.Ready > 0 {
 					oldest = cli.ShownSeconds(g.OldestMessageAge)
 				}
-				fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", cmp.Or(g.Name, "-"), g.Ready, g.Leased, oldest)
+				fmt.Fprintf(t, "%s\t%d\t%d\t%s", cmp.Or(g.Name, "-"), g.Ready, g.Leased, oldest)
+				if limited {
+					fmt.Fprint(t, "\t", cli.ShownTime(g.LimitedUntil))
+				}
+				fmt.Fprintln(t)
 			}
 		})
 	})

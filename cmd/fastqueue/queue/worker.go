@@ -18,29 +18,27 @@ import (
 func newQueueWorkersCommand() *cobra.Command {
 	var out cli.Output
 	return cli.NewAPICommand(&cobra.Command{
-		Use:   "workers QUEUE",
-		Short: "List the connected workers of a queue, also idle ones",
-		Long: `List the connected workers of a queue, also idle ones.
+		Use:   "workers [QUEUE]",
+		Short: "List the connected workers of a queue, or all worker processes",
+		Long: `List the connected workers of a queue, also idle ones. Without a queue, list each worker process once, with its queues.
 
 A worker is connected while it gets its jobs on the stream, as "fastqueue receive --follow --exec" and the Go client do. The
 list lacks consumers that receive with HTTP requests. SINCE begins again whenever a stream moves, every 10 to 20 minutes.`,
-		Example: `  fastqueue queue workers jobs
+		Example: `  fastqueue queue workers
+  fastqueue queue workers jobs
   fastqueue queue workers jobs -o json`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MaximumNArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
+		if len(args) == 0 {
+			return listProcesses(c, api, &out)
+		}
 		list, err := api.Workers(c.Context(), args[0])
 		if cli.HasCode(err, "not_found") {
 			return fmt.Errorf("workers of %s: the node is older than this program, and has no connected workers: %w", args[0], err)
 		} else if err != nil {
 			return fmt.Errorf("workers of %s: %w", args[0], err)
 		}
-		for _, node := range list.MissingNodes {
-			if node.Reason == cluster.NodeOlder {
-				c.PrintErrf("The node %s runs an older version, which has no connected workers.\n", node.Name)
-			} else {
-				c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
-			}
-		}
+		tellMissing(c, list.MissingNodes, "which has no connected workers")
 		slices.SortFunc(list.Workers, func(a, b client.Worker) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since)) })
 		return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tNODE\tSINCE")
@@ -49,6 +47,39 @@ list lacks consumers that receive with HTTP requests. SINCE begins again wheneve
 			}
 		})
 	})
+}
+
+func listProcesses(c *cobra.Command, api *client.Client, out *cli.Output) error {
+	list, err := api.WorkerProcesses(c.Context())
+	if err != nil {
+		return fmt.Errorf("worker processes: %w", err)
+	}
+	tellMissing(c, list.MissingNodes, "so the list lacks its workers")
+	slices.SortFunc(list.Workers, func(a, b client.WorkerProcess) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), a.Since.Compare(b.Since))
+	})
+	return out.Print(c.OutOrStdout(), list, func(t *tabwriter.Writer) {
+		fmt.Fprintln(t, "WORKER\tRUNNING\tSLOTS\tQUEUES\tNODES\tSINCE")
+		for _, w := range list.Workers {
+			var queues []string
+			for _, q := range w.Queues {
+				queues = append(queues, q.Name)
+			}
+			fmt.Fprintf(t, "%s\t%d\t%d\t%s\t%s\t%s\n", shownWorker(w.Name), w.Running, w.Slots,
+				strings.Join(queues, ","), strings.Join(w.Nodes, ","), cli.ShownTime(&w.Since))
+		}
+	})
+}
+
+// tellMissing names the nodes that a list lacks. ifOlder says what an older version means for it.
+func tellMissing(c *cobra.Command, nodes []client.MissingNode, ifOlder string) {
+	for _, node := range nodes {
+		if node.Reason == cluster.NodeOlder {
+			c.PrintErrf("The node %s runs an older version, %s.\n", node.Name, ifOlder)
+		} else {
+			c.PrintErrf("The node %s does not respond, so the list lacks its workers.\n", node.Name)
+		}
+	}
 }
 
 // shownWorker quotes a name that could break its row of a table.

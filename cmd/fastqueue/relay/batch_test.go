@@ -88,7 +88,7 @@ func TestResultsOfRows(t *testing.T) {
 
 // A new option of a message needs a column, or a place among those that a row cannot have.
 func TestEveryOptionHasAColumn(t *testing.T) {
-	withoutColumn := []string{"ReadyAt", "Keep", "Set"}
+	withoutColumn := []string{"ReadyAt", "Keep", "Set", "IfExists"}
 	r := row{id: "1", body: "b", attributes: []byte(`{"a":"b"}`), group: "g", priority: 1, delaySeconds: new(int32(1))}
 	if err := r.parse(); err != nil {
 		t.Fatal(err)

@@ -61,7 +61,7 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 		DrainTime:         max(o.drainTime, 1), // 0 would be the default
 		OnError:           func(err error) { failures.add(withoutOutput(err)) },
 	}
-	if !o.follow {
+	if wanted.UntilEmpty = o.untilEmpty; !o.follow && !o.untilEmpty {
 		wanted.Limit = o.max
 	}
 	var count jobCount
@@ -103,8 +103,8 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 	if err == nil && count.stopped.Load() > 0 {
 		return fmt.Errorf("stopped the %s at once; their messages will be received again", jobs)
 	}
-	if failed := count.failed.Load(); err == nil && failed > 0 && !o.follow {
-		err = cli.AfterSome(int(count.done.Load()), fmt.Errorf("%d of %d commands failed; their messages will be received again, or are dead if they have no attempts left", failed, failed+count.done.Load()))
+	if failed := count.failed.Load(); err == nil && failed > 0 && (!o.follow || o.untilEmpty) {
+		err = cli.AfterSome(int(count.done.Load()), fmt.Errorf("%d of %d %s failed; their messages will be received again, or are dead if they have no attempts left", failed, failed+count.done.Load(), jobs))
 	}
 	return err
 }
@@ -143,10 +143,16 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		name, _, _ := strings.Cut(entry, "=")
 		return slices.Contains(withheld, name)
 	})
+	lastAttempt := ""
+	if d.LastAttempt {
+		lastAttempt = "true"
+	}
 	env = append(env,
 		"FASTQUEUE_QUEUE="+queue,
 		"FASTQUEUE_MESSAGE_ID="+d.MessageID,
 		"FASTQUEUE_RECEIVE_COUNT="+strconv.Itoa(d.ReceiveCount()),
+		"FASTQUEUE_LAST_ATTEMPT="+lastAttempt,
+		"FASTQUEUE_LAST_ERROR="+strings.ReplaceAll(lastError(d), "\x00", "?"), // no command can start with this byte in a variable
 		"FASTQUEUE_SENT="+cli.ShownTime(new(d.Sent())),
 		"FASTQUEUE_MESSAGE_GROUP="+d.Group(),
 		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
@@ -157,6 +163,14 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		env = append(env, attributesVariable+"="+string(attributes))
 	}
 	return env
+}
+
+// lastError returns the error of the latest failed attempt, if any.
+func lastError(d *client.Delivery) string {
+	if len(d.Failures) == 0 {
+		return ""
+	}
+	return d.Failures[len(d.Failures)-1].Error
 }
 
 // failureInterval is the time between two lines of a failureLog.

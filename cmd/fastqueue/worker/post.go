@@ -44,8 +44,8 @@ func (o *receiveOptions) validatePost(f *pflag.FlagSet) error {
 	switch {
 	case strings.TrimSpace(o.url) == "":
 		return errors.New("--post: the URL is empty: give one, or leave the flag out to print the messages")
-	case !o.follow:
-		return errors.New("--post needs --follow, because the worker waits while the application is down")
+	case !o.follow && !o.untilEmpty:
+		return errors.New("--post needs --follow or --until-empty, because the worker waits while the application is down")
 	}
 	return nil
 }

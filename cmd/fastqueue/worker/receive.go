@@ -27,6 +27,7 @@ type receiveOptions struct {
 	delete      bool
 	create      queue.CreateFlag
 	follow      bool
+	untilEmpty  bool
 	command     string // of --exec
 	url         string // of --post
 	secretFile  string
@@ -53,6 +54,9 @@ When you stop the worker with SIGTERM or Ctrl-C, it waits up to --job-drain-time
 messages are ready again. Press Ctrl-C a second time to stop them at once. If the worker is killed, its jobs end too. Without
 --follow, the worker ends after --max messages or when the queue is empty, and the exit code tells whether jobs failed.
 
+With --until-empty, the worker ends when no job of the queue is ready or leased, also at other workers. It does not wait for delayed
+jobs, such as retries, or for a paused queue. The exit code tells whether jobs failed.
+
 After --time-limit, the processes of a job get SIGTERM, and SIGKILL one second later. The attempt has failed.
 
 With --result, the standard output of CMD is the result of a job that is kept, which "fastqueue wait" prints. If it has more than
@@ -65,6 +69,8 @@ also if a variable names their file. It also gets these:
   FASTQUEUE_QUEUE               name of the queue
   FASTQUEUE_MESSAGE_ID          ID of the message
   FASTQUEUE_RECEIVE_COUNT       number of times that the message was received, 1 for the first attempt
+  FASTQUEUE_LAST_ATTEMPT        true if the job is dead when this attempt fails, or empty
+  FASTQUEUE_LAST_ERROR          error of the latest failed attempt, or empty
   FASTQUEUE_SENT                time when it was sent (RFC 3339)
   FASTQUEUE_MESSAGE_GROUP       group of the message, or empty
   FASTQUEUE_MESSAGE_KEY         key of the message, or empty
@@ -74,10 +80,13 @@ also if a variable names their file. It also gets these:
 
 Post to a web application
 
-With --follow and --post, the worker sends the body of each message to a URL. A status of 2xx finishes the job, and the response is
-the result of a job that is kept. Other statuses, also redirects, are failed attempts. If the application is down or all jobs
-fail, the worker pauses and the backlog waits. A request that may have run, as after status 504 or a broken connection, is a failed
-attempt, but the worker saves the last attempt during an outage. The worker obeys Retry-After.
+With --post, and --follow or --until-empty, the worker sends the body of each message to a URL. A status of 2xx finishes the job,
+and the response is the result of a job that is kept. Other statuses, also redirects, are failed attempts. If the application is down
+or all jobs fail, the worker pauses and the backlog waits. A request that may have run, as after status 504 or a broken connection, is
+a failed attempt, but the worker saves the last attempt during an outage. The worker obeys Retry-After.
+
+A last attempt has the header Fastqueue-Last-Attempt: true. After a failed attempt, Fastqueue-Last-Error has the first 500 bytes of
+its error, percent-encoded. The signature does not cover these headers.
 
 Requests are signed as in Standard Webhooks, with the secret in --webhook-secret-file or $FASTQUEUE_WEBHOOK_SECRET. To replace a
 secret, give the old and the new one, with a space or a line end between them.
@@ -93,6 +102,7 @@ func NewReceiveCommand() *cobra.Command {
 		Example: `  fastqueue receive jobs --wait 20s --delete
   fastqueue receive jobs --max 10 -o json
   fastqueue receive jobs --follow --exec './handle-job "$FASTQUEUE_MESSAGE_ID"' --concurrency 4
+  fastqueue receive jobs --until-empty --exec ./handle-job
   fastqueue receive resize --follow --exec ./resize --result
   fastqueue receive jobs --follow --post http://127.0.0.1:8000/jobs --webhook-secret-file webhook-secret`,
 		Args: cobra.ExactArgs(1),
@@ -107,8 +117,9 @@ func NewReceiveCommand() *cobra.Command {
 	f.BoolVar(&o.delete, "delete", false, "delete the messages after printing them")
 	o.create.AddFlag(f)
 	f.BoolVar(&o.follow, "follow", false, "continue until stopped")
+	f.BoolVar(&o.untilEmpty, "until-empty", false, "run the jobs of --exec or --post until none is ready or leased")
 	f.StringVar(&o.command, "exec", "", "command to run for each message, with the body on standard input")
-	f.StringVar(&o.url, "post", "", "URL to which to post the body of each message; needs --follow, and works only on the command line")
+	f.StringVar(&o.url, "post", "", "URL to which to post the body of each message; needs --follow or --until-empty, and works only on the command line")
 	cli.IgnoreSetting(f, "post") // "config show" would print the secrets in the URL
 	f.StringVar(&o.secretFile, "webhook-secret-file", "", "file with the secret that signs the requests of --post (or $"+cli.WebhookSecretVariable+")")
 	f.BoolVar(&o.result, "result", false, "store the standard output of --exec commands as the result of jobs that are kept")
@@ -127,10 +138,19 @@ func (o *receiveOptions) validate(f *pflag.FlagSet) error {
 	if !f.Changed("exec") && cli.IsTyped(f.Lookup("result")) {
 		return errors.New("--result has no effect without --exec")
 	}
-	for _, name := range []string{"concurrency", "time-limit", "job-drain-time"} {
+	for _, name := range []string{"concurrency", "time-limit", "job-drain-time", "until-empty"} {
 		if !f.Changed("exec") && !f.Changed("post") && cli.IsTyped(f.Lookup(name)) {
 			return fmt.Errorf("--%s has no effect without --exec or --post", name)
 		}
+	}
+	for _, name := range []string{"follow", "max"} {
+		if !cli.IsTyped(f.Lookup(name)) {
+			continue
+		}
+		if o.untilEmpty && cli.IsTyped(f.Lookup("until-empty")) {
+			return fmt.Errorf("--%s does not work with --until-empty, because each says when the worker ends: use one of them", name)
+		}
+		o.untilEmpty = false // the command line wins over a variable
 	}
 	switch {
 	case f.Changed("exec") && strings.TrimSpace(o.command) == "":
@@ -198,7 +218,7 @@ func whyEmpty(ctx context.Context, api *client.Client, queue string) string {
 	case err == nil && q.Paused:
 		return fmt.Sprintf("The queue %s is paused. To continue: fastqueue queue resume %[1]s", queue)
 	case err != nil || q.Ready == 0:
-	case q.Leased >= q.MaxLeased || q.MaxLeasedPerGroup > 0 || q.MaxPerSecond > 0:
+	case q.Leased >= q.MaxLeased || q.MaxLeasedPerGroup > 0 || q.MaxPerSecond > 0 || q.MaxPerPeriod > 0 || q.MaxPerPeriodPerGroup > 0:
 		return fmt.Sprintf("The messages wait, because the queue %s has reached a limit. To see its limits: fastqueue queue show %[1]s", queue)
 	case q.FIFO:
 		return "The messages wait, because this is a FIFO queue: the next message of a group comes when the one before it is deleted or dead."

@@ -120,7 +120,8 @@ func readWebhookSecrets(path string) (secrets [][]byte, err error) {
 	return secrets, nil
 }
 
-// post sends the body of a message. No text that a producer chooses goes into the URL or a header.
+// post sends the body of a message. No text that a producer chooses goes into the URL or a header, except that an
+// error can repeat some. So that one is encoded.
 func (t *webTarget) post(ctx context.Context, d *client.Delivery, now time.Time) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, t.url.String(), strings.NewReader(d.Body))
 	if err != nil {
@@ -133,6 +134,12 @@ func (t *webTarget) post(ctx context.Context, d *client.Delivery, now time.Time)
 	r.Header.Set("Webhook-Timestamp", timestamp)
 	r.Header.Set("Webhook-Signature", t.signatures(id+"."+timestamp+"."+d.Body))
 	r.Header.Set("Fastqueue-Message-Id", d.MessageID)
+	if d.LastAttempt {
+		r.Header.Set("Fastqueue-Last-Attempt", "true")
+	}
+	if text := t.excerpt(lastError(d)); text != "" {
+		r.Header.Set("Fastqueue-Last-Error", strings.ReplaceAll(url.QueryEscape(text), "+", "%20"))
+	}
 	r.Header.Set("User-Agent", "fastqueue")
 	r.Header.Set("Content-Type", "text/plain; charset=utf-8")
 	if json.Valid([]byte(d.Body)) {
