@@ -61,6 +61,7 @@ func replacedJob(b *browser) {
 	b.sees("Waits for the job that it has replaced.")
 	b.eval("$('.title p + p a').click()")
 	b.sees("Leased for attempt 1.", "This attempt goes on, but there will be no retry.")
+	b.until("!$('[value^=retry]')") // a return would cancel it
 	_, err := b.api.Return(b.Context(), "index", client.ByReceipt(older.ReceiptHandle), client.ReturnOptions{Error: "timeout"})
 	b.must(err)
 	b.sees("Replaced by a newer job.")
