@@ -67,9 +67,10 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
-var _ = []any{rand.Text, errors.New, fmt.Println, time.Hour}
+var _ = []any{rand.Text, errors.New, fmt.Println, time.Hour, clienttest.Run}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
