@@ -21,6 +21,7 @@ async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}
   const say = (fields) => socket.send(JSON.stringify({ Time: node.time, ...fields }));
   const node = {
     time: 1_000_000,
+    deleteError: undefined,
     hears: (action) => until(() => frames.find((frame) => frame[action]?.length)?.[action].shift()),
     answer: (operation, error) => say({ Results: [{ Number: operation.Number, Error: error }] }),
     push: (subscription, id) =>
@@ -34,7 +35,8 @@ async function connect(t, handler, { visibilityTimeout = 600, stallMs = 0 } = {}
       node.answer(operation);
       if (operation.ReceiptHandle !== "old") node.push(latest, operation.ReceiptHandle); // a busy machine has not begun it in time
     }
-    for (const operation of [frame.Unsubscribe, frame.Heartbeat, frame.DeleteMessage].flat()) if (operation) node.answer(operation);
+    for (const operation of [frame.Unsubscribe, frame.Heartbeat].flat()) if (operation) node.answer(operation);
+    for (const operation of frame.DeleteMessage ?? []) node.answer(operation, node.deleteError);
   });
   await sleep(stallMs);
   say({});
@@ -51,6 +53,13 @@ test("an old job returns, and a clock that went back does not stop the worker", 
   node.push(await node.hears("Subscribe"), "new");
   await node.hears("DeleteMessage");
   t.expect(runs).toEqual(["new"]);
+});
+
+test("a finished job keeps its lease while the disks have no room for its follow-up jobs", async (t) => {
+  const node = await connect(t, (job) => job.send("mails", 1));
+  node.deleteError = { status: 507, code: "disk_low", detail: "The disks are almost full.", outcome: "not_applied" };
+  node.push(await node.hears("Subscribe"), "paid");
+  t.expect((await node.hears("RenewLease")).Progress).toMatch("waits for room for its follow-up jobs in mails");
 });
 
 test("a late first frame does not hide the age of a job", async (t) => {

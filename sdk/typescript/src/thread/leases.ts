@@ -351,13 +351,13 @@ export class Leases {
       job.lacksOverflow = true;
       return withOverflow(ending, false);
     }
-    if (failure.code !== "queue_full") {
+    if (!lacksRoom(failure)) {
       const reason = reasonOf(`follow_up_rejected: A follow-up job for ${queuesOf(ending)} was rejected: ${describe(failure)}`);
       return { action: "ReturnMessage", fields: { Error: reason, Dead: true } };
     }
     if (!Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
-    this.#owner.log(`job ${job.messageId} has finished, but will run again, because ${queuesOf(ending)} is still full`);
+    this.#owner.log(`job ${job.messageId} has finished, but will run again, because ${queuesOf(ending)} still has no room`);
     return unused;
   }
 
@@ -382,6 +382,10 @@ function withOverflow(ending: Ending, isAsked: boolean): Ending {
   return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: isAsked || undefined } };
 }
 
+function lacksRoom({ code }: Failure): boolean {
+  return code === "queue_full" || code === "disk_low";
+}
+
 function rejectsFollowUps(failure: Failure): boolean {
-  return !goneCodes.includes(failure.code) && !isTemporary(failure) && failure.outcome !== "unknown";
+  return !goneCodes.includes(failure.code) && (lacksRoom(failure) || !isTemporary(failure)) && failure.outcome !== "unknown";
 }

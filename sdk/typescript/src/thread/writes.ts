@@ -162,7 +162,8 @@ export class Writes {
   }
 }
 
-/** After 401, the next connection can have a new token. */
+/** After 401, the next connection can have a new token. Full disks can outlast a lease, so the job must wait and renew it. */
 function canSucceedLater(failure: Failure): boolean {
+  if (failure.code === "disk_low") return false;
   return isTemporary(failure) || failure.status === 401 || ["session_expired", "limit_reached", "out_of_order"].includes(failure.code);
 }
