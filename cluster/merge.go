@@ -49,12 +49,12 @@ type merger struct {
 }
 
 // Merge applies operations in one command with those of other clients of the same caller. Either all operations are
-// sends, or none is. It retries like Propose until the deadline, and calls done once, in another goroutine. The caller limits how
+// sends (see IsSend), or none is. It retries like Propose until the deadline, and calls done once, in another goroutine. The caller limits how
 // many operations wait.
 func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
 	l := lane{
 		apiKey: string(by.GetApiKey()), signingKey: by.GetSigningKey(), user: by.GetUser(), version: by.GetVersion(), family: by.GetFamily(),
-		sends: operations.Operations[0].Send != nil, numbered: operations.Session == "",
+		sends: IsSend(operations.Operations[0]), numbered: operations.Session == "",
 	}
 	if by.GetSubject() != nil {
 		encoded, _ := by.Subject.MarshalVT() // never fails
@@ -77,6 +77,10 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.
 		}()
 	}
 }
+
+// IsSend reports whether an operation belongs into a command with sends. A signal does: it adds to the disk, and can make a
+// job ready.
+func IsSend(o *fsmpb.Operation) bool { return o.Send != nil || o.Signal != nil }
 
 // TooNew reports whether operations have a field above a level. The leader rejects a whole command for such a field, so they
 // must not share one with the operations of older programs.

@@ -24,7 +24,7 @@ type queueCollector struct {
 	match func(queue string) bool // nil: all
 
 	messages, oldest, maxLength, longPolls, taskIdle, paused, expired, schedules *prometheus.Desc
-	finished, trimmed                                                            *prometheus.Desc
+	finished, trimmed, waiting                                                   *prometheus.Desc
 }
 
 func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
@@ -37,6 +37,7 @@ func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
 		paused:    desc("queue_paused", "1 if the queue is paused, otherwise 0.", "queue"),
 		expired:   desc("queue_expired_messages_total", "Messages deleted at the end of their retention.", "queue"),
 		finished:  desc("queue_finished_jobs", "Finished jobs that the queue keeps.", "queue"),
+		waiting:   desc("queue_waiting_jobs", "Delayed jobs that wait for a time, a signal or their children.", "queue"),
 		trimmed:   desc("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished or low disks.", "queue"),
 		taskIdle:  desc("queue_task_idle_seconds", "Time since the running task of the queue made progress. Leader only.", "queue"),
 		schedules: desc("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue"),
@@ -51,13 +52,13 @@ func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector 
 
 // Describe implements prometheus.Collector.
 func (c *queueCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules, c.finished, c.trimmed} {
+	for _, d := range []*prometheus.Desc{c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules, c.finished, c.trimmed, c.waiting} {
 		out <- d
 	}
 }
 
 // queueSum holds the values of one queue or the sum of several.
-type queueSum struct{ delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed uint64 }
+type queueSum struct{ delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting uint64 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.ready += q.GetReady()
@@ -69,6 +70,7 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.expired += q.GetExpired()
 	s.finished += q.GetFinished()
 	s.trimmed += q.GetTrimmed()
+	s.waiting += q.GetWaiting()
 }
 
 // Collect implements prometheus.Collector.
@@ -130,6 +132,7 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, c.maxLength, float64(s.maxLength), queue)
 	out <- prometheus.MustNewConstMetric(c.expired, prometheus.CounterValue, float64(s.expired), queue)
 	gauge(out, c.finished, float64(s.finished), queue)
+	gauge(out, c.waiting, float64(s.waiting), queue)
 	out <- prometheus.MustNewConstMetric(c.trimmed, prometheus.CounterValue, float64(s.trimmed), queue)
 	if leads {
 		gauge(out, c.longPolls, float64(s.longPolls), queue)

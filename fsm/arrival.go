@@ -9,6 +9,7 @@ import (
 // Numbers of the fields that Arrivals reads. A test compares its result with decoded commands.
 const (
 	commandSend, commandMergedSends protowire.Number = 40, 45
+	commandSignal, signalQueue      protowire.Number = 47, 1
 	sendQueue, sendMessages         protowire.Number = 1, 2
 	mergedParts                     protowire.Number = 2
 	partOperations, partQueue       protowire.Number = 3, 4
@@ -16,6 +17,7 @@ const (
 )
 
 // Arrivals returns how many messages an encoded command sends to each queue, or nil if it is no send. It does not decode the messages.
+// A signal counts as a message, because it usually wakes a job.
 func Arrivals(command []byte) map[string]int64 {
 	var counts map[string]int64
 	for number, b := range nested(command) {
@@ -28,6 +30,8 @@ func Arrivals(command []byte) map[string]int64 {
 					counts[queue]++
 				}
 			}
+		case commandSignal:
+			counts = map[string]int64{textOf(b, signalQueue): 1}
 		case commandMergedSends:
 			counts = map[string]int64{}
 			for number, part := range nested(b) {

@@ -10,7 +10,6 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // Error codes of this package and of auth. Package fsm and cluster have others.
@@ -33,6 +32,9 @@ const (
 	codeNoWebSocket          = "websocket_required"
 	codeMove                 = "move"
 	codeTooManySubscriptions = "limit_reached.subscriptions"
+	codeChildrenBlocked      = "queue_full.children"
+	codeChildrenNoQueue      = "queue_not_found.children"
+	codeNoJobToSignal        = "message_not_found.signal"
 	codeInternal             = auth.CodeInternal
 )
 
@@ -156,6 +158,33 @@ var explanations = map[string]explanation{
 	cluster.CodeTargetStopping: {http.StatusConflict, "{name} is stopping, so it cannot lead. Choose another member."},
 	cluster.CodeTargetDiskLow:  {http.StatusConflict, "The disk of {name} is low: {count} MiB are free, and its reserve is {limit} MiB. Free some space, or choose another member."},
 
+	fsm.CodeStepNameTaken: {http.StatusBadRequest, "The job already has a step or a call with this name. Give each one its own name."},
+	fsm.CodeTooManySteps: {http.StatusBadRequest, "The job would have {count} entries for steps, waits and children, and the limit is {limit}. " +
+		"Continue a long loop in a follow-up job."},
+	fsm.CodeStepsTooLarge: {http.StatusBadRequest, "The entries of the job would have {count} bytes, and the limit is {limit}. " +
+		"Store large values elsewhere, and save their addresses."},
+	fsm.CodeOtherItems: {http.StatusBadRequest, "The call has {count} items, but had {limit} before the retry. " +
+		"Compute the items in a step, so that each run has the same ones."},
+	fsm.CodeChildInOwnGroup: {http.StatusBadRequest, "The child is in the FIFO group of its parent, so each would wait for the other. " +
+		"Use another group or queue."},
+	fsm.CodeChildrenNeverFit: {http.StatusBadRequest, "The queue {name} can never take these {count} children, because it holds at most {limit} jobs, " +
+		"which is twice its max_length. Raise max_length."},
+	codeChildrenNoQueue: {http.StatusNotFound, "No child was sent, because there is no queue {name}. Create it, or choose another one."},
+	codeChildrenBlocked: {http.StatusTooManyRequests, "No child was sent, because the queue {name} has {count} messages, and children can fill it " +
+		"to {limit}, which is twice its max_length. Receive and delete messages there, or raise max_length."},
+	codeNoJobToSignal: {http.StatusNotFound, "The signal was not stored, because the queue has no unfinished job with this ID or key. " +
+		"The job has ended or moved, or was not sent yet."},
+	fsm.CodeTooManySignals: {http.StatusConflict, "The job would have {count} signals, and the limit is {limit}. Send further signals to another job."},
+	fsm.CodeSignalsTooLarge: {http.StatusConflict, "The signals of the job would have {count} bytes, and the limit is {limit}. " +
+		"Store large values elsewhere, and send their addresses."},
+	fsm.CodeKeyHasSteps: {http.StatusConflict, "The job {name} has this MessageDeduplicationId, and cannot be replaced, because it has steps or signals. " +
+		"Send it a signal, cancel it, or wait until it is done."},
+	fsm.CodeJobWaits: {http.StatusConflict, "The job waits for a time or a signal, and a task does not end a wait. Return the job by its ID or key."},
+	fsm.CodeHasChildren: {http.StatusConflict, "The job waits for {count} of its children, so it cannot be returned or moved. " +
+		"Wait for them, or cancel them or the job."},
+	fsm.CodeHasParent: {http.StatusConflict, "The job is a child, and its parent {name} already knows that it has failed. " +
+		"Retry the parent, which sends its failed children again."},
+
 	codeBodyTooLarge:        {http.StatusRequestEntityTooLarge, "The body is too large."},
 	codeUnsupportedEncoding: {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},
 	fsm.CodeQueueFull:       {http.StatusTooManyRequests, "The queue has {count} messages, and its max_length is {limit}. Receive and delete messages, or raise max_length."},
@@ -228,8 +257,8 @@ func mayRetry(status int) bool {
 }
 
 // explainRejection returns the public code and the text for a part of a request that the state machine has rejected.
-func explainRejection(e *fsmpb.Error) (code, text string) {
-	rejection, ok := errors.AsType[*fsm.Error](fsm.ErrorOf(e))
+func explainRejection(err error) (code, text string) {
+	rejection, ok := errors.AsType[*fsm.Error](err)
 	if !ok {
 		return "", ""
 	}

@@ -34,9 +34,9 @@ type batchFailure struct {
 	Message string `json:"Message"`
 }
 
-// add adds an entry, which has failed if rejected has a code.
-func (b *batchResponse) add(entry batchSuccess, rejected *fsmpb.Error) {
-	if rejected.GetCode() == "" {
+// add adds an entry, which has failed if the state machine has rejected it.
+func (b *batchResponse) add(entry batchSuccess, rejected error) {
+	if rejected == nil {
 		b.Successful = append(b.Successful, entry)
 		return
 	}
@@ -47,7 +47,7 @@ func (b *batchResponse) add(entry batchSuccess, rejected *fsmpb.Error) {
 // batchResponseOf returns the response to a batch of changes. A rejection without a code is a success.
 func batchResponseOf(ids []string, rejected []*fsmpb.Error) (out batchResponse) {
 	for i, e := range rejected {
-		out.add(batchSuccess{ID: ids[i]}, e)
+		out.add(batchSuccess{ID: ids[i]}, fsm.ErrorOf(e))
 	}
 	return out
 }
@@ -154,7 +154,7 @@ func (s *Server) sendMessageBatch(ctx context.Context, r *request) (any, error) 
 	}
 	var out batchResponse
 	for i, m := range fsm.SentMessages(sent, len(o.ids)) {
-		out.add(batchSuccess{ID: o.ids[i], MessageID: fsm.MessageID(m.Number), Duplicate: m.Duplicate}, m.Error)
+		out.add(batchSuccess{ID: o.ids[i], MessageID: fsm.MessageID(m.Number), Duplicate: m.Duplicate}, fsm.ErrorOf(m.Error))
 	}
 	return out, nil
 }

@@ -28,6 +28,7 @@ type messageFilter struct {
 	SentBefore  *string    `json:"SentBefore"`
 	SentAfter   *string    `json:"SentAfter"`
 	Set         *string    `json:"Set"`
+	WaitName    *string    `json:"WaitName"`
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields also in requests that ignore others, because a
@@ -49,7 +50,7 @@ func stateName(state fsmpb.MessageState) string { return strings.ToLower(state.S
 // levelOfPeek returns the level from which every leader knows all fields of a query. An older one would ignore them.
 func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
 	switch f := q.GetFilter(); {
-	case q.GetEnded(), f.GetSentAfterMs() != 0:
+	case q.GetEnded(), f.GetSentAfterMs() != 0, f.GetWaitName() != "":
 		return fsm.JobsLevel
 	case f.GetSet() != "", f.GetState() > fsmpb.MessageState_DEAD:
 		return fsm.ResultsLevel
@@ -79,6 +80,7 @@ func (f *messageFilter) encode() (*fsmpb.MessageFilter, error) {
 	}{
 		{"MessageGroupId", f.Group, &out.Group}, {"Worker", (*string)(f.Worker), &out.Worker},
 		{"Error", (*string)(f.Error), &out.Error}, {"Text", f.Text, &out.Text}, {"Set", f.Set, &out.Set},
+		{"WaitName", f.WaitName, &out.WaitName},
 	}
 	empty := f.State == nil && len(f.Attributes) == 0 && !f.MinAttempts.given && f.SentBefore == nil && f.SentAfter == nil
 	for _, t := range texts {

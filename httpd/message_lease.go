@@ -10,9 +10,10 @@ import (
 
 // visibilityChange sets when a lease expires.
 type visibilityChange struct {
-	Handle            string  `json:"ReceiptHandle"`
-	VisibilityTimeout integer `json:"VisibilityTimeout"`
-	Progress          *string `json:"Progress"`
+	Handle            string     `json:"ReceiptHandle"`
+	VisibilityTimeout integer    `json:"VisibilityTimeout"`
+	Progress          *string    `json:"Progress"`
+	Step              *savedStep `json:"Step"`
 }
 
 // change validates the request. The receipt is added later. field returns the name of a field for error messages.
@@ -25,7 +26,11 @@ func (c *visibilityChange) change(field func(name string) string) (*fsmpb.Visibi
 		return nil, invalid(field("Progress"), "be at most %d bytes; this one has %d", fsm.MaxProgressBytes, len(*c.Progress))
 	}
 	seconds, err := c.VisibilityTimeout.between(field("VisibilityTimeout"), 0, most, 0)
-	return &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}, err
+	out := &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}
+	if err == nil && c.Step != nil {
+		out.Step, err = c.Step.encode(field("Step."))
+	}
+	return out, err
 }
 
 // visibilityRequest is the JSON of ChangeMessageVisibility.
@@ -75,6 +80,7 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (
 func (s *Server) changeVisibility(ctx context.Context, r *request, changes []visibilityChange, field func(i int, name string) string) ([]*fsmpb.Error, error) {
 	handles := make([]string, len(changes))
 	command := &fsmpb.ChangeVisibility{Queue: r.queue}
+	stepBytes := 0
 	for i, c := range changes {
 		if err := required(field(i, "ReceiptHandle"), c.Handle); err != nil {
 			return nil, err
@@ -85,6 +91,11 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []vis
 		}
 		handles[i] = c.Handle
 		command.Changes = append(command.Changes, change)
+		stepBytes += len(change.Step.GetValue()) + len(change.Step.GetError())
+	}
+	if stepBytes > fsm.MaxMessageBytes {
+		return nil, invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
+			fsm.MaxMessageBytes, stepBytes)
 	}
 	receipts, err := s.receipts(ctx, handles)
 	if err != nil {
@@ -98,7 +109,15 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []vis
 		return nil, err
 	}
 	rejected := result.GetChangeVisibility().GetErrors()
-	return rejected, checkResults(len(rejected), len(changes))
+	if err := checkResults(len(rejected), len(changes)); err != nil {
+		return nil, err
+	}
+	for i, change := range command.Changes {
+		if rejected[i].GetCode() == "" {
+			s.metrics.saved(change.Step)
+		}
+	}
+	return rejected, nil
 }
 
 // deletion is the JSON of DeleteMessage.

@@ -130,6 +130,11 @@ type peekedMessage struct {
 
 	WaitsFor   string `json:"WaitsFor,omitempty"`   // ID of the leased job that it has replaced
 	ReplacedBy string `json:"ReplacedBy,omitempty"` // ID of the job that has replaced it
+
+	StepCount uint32       `json:"StepCount,omitzero"`
+	Steps     []stepView   `json:"Steps,omitempty"` // only if the request names the job
+	Waiting   *waitingView `json:"Waiting,omitzero"`
+	Parent    *parentView  `json:"Parent,omitzero"`
 }
 
 // failure is a failed attempt.
@@ -225,6 +230,8 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 		Keep: m.GetKeepS(), Set: m.GetMessage().GetSet(), Progress: m.GetProgress(), Received: timestampOrNull(m.GetReceivedMs()),
 		Finished: finished, Result: m.GetResult(), Queue: m.GetQueue(),
 		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
+		StepCount: m.GetStepCount(), Steps: stepsOf(m.GetSteps()),
+		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()),
 	}, nil
 }
 
@@ -251,13 +258,18 @@ func failuresOf(all []*fsmpb.Failure) []failure {
 func peekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 	received := &fsmpb.ReceiveResult{}
 	for _, m := range messages {
-		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{Message: m.GetMessage(), Source: m.GetSource(), Failures: m.GetFailures()})
+		received.Deliveries = append(received.Deliveries, &fsmpb.Delivery{
+			Message: m.GetMessage(), Source: m.GetSource(), Failures: m.GetFailures(), Steps: m.GetSteps(),
+		})
 		if m.GetKeepS() > 0 || m.GetProgress() != "" || m.GetMessage().GetSet() != "" {
 			text += escapedBytes(m.GetProgress()) + escapedBytes(m.GetResult()) + escapedBytes(m.GetWorker()) + 2*keepOverhead + maxResultBytes
 			memory += int64(len(m.GetResult()))
 		}
 		if m.GetWaitsFor() != 0 || m.GetReplacedBy() != 0 || m.GetQueue() != "" {
 			text += maxResultBytes
+		}
+		if parent := m.GetMessage().GetParent(); parent != nil || m.GetWaiting() != nil || m.GetStepCount() > 0 {
+			text += escapedBytes(m.GetWaiting().GetName()) + int64(len(parent.GetQueue())) + maxResultBytes
 		}
 	}
 	text += text / 4 // for the encoder, as in jsonSize

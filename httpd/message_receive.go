@@ -62,7 +62,8 @@ func (in *receiveRequest) command(r *request, otherwise time.Duration) (*fsmpb.C
 
 // receivedMessages is the response to ReceiveMessage.
 type receivedMessages struct {
-	Messages []receivedMessage `json:"Messages"`
+	Messages    []receivedMessage `json:"Messages"`
+	MaxAttempts *uint32           `json:"MaxAttempts,omitzero"` // of the queue. Only with History and messages
 
 	DeleteResults []deleteOutcome `json:"DeleteResults,omitempty"` // for each of DeleteReceiptHandles, in the same order
 }
@@ -82,6 +83,7 @@ type receivedMessage struct {
 	ReceiptHandle string     `json:"ReceiptHandle"`
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // if requested
+	Steps            []stepView        `json:"Steps,omitempty"`
 
 	// Only with History.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
@@ -132,7 +134,7 @@ func deleteOutcomes(handles []string, rejected []*fsmpb.Error) ([]deleteOutcome,
 	for i, e := range rejected {
 		out[i] = deleteOutcome{Handle: handles[i], Deleted: e.GetCode() == ""}
 		if !out[i].Deleted {
-			out[i].Code, out[i].Message = explainRejection(e)
+			out[i].Code, out[i].Message = explainRejection(fsm.ErrorOf(e))
 		}
 	}
 	return out, nil
@@ -243,8 +245,9 @@ func receivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			ReceiptHandle: receipts.Encode(receiptOf(received, d)),
 
 			SystemAttributes: systemAttributes(system, d),
-			LastAttempt:      d.GetLast(), Failures: failuresOf(d.GetFailures()),
+			LastAttempt:      d.GetLast(), Failures: failuresOf(d.GetFailures()), Steps: stepsOf(d.GetSteps()),
 		})
+		out.MaxAttempts = received.MaxAttempts
 	}
 	return out, nil
 }

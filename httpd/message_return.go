@@ -18,6 +18,9 @@ type messageReturn struct {
 	Delay integer  `json:"DelaySeconds"`
 	Dead  bool     `json:"Dead"`
 	Queue string   `json:"Queue"` // moves the message
+
+	Wait       *jobWait `json:"Wait"`
+	FailedStep *string  `json:"FailedStep"` // name of the entry of which the job dies
 }
 
 // returnRequest is the JSON of ReturnMessage.
@@ -52,7 +55,7 @@ func (s *Server) returnMessage(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fsm.ErrorOf(returned[0].GetError()); err != nil {
+	if err := in.failure(returned[0].GetError()); err != nil {
 		return nil, err
 	}
 	return returnedMessageOf(returned[0]), nil
@@ -79,7 +82,7 @@ func (s *Server) returnMessageBatch(ctx context.Context, r *request) (any, error
 	var out batchResponse
 	for i, m := range returned {
 		now := returnedMessageOf(m)
-		out.add(batchSuccess{ID: ids[i], State: now.State, Until: now.Until, Queue: now.Queue}, m.GetError())
+		out.add(batchSuccess{ID: ids[i], State: now.State, Until: now.Until, Queue: now.Queue}, returns[i].failure(m.GetError()))
 	}
 	return out, nil
 }
@@ -89,14 +92,20 @@ func (s *Server) returnMessageBatch(ctx context.Context, r *request) (any, error
 func (s *Server) returnNamed(ctx context.Context, r *request, returns []messageReturn, field func(i int, name string) string) ([]*fsmpb.ReturnedMessage, error) {
 	names := make([]messageName, len(returns))
 	command := &fsmpb.ReturnMessage{Queue: r.queue}
-	errorBytes := 0
+	errorBytes, children, childBytes := 0, 0, 0
 	for i, m := range returns {
-		one, err := m.encode(func(name string) string { return field(i, name) })
+		one, err := m.encode(func(name string) string { return field(i, name) }, s.node)
 		if err != nil {
 			return nil, err
 		}
 		names[i], command.Returns = m.messageName, append(command.Returns, one)
-		errorBytes += len(one.Error)
+		errorBytes, childBytes = errorBytes+len(one.Error), childBytes+m.Wait.size()
+		if children += len(one.Wait.GetChildren()); children > fsm.MaxBatchEntries {
+			return nil, invalid("Entries", "have at most %d children together", fsm.MaxBatchEntries)
+		}
+	}
+	if err := checkSize(childBytes); err != nil {
+		return nil, err
 	}
 	if errorBytes > fsm.MaxMessageBytes {
 		return nil, invalid("Entries", "have at most %d bytes of Error together; these have %d", fsm.MaxMessageBytes, errorBytes)
@@ -155,18 +164,18 @@ func proposeReturns(ctx context.Context, r *request, command *fsmpb.ReturnMessag
 }
 
 // encode validates the return. The receipt is added later.
-func (m *messageReturn) encode(field func(name string) string) (*fsmpb.MessageReturn, error) {
+func (m *messageReturn) encode(field func(name string) string, clock Node) (*fsmpb.MessageReturn, error) {
 	if err := m.check(field); err != nil {
 		return nil, err
 	}
 	if m.Error != "" && m.Handle == "" {
 		return nil, invalid(field("Error"), "be given only with ReceiptHandle, because only the consumer of a message can fail an attempt")
 	}
-	return m.options(field)
+	return m.options(field, clock)
 }
 
 // options validates the fields that do not name the message.
-func (m *messageReturn) options(field func(name string) string) (*fsmpb.MessageReturn, error) {
+func (m *messageReturn) options(field func(name string) string, clock Node) (*fsmpb.MessageReturn, error) {
 	reason, err := m.Error.within(field("Error"), fsm.MaxErrorBytes)
 	if err != nil {
 		return nil, err
@@ -188,5 +197,13 @@ func (m *messageReturn) options(field func(name string) string) (*fsmpb.MessageR
 	if m.Delay.given {
 		out.DelayS = proto.Uint32(uint32(delay))
 	}
-	return out, nil
+	return out, m.addSteps(out, field, clock)
+}
+
+// failure returns the error in the result of the return, or nil.
+func (m *messageReturn) failure(rejected *fsmpb.Error) error {
+	if m.Wait != nil && len(m.Wait.Children) > 0 {
+		return callError(fsm.ErrorOf(rejected))
+	}
+	return fsm.ErrorOf(rejected)
 }

@@ -37,6 +37,7 @@ type Metrics struct {
 
 	sent, duplicates, received, deleted, failed, redelivered, empty prometheus.Counter
 	undelivered, blocked                                            prometheus.Counter
+	stepsSaved, stepsFailed, waits, signals                         prometheus.Counter
 	timeInQueue                                                     prometheus.Histogram
 }
 
@@ -75,7 +76,7 @@ func NewMetrics(registry *prometheus.Registry) *Metrics {
 			Name: "fastqueue_http_certificate_expiry_timestamp_seconds", Help: "Expiry time of the certificate in --tls-cert.",
 		}, nil),
 		unknown: counter("unknown_outcome_total", "Writes that returned the outcome unknown. They may have been applied."),
-		replays: counter("idempotent_replays_total", "Sends that returned the stored result of an earlier send with the same Idempotency-Key."),
+		replays: counter("idempotent_replays_total", "Sends and signals that returned the stored result of an earlier one with the same Idempotency-Key."),
 
 		sent:        counter("messages_sent_total", "Messages sent by producers through this node."),
 		duplicates:  counter("messages_duplicate_total", "Messages that were not stored, because an earlier one has the same key."),
@@ -85,7 +86,11 @@ func NewMetrics(registry *prometheus.Registry) *Metrics {
 		failed:      counter("messages_failed_total", "Messages returned by consumers through this node with an error or as dead."),
 		redelivered: counter("messages_redelivered_total", "Received messages that had been received before."),
 		empty:       counter("receive_empty_total", "Receives that returned no message."),
-		blocked:     counter("follow_ups_blocked_total", "Deletes that were rejected, because the queue of a follow-up job was full."),
+		blocked:     counter("follow_ups_blocked_total", "Deletes and calls that were rejected, because the queue of a follow-up job or child was full."),
+		stepsSaved:  counter("steps_saved_total", "Steps whose values workers have saved through this node."),
+		stepsFailed: counter("steps_failed_total", "Steps whose failures workers have saved through this node."),
+		waits:       counter("waits_total", "Waits for a time, a signal or children that jobs have begun through this node."),
+		signals:     counter("signals_total", "Signals sent to jobs through this node."),
 		timeInQueue: f.NewHistogram(prometheus.HistogramOpts{
 			Name: "fastqueue_time_in_queue_seconds", Help: "Time from sending a message to its first receive, including its delay.",
 			Buckets: []float64{.001, .005, .01, .05, .1, .5, 1, 5, 10, 30, 60, 300, 900, 3_600, 21_600, 86_400},
@@ -169,7 +174,7 @@ func (m *Metrics) countRejection(by auth.Method, e *fsm.Error) {
 	if c := m.rejected[e.PublicCode()]; c != nil {
 		c.Inc()
 	}
-	if e.Code == fsm.CodeQueueFull && e.FollowUp > 0 {
+	if e.Code == fsm.CodeQueueFull && e.FollowUp > 0 || e.Code == codeChildrenBlocked {
 		m.blocked.Inc()
 	}
 	if e.Code == codeBodyUnreadable && errors.Is(e, os.ErrDeadlineExceeded) {
@@ -215,8 +220,12 @@ func (m *Metrics) applied(operations []*fsmpb.Operation, results []*fsmpb.Operat
 			sent++
 		case o.Delete != nil:
 			deleted++
-		case o.Return.GetError() != "" || o.Return.GetDead():
-			m.failed.Inc()
+		case o.Signal != nil:
+			m.signals.Inc()
+		case o.Change != nil:
+			m.saved(o.Change.Step)
+		default:
+			m.returned(o.Return)
 		}
 		for _, one := range r.Sent {
 			if !r.Replayed && (!r.Repeated || retried) {
@@ -239,15 +248,35 @@ func (m *Metrics) deletedMessages(rejected []*fsmpb.Error) {
 	m.deleted.Add(float64(n))
 }
 
-// returnedMessages counts the failed attempts. Operators return messages by their IDs, without an attempt.
+// returnedMessages counts the failed attempts and the waits. Operators return messages by their IDs, without an attempt.
 func (m *Metrics) returnedMessages(returns []*fsmpb.MessageReturn, returned []*fsmpb.ReturnedMessage) {
-	n := 0
 	for i, r := range returns {
-		if returned[i].GetError().GetCode() == "" && r.GetReceipt().GetDelivery() != 0 && (r.GetError() != "" || r.GetDead()) {
-			n++
+		if returned[i].GetError().GetCode() == "" && r.GetReceipt().GetDelivery() != 0 {
+			m.returned(r)
 		}
 	}
-	m.failed.Add(float64(n))
+}
+
+// returned counts the end of an attempt.
+func (m *Metrics) returned(r *fsmpb.MessageReturn) {
+	switch {
+	case r.GetError() != "" || r.GetDead():
+		m.failed.Inc()
+	case r.GetWait() != nil:
+		m.waits.Inc()
+		m.sent.Add(float64(len(r.Wait.Children)))
+	}
+}
+
+// saved counts the step of a renewal, if it has one.
+func (m *Metrics) saved(step *fsmpb.Step) {
+	switch {
+	case step == nil:
+	case step.Error != "":
+		m.stepsFailed.Inc()
+	default:
+		m.stepsSaved.Inc()
+	}
 }
 
 // delivered counts the messages of a receive.
@@ -260,7 +289,7 @@ func (m *Metrics) delivered(deliveries []*fsmpb.Delivery) {
 	for _, d := range deliveries {
 		if d.GetCount() > 1 {
 			m.redelivered.Inc()
-		} else if d.GetFirstReceiveMs() > 0 {
+		} else if d.GetFirstReceiveMs() > 0 && (d.GetStepCount() == 0 || d.GetDelivery() == 1) { // not after a wait
 			m.timeInQueue.Observe(max(0, float64(d.GetFirstReceiveMs()-d.GetMessage().GetSentMs())/1000))
 		}
 	}

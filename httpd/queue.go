@@ -55,7 +55,7 @@ func (d queueDetails) object() object {
 	q := d.info
 	o := slices.Concat(object{{"name", q.GetName()}, {"message_count", viewOf(q).MessageCount}}, viewOfSettings(q.GetSettings()), object{
 		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()}, {"finished", q.GetFinished()},
-		{"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
+		{"waiting", q.GetWaiting()}, {"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
 	})
 	if n := q.GetNeededBy(); n != nil {
 		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}}})

@@ -60,6 +60,8 @@ const (
 	sourceOverhead    = 32 + fsm.MaxQueueNameBytes
 	keepOverhead      = 40 + fsm.MaxQueueNameBytes // of the time and the set
 	labelOverhead     = 64                         // of a group and a key
+	stepOverhead      = 256                        // of an entry
+	childOverhead     = 24                         // of an ID in a call
 )
 
 // maxResultBytes is the maximum size of the result of a batch entry or a delete in JSON, without its
@@ -92,10 +94,20 @@ func jsonSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 		if d.GetLast() {
 			text += int64(len(`,"LastAttempt":true`))
 		}
+		for _, e := range d.GetSteps() {
+			text += stepSize(e)
+			memory += int64(e.SizeVT()) + 2*stepOverhead // decoded, and as a stepView
+		}
 		memory += n
 	}
 	text += text/4 + 1 // the encoder doubles its buffer if less is left at the end
 	return text, memory + text
+}
+
+// stepSize returns the maximum size of an entry in JSON.
+func stepSize(e *fsmpb.Step) int64 {
+	return escapedBytes(e.Name) + escapedBytes(e.Value) + escapedBytes(e.Error) + escapedBytes(e.By) +
+		int64(len(e.Queue)+len(e.Children)*childOverhead) + stepOverhead
 }
 
 // attributesOverhead returns how much longer the attributes of an encoded Content are in JSON.

@@ -204,6 +204,7 @@ func actions() []action {
 		{"ReturnMessage", (*Server).returnMessage},
 		{"ReturnMessageBatch", (*Server).returnMessageBatch},
 		{"PeekMessage", (*Server).peekMessage},
+		{"SignalMessage", (*Server).signalMessage},
 	}
 }
 

@@ -82,7 +82,7 @@ func viewOfSet(t *fsmpb.Set) setView {
 	for _, id := range t.GetTasks() {
 		out.Tasks = append(out.Tasks, idOf(id))
 	}
-	_, out.Error = explainRejection(t.GetError())
+	_, out.Error = explainRejection(fsm.ErrorOf(t.GetError()))
 	return out
 }
 

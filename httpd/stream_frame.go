@@ -56,6 +56,7 @@ var operationKinds = map[string]func() operationFields{
 	"ReturnMessage":           func() operationFields { return &streamReturn{} },
 	"ChangeMessageVisibility": func() operationFields { return &streamChange{} },
 	"RenewLease":              func() operationFields { return &streamChange{renewal: true} },
+	"SignalMessage":           func() operationFields { return &streamSignal{} },
 	"PeekMessage":             func() operationFields { return &streamPeek{} },
 	"Subscribe":               func() operationFields { return &subscribe{} },
 	"SetCredit":               func() operationFields { return &setCredit{} },
@@ -192,7 +193,7 @@ func decodeOperation(name string, text []byte) operation {
 	var err error
 	if kind := operationKinds[name]; kind == nil {
 		err = &fsm.Error{Code: fsm.CodeInvalid, Detail: clip(name) + " is not an operation of the stream. It has SendMessage, DeleteMessage, " +
-			"ReturnMessage, ChangeMessageVisibility, RenewLease, PeekMessage, Subscribe, SetCredit, Unsubscribe and Heartbeat."}
+			"ReturnMessage, ChangeMessageVisibility, RenewLease, SignalMessage, PeekMessage, Subscribe, SetCredit, Unsubscribe and Heartbeat."}
 	} else {
 		fields := kind()
 		if err = decodeStrict(text, fields); err == nil {

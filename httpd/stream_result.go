@@ -66,7 +66,7 @@ func appendSuccesses(b []byte, operations []*fsmpb.Operation, results []*fsmpb.O
 		}
 		b = beginResult(b, operations[i].Number)
 		switch {
-		case operations[i].Send != nil:
+		case operations[i].Send != nil, operations[i].Signal != nil:
 			b = append(fsm.AppendMessageID(append(b, `,"MessageId":"`...), r.Message), '"')
 		case operations[i].Return != nil:
 			fields := encoded(returnedMessageOf(r.Returned))
@@ -127,6 +127,9 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		}
 		if d.GetAlone() {
 			b = append(b, `,"Alone":true`...)
+		}
+		if len(d.GetSteps()) > 0 {
+			b = append(append(b, `,"Steps":`...), encoded(stepsOf(d.GetSteps()))...)
 		}
 		b = append(b, '}')
 	}

@@ -30,6 +30,7 @@ type subscribe struct {
 	Pool              string  `json:"Pool"`
 	PoolSlots         integer `json:"PoolSlots"`
 	VisibilityTimeout integer `json:"VisibilityTimeout"`
+	Steps             bool    `json:"Steps"`
 	credit
 }
 
@@ -65,6 +66,7 @@ type subscription struct {
 	pool          string // names the subscriptions of a process that share poolSlots; empty: it shares none
 	poolSlots     int64
 	visibility    uint32 // seconds
+	steps         bool   // the worker wants MaxAttempts
 	since         time.Time
 	cancel        context.CancelCauseFunc
 	more          chan struct{} // holds a token after a change of the credit
@@ -103,7 +105,7 @@ func (in *subscribe) subscription(st *stream) (*subscription, error) {
 	if u.poolSlots, err = in.PoolSlots.between("PoolSlots", 1, maxSlots, 0); err != nil {
 		return nil, err
 	}
-	u.pool = in.Pool
+	u.pool, u.steps = in.Pool, in.Steps
 	u.credit, u.ahead, err = in.values(u.slots)
 	u.aheadUntil = time.Now().Add(aheadLife)
 	return u, err
@@ -332,6 +334,9 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 	buffer := s.buffers.sized(int(text))
 	defer s.buffers.put(buffer)
 	b := strconv.AppendUint(append(st.beginFrameAt(buffer.AvailableBuffer(), leased), `,"Subscription":`...), u.number, 10)
+	if u.steps && received.MaxAttempts != nil {
+		b = strconv.AppendUint(append(b, `,"MaxAttempts":`...), uint64(*received.MaxAttempts), 10)
+	}
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func (in *streamReturn) encode(w *writes, o *fsmpb.Operation) (err error) {
 	if in.messageName != (messageName{Handle: in.Handle}) {
 		return invalid("ReceiptHandle", "name the message on a stream. Return it by its ID or key with POST /v1/queue/{name}")
 	}
-	if o.Return, err = in.options(func(name string) string { return name }); err != nil {
+	if o.Return, err = in.options(func(name string) string { return name }, w.st.server.node); err != nil {
 		return err
 	}
 	o.Return.Receipt, err = w.receipt(in.Handle)
@@ -114,7 +114,7 @@ func (in *streamChange) encode(w *writes, o *fsmpb.Operation) (err error) {
 }
 
 // writes gathers the writes of a frame in parts of commands. Writes that follow each other share a part if all or none of them
-// are sends.
+// are sends or signals.
 type writes struct {
 	st       *stream
 	frame    *frame
@@ -163,7 +163,7 @@ func (w *writes) add(in streamWrite) {
 		defer w.flush()
 	}
 	size := o.SizeVT()
-	if p := w.part; p == nil || (p.part.Operations[0].Send == nil) != (o.Send == nil) || p.bytes+size > maxPartBytes {
+	if p := w.part; p == nil || cluster.IsSend(p.part.Operations[0]) != cluster.IsSend(o) || p.bytes+size > maxPartBytes {
 		w.flush()
 		w.part = &pendingPart{st: w.st, frame: w.frame, deadline: w.deadline}
 		w.part.part.Session, w.part.part.LowestOpen, w.part.part.Queue = w.st.session, w.frame.lowestOpen, fields.QueueName
@@ -214,7 +214,7 @@ func (p *pendingPart) done(results []*fsmpb.OperationResult, doubt bool, err *fs
 		case r.Error == nil:
 			succeeded++
 		case r.Error.Code != fsm.CodeTooManyMoves:
-			st.fail(operations[i].Number, doubted(fsm.ErrorOf(r.Error), fsm.IsUndecided(r.Error) && (doubt || p.repeats[i])))
+			st.fail(operations[i].Number, doubted(rejectionOf(operations[i], r.Error), fsm.IsUndecided(r.Error) && (doubt || p.repeats[i])))
 		default:
 			if again == nil {
 				again = &pendingPart{st: st, frame: p.frame, deadline: p.deadline}
@@ -229,6 +229,18 @@ func (p *pendingPart) done(results []*fsmpb.OperationResult, doubt bool, err *fs
 	if succeeded > 0 {
 		st.server.metrics.applied(operations, results, doubt)
 		st.respond(succeeded, func(b []byte) []byte { return appendSuccesses(b, operations, results) })
+	}
+}
+
+// rejectionOf returns the error that an operation would get as a request.
+func rejectionOf(o *fsmpb.Operation, rejected *fsmpb.Error) error {
+	switch err := fsm.ErrorOf(rejected); {
+	case o.Signal != nil:
+		return signalError(err)
+	case len(o.Return.GetWait().GetChildren()) > 0:
+		return callError(err)
+	default:
+		return err
 	}
 }
 

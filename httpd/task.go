@@ -79,7 +79,7 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 		return nil, invalid("Filter.State", "not be %s, because finished jobs cannot be returned. Send them again", stateName(task.Filter.GetState()))
 	}
 	var err error
-	if task.Return, err = m.options(func(name string) string { return name }); err != nil {
+	if task.Return, err = m.options(func(name string) string { return name }, s.node); err != nil {
 		return nil, err
 	}
 	return s.startTask(ctx, r, task)
@@ -114,6 +114,7 @@ type filterView struct {
 	SentBefore  *timestamp `json:"SentBefore,omitempty"`
 	SentAfter   *timestamp `json:"SentAfter,omitempty"`
 	Set         string     `json:"Set,omitempty"`
+	WaitName    string     `json:"WaitName,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) taskView {
@@ -125,12 +126,12 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	filter := filterView{
 		State: anyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
 		MinAttempts: f.GetMinAttempts(), SentBefore: timestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
-		SentAfter: timestampOrNull(f.GetSentAfterMs()),
+		SentAfter: timestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(),
 	}
 	if f != nil && f.State != nil {
 		filter.State = stateName(f.GetState())
 	}
-	_, reason := explainRejection(t.GetError())
+	_, reason := explainRejection(fsm.ErrorOf(t.GetError()))
 	return taskView{
 		ID: idOf(t.GetId()), Queue: t.GetCreate().GetQueue(), Action: action, Status: strings.ToLower(t.GetStatus().String()),
 		PerSecond: t.GetCreate().GetPerSecond(), Total: t.GetTotal(), Done: t.GetDone(), Skipped: t.GetSkipped(), Filter: filter,

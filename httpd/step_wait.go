@@ -1,0 +1,119 @@
+package httpd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// jobWait is what a job waits for after its return.
+type jobWait struct {
+	Kind     string   `json:"Kind"`
+	Name     string   `json:"Name"`
+	Queue    string   `json:"Queue"` // of the children
+	Children children `json:"Children"`
+}
+
+// children is a JSON array of at most fsm.MaxChildren elements.
+type children []sendFields
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (l *children) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return readList(d, (*[]sendFields)(l), fsm.MaxChildren)
+}
+
+// size returns how many bytes of the children count towards the limit of a request. w can be nil.
+func (w *jobWait) size() (n int) {
+	if w != nil {
+		for i := range w.Children {
+			n += w.Children[i].size()
+		}
+	}
+	return n
+}
+
+// addSteps validates the fields of a return that belong to steps, and adds them to its command.
+func (m *messageReturn) addSteps(out *fsmpb.MessageReturn, field func(name string) string, clock Node) (err error) {
+	if m.FailedStep != nil {
+		if m.Handle == "" || !m.Dead {
+			return invalid(field("FailedStep"), "be given only with ReceiptHandle and Dead")
+		}
+		if err := checkStepName(field("FailedStep"), *m.FailedStep); err != nil {
+			return err
+		}
+		out.FailedStep = *m.FailedStep
+	}
+	switch {
+	case m.Wait == nil:
+		return nil
+	case m.Handle == "":
+		return invalid(field("Wait"), "be given only with ReceiptHandle, because only the worker of a job can let it wait")
+	case m.Error != "" || m.Dead || m.Queue != "":
+		return invalid(field("Wait"), "not be given with Error, Dead or Queue, because a wait is no failure and no move")
+	}
+	out.Wait, err = m.Wait.encode(m.Delay.given, field, clock)
+	return err
+}
+
+// encode validates the wait of a return.
+func (w *jobWait) encode(hasDelay bool, field func(name string) string, clock Node) (*fsmpb.Wait, error) {
+	out := &fsmpb.Wait{Kind: fsmpb.StepKind(slices.Index(stepKindNames, w.Kind)), Name: w.Name, Queue: w.Queue}
+	isCall := out.Kind == fsmpb.StepKind_CALL
+	switch {
+	case !isCall && out.Kind != fsmpb.StepKind_SLEEP && out.Kind != fsmpb.StepKind_SIGNAL:
+		return nil, invalid(field("Wait.Kind"), "be sleep, signal or call")
+	case out.Kind == fsmpb.StepKind_SLEEP && !hasDelay:
+		return nil, invalid(field("DelaySeconds"), "be given, because it is the length of a sleep")
+	case !isCall && (w.Queue != "" || len(w.Children) > 0):
+		return nil, invalid(field("Wait.Kind"), "be call, because the wait has Queue or Children")
+	case isCall && hasDelay:
+		return nil, invalid(field("DelaySeconds"), "not be given with a call, which waits until its children have ended")
+	case isCall && !isQueueName(w.Queue):
+		return nil, invalid(field("Wait.Queue"), "be the name of a queue, %s", queueNameRule)
+	case isCall && len(w.Children) == 0:
+		return nil, invalid(field("Wait.Children"), "be an array of 1 to %d elements", fsm.MaxChildren)
+	}
+	if err := checkStepName(field("Wait.Name"), w.Name); err != nil {
+		return nil, err
+	}
+	if err := checkSize(w.size()); err != nil {
+		return nil, err
+	}
+	var all outgoing
+	for i := range w.Children {
+		child, prefix := &w.Children[i], field(fmt.Sprintf("Wait.Children[%d]", i))
+		if child.Key != nil || child.IfExists != nil {
+			return nil, invalid(prefix, "have neither MessageDeduplicationId nor IfExists, because each item needs its own job")
+		}
+		if err := all.add(child, prefix+".", clock); err != nil {
+			return nil, err
+		}
+	}
+	_, err := all.seal(nil, "", clock)
+	out.Children = all.messages
+	return out, err
+}
+
+// callError gives the children of a call their own sentences, because they share their codes with follow-up jobs and moves.
+func callError(err error) error {
+	e, ok := errors.AsType[*fsm.Error](err)
+	if !ok {
+		return err
+	}
+	switch child := e.FollowUp; {
+	case child > 0:
+		e.FollowUp = 0
+		_, _, reason := explain(e)
+		e.Detail = fmt.Sprintf("Nothing was changed, because Wait.Children[%d] cannot be sent. %s", child-1, reason)
+	case e.Code == fsm.CodeTargetFull:
+		e.Code = codeChildrenBlocked
+	case e.Code == fsm.CodeTargetNotFound:
+		e.Code = codeChildrenNoQueue
+	}
+	return e
+}
