@@ -25,6 +25,7 @@ type Filter struct {
 	SentBefore  time.Time            `json:"SentBefore,omitzero"`     // time of the send, not of the last attempt
 	SentAfter   time.Time            `json:"SentAfter,omitzero"`      // likewise; needs a cluster of version 0.4
 	Set         string               `json:"Set,omitzero"`            // name of the set that counts the job
+	WaitName    string               `json:"WaitName,omitzero"`       // name of the wait, signal or call that the job waits for; needs version 0.4
 }
 
 // Peeked is a message that was read without receiving it.
@@ -57,6 +58,11 @@ type Peeked struct {
 
 	WaitsFor   string `json:"WaitsFor,omitempty"`   // ID of the leased job that this one has replaced; see IfExists
 	ReplacedBy string `json:"ReplacedBy,omitempty"` // ID of the job that has replaced this one
+
+	StepCount int         `json:"StepCount,omitzero"` // number of its entries, with signals
+	Waiting   *Waiting    `json:"Waiting,omitempty"`  // of a delayed job, which has no Until if it waits without a deadline
+	Parent    *Parent     `json:"Parent,omitempty"`   // of a child
+	Steps     []StepEntry `json:"Steps,omitempty"`    // from oldest to newest; only from PeekOne and Wait
 }
 
 // Failure is a failed attempt.

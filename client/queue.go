@@ -67,6 +67,7 @@ type QueueDetails struct {
 	Ready            int64     `json:"ready"`
 	Leased           int64     `json:"leased"`
 	Delayed          int64     `json:"delayed"`
+	Waiting          int64     `json:"waiting"` // the part of Delayed that waits for a time, a signal or children
 	Dead             int64     `json:"dead"`
 	Finished         int64     `json:"finished"`           // jobs that are kept after their end; not part of MessageCount
 	OldestMessageAge int64     `json:"oldest_message_age"` // seconds since the oldest ready message was first ready, or 0

@@ -24,6 +24,12 @@ type Delivery struct {
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
 	Failures    []Failure `json:"Failures,omitempty"`
 
+	// Steps has the entries of the job, from oldest to newest. In a job of Work, Step, WaitFor and Call read them.
+	Steps []StepEntry `json:"Steps,omitempty"`
+	// MaxAttempts is that of the queue, where 0 means no limit. It is nil if the cluster is too old for steps, and
+	// after a Receive without ReceiveOptions.History.
+	MaxAttempts *int `json:"-"`
+
 	output *jobOutput // nil: the message is not part of a job of Work
 }
 
@@ -90,7 +96,7 @@ type ReceiveOptions struct {
 	VisibilityTimeout *time.Duration // whole seconds, at most 12 hours; nil means the setting of the queue
 	SystemAttributes  bool           // fill Delivery.SystemAttributes
 	Worker            string         // name of the program that receives the messages, which failures show; at most MaxWorkerBytes
-	History           bool           // fill Delivery.LastAttempt and Failures; needs a cluster of version 0.4
+	History           bool           // fill Delivery.LastAttempt, Failures and MaxAttempts; needs a cluster of version 0.4
 }
 
 // receiveRequest is the JSON of ReceiveMessage.
@@ -149,10 +155,14 @@ func (c *Client) receive(ctx context.Context, queue string, receiptHandles []str
 	var out struct {
 		Messages      []Delivery     `json:"Messages"`
 		DeleteResults []deleteResult `json:"DeleteResults"`
+		MaxAttempts   *int           `json:"MaxAttempts"`
 	}
 	err := c.do(ctx, call{method: http.MethodPost, path: "/queue/" + url.PathEscape(queue), in: in, out: &out, wait: wait})
 	if err != nil {
 		return nil, nil, err
+	}
+	for i := range out.Messages {
+		out.Messages[i].MaxAttempts = out.MaxAttempts
 	}
 	return out.Messages, deleteResults(receiptHandles, out.DeleteResults), nil
 }

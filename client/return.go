@@ -92,6 +92,13 @@ type ReturnOptions struct {
 	Delay *time.Duration // time until the message is ready, in whole seconds; nil: 0, or the retry delay of the queue after an Error
 	Dead  bool           // the message is dead at once, even if it has attempts left
 	Queue string         // move the message to this queue; empty: it stays, or leaves its dead-letter queue (see Return)
+
+	// Wait lets the job wait, without using an attempt. It needs ByReceipt and a cluster of version 0.4, and no Error,
+	// Dead or Queue. nil means no wait. In a job of Work, use Delivery.Wait, WaitFor and Call.
+	Wait *JobWait
+	// FailedStep names the failed step, timeout or call of which a job dies. A retry of the job then repeats it, unless
+	// a later step was saved. It needs ByReceipt, Dead and a cluster of version 0.4. Empty means none.
+	FailedStep string
 }
 
 // MaxErrorBytes limits ReturnOptions.Error.
@@ -105,7 +112,19 @@ const MaxErrorBytes = 4 << 10
 // it, the worker loses its lease. Only the worker itself can give an Error. A message in a dead-letter
 // queue goes back to the queue in which it died. If another message has taken its Key, the error has
 // CodeKeyTaken and the message stays as it is.
+//
+// If a job waits for a time or a signal, a return by its ID or key ends the wait now, or after Delay. A job that waits for
+// children has CodeJobWaits, and a dead child whose parent exists has CodeHasParent.
 func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOptions) (State, error) {
+	if o.Wait != nil || o.FailedStep != "" {
+		if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
+			return "", err
+		}
+	}
+	return c.returnMessage(ctx, queue, m, o)
+}
+
+func (c *Client) returnMessage(ctx context.Context, queue string, m Ref, o ReturnOptions) (State, error) {
 	e, err := m.entry()
 	if err != nil {
 		return "", err
@@ -120,6 +139,12 @@ func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOption
 		e = append(e, `,"Dead":true`...)
 	}
 	if e, err = e.withText("Queue", o.Queue); err != nil {
+		return "", err
+	}
+	if e, err = e.withText("FailedStep", o.FailedStep); err != nil {
+		return "", err
+	}
+	if e, err = e.withWait(o.Wait); err != nil {
 		return "", err
 	}
 	returned := c.named(ctx, m, operation{queue, returnMessage, m.repeatable()}, e)

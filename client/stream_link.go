@@ -90,6 +90,7 @@ type nodeFrame struct {
 	MaxLevel     uint32       `json:"MaxLevel"` // only in the first frame
 	Results      []nodeResult `json:"Results"`
 	Subscription uint64       `json:"Subscription"`
+	MaxAttempts  *int         `json:"MaxAttempts"`
 	Messages     []pushedJob  `json:"Messages"`
 }
 
@@ -227,6 +228,9 @@ func (l *link) read() {
 		}
 		l.s.mu.Unlock()
 		if u != nil {
+			for i := range f.Messages {
+				f.Messages[i].MaxAttempts = f.MaxAttempts
+			}
 			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
 		}
 		for _, r := range finished {

@@ -20,7 +20,9 @@ func (f *nodeFrame) decodeQuickly(text []byte) bool {
 			}
 		}
 	case r.Skip(`,"Subscription":`):
-		f.Subscription = r.Uint()
+		if f.Subscription = r.Uint(); r.Skip(`,"MaxAttempts":`) {
+			f.MaxAttempts = new(int(r.Uint()))
+		}
 		r.Expect(`,"Messages":`)
 		var last []string
 		for range r.Elements("[]") {

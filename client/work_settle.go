@@ -61,7 +61,7 @@ func (w *worker) returnUnused(j *job) {
 
 func (w *worker) requestReturn(j *job, o ReturnOptions) {
 	_ = w.retry("return message "+j.MessageID+", which is ready again when its lease expires", false, func() error {
-		_, err := w.c.Return(w.requests, w.queue, ByReceipt(j.ReceiptHandle), o)
+		_, err := w.c.returnMessage(w.requests, w.queue, ByReceipt(j.ReceiptHandle), o)
 		return err
 	})
 }

@@ -101,7 +101,10 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 		return err
 	}
 	fields = fields.withNumber("Slots", int64(min(w.o.Concurrency, maxSlots))).withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout))
-	if w.pool != nil && l.maxLevel >= jobsLevel { // older nodes reject these fields
+	if l.maxLevel >= jobsLevel { // older nodes reject these fields
+		fields = append(fields, `,"Steps":true`...)
+	}
+	if w.pool != nil && l.maxLevel >= jobsLevel {
 		fields, _ = fields.withText("Pool", w.pool.name) // a number
 		fields = fields.withNumber("PoolSlots", int64(min(w.pool.size, maxSlots)))
 	}

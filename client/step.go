@@ -1,0 +1,183 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The limits of a job with steps.
+const (
+	MaxSteps         = 1000      // entries for its steps, waits, calls and children; signals do not count
+	MaxStepBytes     = 256 << 10 // of the value of a step or a signal. All entries without signals can have 1 MiB
+	MaxStepNameBytes = 128       // of the name of a step, wait, signal or call
+	MaxChildren      = 500       // of a call. They can have 1 MiB in all
+)
+
+// StepKind says what an entry of a job records.
+type StepKind string
+
+// The kinds of entries. A job can wait for KindSleep, KindSignal and KindCall.
+const (
+	KindStep    StepKind = "step"    // the value or failure of a step
+	KindSleep   StepKind = "sleep"   // a wait for a time has ended
+	KindSignal  StepKind = "signal"  // a signal has arrived, whether or not a wait has taken it
+	KindTimeout StepKind = "timeout" // a wait for a signal has ended without one
+	KindCall    StepKind = "call"    // the job has sent children
+	KindChild   StepKind = "child"   // the result or failure of a child
+)
+
+// StepEntry is an entry of a job. The list of entries only grows, and ends with the job.
+type StepEntry struct {
+	Kind   StepKind   `json:"Kind"`
+	Name   string     `json:"Name"`
+	Time   time.Time  `json:"Time"`
+	Value  string     `json:"Value,omitempty"`  // a peek has it only with the right receive
+	Error  string     `json:"Error,omitempty"`  // why a step or a child has failed
+	Voided *time.Time `json:"Voided,omitempty"` // when a retry of the dead job made workers skip this entry
+	Began  *time.Time `json:"Began,omitempty"`  // when the wait of a sleep or a timeout began
+	By     string     `json:"By,omitempty"`     // the worker, or the sender of a signal
+
+	Queue     string   `json:"Queue,omitempty"`     // of the children of a call
+	Children  []string `json:"Children,omitempty"`  // the IDs of the children of a call, one for each item
+	Index     *int     `json:"Index,omitzero"`      // of a child among the items of its call
+	MessageID string   `json:"MessageId,omitempty"` // of a child
+}
+
+// Waiting is what a delayed job waits for.
+type Waiting struct {
+	Kind     StepKind `json:"Kind"`
+	Name     string   `json:"Name"`
+	Children int      `json:"Children,omitzero"` // of a call
+	Open     int      `json:"Open,omitzero"`     // children that have not ended
+}
+
+// Parent is the job that has sent a child.
+type Parent struct {
+	Queue     string `json:"Queue"`
+	MessageID string `json:"MessageId"`
+	Index     int    `json:"Index"` // of the child among the items of the call
+}
+
+// Signal stores a signal in the job with an ID or key, and returns the ID of that job. If the job waits for this name,
+// it is ready. Otherwise the signal stays until a wait takes it. WaitFor decodes the value, so it must be JSON or empty.
+//
+// Signal fails with CodeMessageNotFound if the job is finished or was not sent yet, and with CodeLimitReached after
+// 1,000 signals or 512 KiB. Retries have the same idempotency key. It needs a cluster of version 0.4.
+func (c *Client) Signal(ctx context.Context, queue string, m Ref, name, value string, options ...SendOption) (string, error) {
+	o, key, err := sendOperation(queue, options)
+	if err != nil {
+		return "", err
+	}
+	if m.field != idField && m.field != keyField {
+		return "", errors.New("request: to signal a job, use ByID or ByKey")
+	}
+	m.ended = false // a signal finds a dead job by itself
+	e, err := m.entry()
+	if err != nil {
+		return "", err
+	}
+	if e, err = e.withText("Name", name); err != nil {
+		return "", err
+	}
+	if e, err = e.withText("Value", value); err != nil {
+		return "", err
+	}
+	if err := c.requireLevel(ctx, jobsLevel, "signals"); err != nil {
+		return "", err
+	}
+	if o.repeatable && key == "" {
+		key = rand.Text()
+	}
+	var out Sent
+	err = c.do(ctx, call{
+		method: http.MethodPost, path: "/queue/" + url.PathEscape(queue), out: &out, expect: `"MessageId"`,
+		body: slices.Concat([]byte(`{"Action":"SignalMessage",`), e, []byte("}")), repeatable: o.repeatable, key: key, isSend: true,
+	})
+	return out.MessageID, err
+}
+
+// StepOutcome is the value or the failure of a step.
+type StepOutcome struct {
+	Name  string // 1 to MaxStepNameBytes
+	Value string // UTF-8, at most MaxStepBytes
+	Error string // at most MaxErrorBytes. Empty: the step has succeeded
+}
+
+// SaveStep is ChangeVisibility, and adds the outcome of a step to the job, which then has all its attempts again. If
+// the job has a step with this name, that one stays. It needs a cluster of version 0.4. In a job of Work, use Step.
+func (c *Client) SaveStep(ctx context.Context, queue, receiptHandle string, visibility time.Duration, s StepOutcome) error {
+	if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
+		return err
+	}
+	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, s)
+}
+
+func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, s StepOutcome) error {
+	e, err := newEntry("ReceiptHandle", receiptHandle)
+	if err != nil {
+		return err
+	}
+	step, err := newEntry("Name", s.Name)
+	if err != nil {
+		return err
+	}
+	if step, err = step.withText("Value", s.Value); err != nil {
+		return err
+	}
+	step, _ = step.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
+	e = append(e.withNumber("VisibilityTimeout", seconds(visibility)), `,"Step":{`...)
+	return c.one(ctx, o, "", append(append(e, step...), '}')).Err
+}
+
+// JobWait is what a returned job waits for.
+type JobWait struct {
+	// Kind is KindSleep, which needs ReturnOptions.Delay, or KindSignal, for which that is the timeout, or KindCall.
+	Kind StepKind
+	// Name is that of the entry, or of the signal. It has 1 to MaxStepNameBytes.
+	Name string
+	// Queue gets the children of a call. They may fill it to twice its MaxLength.
+	Queue string
+	// Children are 1 to MaxChildren messages without a Key. The cluster sends all or none. After a retry of the job,
+	// give all of them again: it sends only those that have failed.
+	Children []Message
+}
+
+// withWait adds the wait of a return. w can be nil.
+func (e entry) withWait(w *JobWait) (entry, error) {
+	if w == nil {
+		return e, nil
+	}
+	wait, err := newEntry("Kind", string(w.Kind))
+	if err != nil {
+		return nil, err
+	}
+	if wait, err = wait.withText("Name", w.Name); err != nil {
+		return nil, err
+	}
+	if wait, err = wait.withText("Queue", w.Queue); err != nil {
+		return nil, err
+	}
+	e = append(append(e, `,"Wait":{`...), wait...)
+	if len(w.Children) == 0 {
+		return append(e, '}'), nil
+	}
+	e = append(e, `,"Children":[`...)
+	for i, m := range w.Children {
+		child, err := newSendEntry(m)
+		if err != nil {
+			return nil, fmt.Errorf("child %d: %w", i, err)
+		}
+		if i > 0 {
+			e = append(e, ',')
+		}
+		e = append(append(append(e, '{'), child...), '}')
+	}
+	return append(e, "]}"...), nil
+}
