@@ -112,10 +112,43 @@ func hostileCommands() (commands [][]byte) {
 		{Principal: admin, Op: &fsmpb.Command_DeleteSet{DeleteSet: &fsmpb.DeleteSet{Cancel: true}}},
 		{Op: &fsmpb.Command_SealSet{SealSet: &fsmpb.SealSet{}}},
 		{Op: &fsmpb.Command_TrimFinished{TrimFinished: &fsmpb.TrimFinished{Percent: 1<<32 - 1}}},
+		{Principal: admin, Op: &fsmpb.Command_SignalMessage{SignalMessage: &fsmpb.SignalMessage{Queue: "q0", Name: "a"}}},
+		{Principal: admin, Op: &fsmpb.Command_SignalMessage{SignalMessage: &fsmpb.SignalMessage{
+			Queue: "q0", Job: &fsmpb.Receipt{Key: "k", Ended: true}, Name: "\x00", IdempotencyKey: &fsmpb.IdempotencyKey{}}}},
+		{Principal: admin, Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{{Queue: "q0", Operations: []*fsmpb.Operation{
+			{Signal: &fsmpb.SignalMessage{}}, {Signal: &fsmpb.SignalMessage{Job: &fsmpb.Receipt{Number: 1<<64 - 1}, Name: "a"}}}}}}}},
 	} {
 		commands = append(commands, encode(c))
 	}
 	return append(commands, undecodableCommands()...)
+}
+
+// hostileSteps returns entries with steps and waits that no handler creates, for a leased job of q0.
+func hostileSteps(r *fsmpb.Receipt) (entries [][]byte) {
+	call, most := fsmpb.StepKind_CALL, new(uint32(1<<32-1))
+	for _, wait := range []*fsmpb.MessageReturn{
+		{Wait: &fsmpb.Wait{}},
+		{Wait: &fsmpb.Wait{Kind: 99, Name: "a"}, DelayS: most},
+		{Wait: &fsmpb.Wait{Kind: fsmpb.StepKind_SIGNAL, Name: "\x00"}, DelayS: most, FailedStep: "a"},
+		{Wait: &fsmpb.Wait{Kind: call, Name: "b", Children: []*fsmpb.NewMessage{{}}}},
+		{Wait: &fsmpb.Wait{Kind: call, Name: "b", Queue: "q0", Children: []*fsmpb.NewMessage{{}, {KeepS: most, Set: "missing"}}}},
+		{Dead: true, FailedStep: "a"},
+	} {
+		wait.Receipt = r
+		odd := &fsmpb.Step{Kind: call, Name: "a", Error: "failed", VoidMs: -1, Children: []uint64{0}}
+		e := &fsmpb.Entry{NowMs: 100}
+		for _, c := range []*fsmpb.Command{
+			{Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: "q0", Changes: []*fsmpb.VisibilityChange{
+				{Receipt: r, Step: &fsmpb.Step{}}, {Receipt: r, Step: odd, Renewal: true}}}}},
+			{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: "q0", Returns: []*fsmpb.MessageReturn{
+				wait, {Receipt: &fsmpb.Receipt{Number: r.Number}, Dead: true, Queue: "q0", DelayS: most}}}}},
+		} {
+			c.Principal = &fsmpb.Principal{User: 1, Version: 1}
+			e.Commands = append(e.Commands, encode(c))
+		}
+		entries = append(entries, encode(e))
+	}
+	return entries
 }
 
 // undecodableCommands begin with the tag of a command, but no replica can decode them.
@@ -157,6 +190,9 @@ func FuzzKnownCommands(f *testing.F) {
 	f.Add(encode(&fsmpb.Entry{NowMs: 1, Commands: hostileCommands()}))
 	before, g := settled(f)
 	now := g.now
+	for _, entry := range hostileSteps(g.receipts[len(g.receipts)-1]) {
+		f.Add(entry)
+	}
 	for range 8 {
 		f.Add(g.entry())
 	}

@@ -29,19 +29,21 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	for _, r := range c.Delete {
 		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r, ""))
 	}
+	var again []*fsmpb.Delivery
 	if result.Repeatable = c.AttemptId != ""; result.Repeatable {
-		if again := s.receiveAgain(by, q, c.AttemptId, s.now+visibility*1000); again != nil {
-			result.Deliveries = again
-			return &all.result
-		}
+		again = s.receiveAgain(by, q, c.AttemptId, s.now+visibility*1000)
 	}
-	result.Limited = c.Pushed && q.isLimited()
-	s.lease(q, c, visibility, result)
+	if again != nil {
+		result.Deliveries = again
+	} else {
+		result.Limited = c.Pushed && q.isLimited()
+		s.lease(q, c, visibility, result)
+	}
 	if c.History && len(result.Deliveries) > 0 {
 		all.attempts = q.rec.Settings.GetMaxAttempts()
 		result.MaxAttempts = &all.attempts
 	}
-	if result.Repeatable && len(result.Deliveries) > 0 {
+	if result.Repeatable && again == nil && len(result.Deliveries) > 0 {
 		s.storeSend(by.id, &fsmpb.StoredResult{Name: attemptName(q, c.AttemptId), Result: s.encode(&all.result)})
 	}
 	return &all.result
@@ -248,10 +250,12 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 
 func (s *state) changeVisibility(q *queue, c *fsmpb.VisibilityChange) *fsmpb.Error {
 	m, err := s.received(q, c.Receipt)
-	if err != nil {
+	switch {
+	case err != nil && c.Step != nil: // a step that was not stored must not count as saved
+		return err
+	case err != nil:
 		return s.unlessEarlier(q, c.Receipt, err)
-	}
-	if m.received == 0 {
+	case m.received == 0:
 		return reject(CodeMessageNotLeased)
 	}
 	if c.Step != nil {

@@ -17,6 +17,7 @@ import (
 func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	r := m.auditRecord(c)
 	result := m.carryOut(c)
+	m.tellParents()
 	m.endSets()
 	if r == nil || result.Error.GetCode() == CodeUnauthenticated {
 		return result

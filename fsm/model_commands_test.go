@@ -91,6 +91,12 @@ func (s *speaker) command(t *rapid.T) *fsmpb.Command {
 		c = s.memberCommand(t)
 	case 6, 7, 8:
 		c = s.taskCommand(t, one(t, "queue", []string{"a", "a", "b", "c"}))
+	case 9, 10:
+		if s.model.level < StepsLevel {
+			return s.command(t)
+		}
+		c = s.flowCommand(t, one(t, "queue", []string{"a", "b"}))
+		c.Principal = s.principal(t)
 	default:
 		c = s.queueCommand(t)
 	}

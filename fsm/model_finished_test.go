@@ -50,6 +50,11 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	m.freeUnique(q, x.number)
 	q.messages = slices.DeleteFunc(q.messages, func(o *modelMessage) bool { return o == x })
 	m.endWait(q, x)
+	if x.wait = nil; how == "done" {
+		m.childEnds(x, result, "")
+	} else {
+		m.childEnds(x, "", how)
+	}
 	m.changeMember(x.member, func() {
 		if x.end == "" && x.place == "dead" && how != "done" {
 			x.end = "dead"
@@ -122,10 +127,13 @@ func olderFinished(a, b *modelMessage) int {
 	return cmp.Or(cmp.Compare(a.sinceMS, b.sinceMS), cmp.Compare(a.atMS, b.atMS), cmp.Compare(a.number, b.number))
 }
 
-func (m *model) trim(q *modelQueue) {
+// trim removes the oldest finished job, and returns it.
+func (m *model) trim(q *modelQueue) *modelMessage {
 	q.toTrim = max(0, q.toTrim-1)
 	q.trimmed++
-	m.removeEarly(q, slices.MinFunc(q.finished, olderFinished))
+	oldest := slices.MinFunc(q.finished, olderFinished)
+	m.removeEarly(q, oldest)
+	return oldest
 }
 
 func (m *model) trimFinished(percent int) *fsmpb.Result {
@@ -149,13 +157,14 @@ func (m *model) finishedDue(q *modelQueue) (removed int, more bool) {
 		case first.atMS > m.now && !q.mustTrim():
 			m.wakeBy(q, "finished", first.atMS)
 			return removed, false
-		case removed == m.budget.duePerTurn:
+		case removed >= m.budget.duePerTurn:
 			return removed, true
 		case first.atMS > m.now:
-			m.trim(q)
+			first = m.trim(q)
 		default:
 			q.remove(first)
 		}
+		removed += len(first.entries) / 10
 	}
 	return removed, false
 }

@@ -51,6 +51,9 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *f
 		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate
 		}
+		if older != nil && older.hasSteps() && !isSecond {
+			return i, &fsmpb.Error{Code: CodeKeyTaken}
+		}
 		keys[f.Queue+" "+key] = true
 		if _, err := m.setToJoin(by, f.Message.Set, x); err != nil {
 			return i, err

@@ -56,12 +56,8 @@ func witnessRound(t *rapid.T) {
 		t: t, fs: vfs.NewMem(), budget: drawBudgets(t), now: 1_700_000_000_000,
 		newest: map[string]*witnessJob{}, jobs: map[uint64]*witnessJob{}, history: map[string][]int64{},
 	}
-	w.f = mustOpen(t, drawOptions(t, w.fs, w.budget))
+	w.open()
 	defer func() { w.f.Close() }()
-	w.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
-		AdminName: "admin", Member: modelMember("n"),
-	}}})
 	create := createQueue("q")
 	o := create.GetCreateQueue().Settings
 	o.VisibilityTimeoutS, o.MaxAttempts = 3, one(t, "max_attempts", []uint32{0, 2})
@@ -85,6 +81,15 @@ func witnessRound(t *rapid.T) {
 			t.Fatalf("job %d is the newest with the key %s, and has never run to its end", job.number, key)
 		}
 	}
+}
+
+// open starts a state machine with the user admin and no queues.
+func (w *witness) open() {
+	w.f = mustOpen(w.t, drawOptions(w.t, w.fs, w.budget))
+	w.apply(&fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
+		Cluster: &fsmpb.Cluster{Level: MaxLevel}, Keys: &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{}}},
+		AdminName: "admin", Member: modelMember("n"),
+	}}})
 }
 
 func (w *witness) apply(c *fsmpb.Command) *fsmpb.Result {

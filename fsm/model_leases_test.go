@@ -17,6 +17,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	whole, attempt := &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: result}}, encodeID(q.id)+"\x00"+c.AttemptId
 	result.Repeatable = c.AttemptId != ""
 	if result.Deliveries = m.receiveAgain(m.list(by), q, attempt, visibility); result.Deliveries != nil {
+		q.addMaxAttempts(c, result)
 		return whole
 	}
 	leases := q.settings.MaxLeased
@@ -30,7 +31,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		if x == nil {
 			break
 		}
-		size, failed := len(x.content), c.History && len(x.failures) > 0
+		size, failed := x.weight(), c.History && len(x.failures) > 0
 		if failed {
 			size += maxFailuresBytes
 		}
@@ -45,19 +46,21 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		bytes += size
 		x.deliveries++
 		x.attempts++
-		x.receivedMS, x.worker, x.unconfirmed = m.now, c.Worker, c.Pushed
+		x.receivedMS, x.worker, x.unconfirmed, x.delivered = m.now, c.Worker, c.Pushed, len(x.entries)
 		if x.firstMS == 0 {
 			x.firstMS = m.now
 		}
 		received = append(received, x)
 		m.countRate(q)
 		m.countGroupRate(q, x.group)
-		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool { return f.Error == "lease_expired" })
+		lostLease := slices.ContainsFunc(x.failures, func(f *fsmpb.Failure) bool {
+			return f.Error == "lease_expired" && f.Delivery >= x.progress
+		})
 		result.Deliveries = append(result.Deliveries, &fsmpb.Delivery{
 			Number: x.number, Delivery: x.deliveries, Count: x.attempts, FirstReceiveMs: x.firstMS,
-			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keeps(x), Member: x.member != nil && !m.hasLostName(x),
+			DeadlineMs: m.now + int64(visibility)*1000, Source: x.source, KeepS: q.keepsOrTells(x), Member: x.member != nil && !m.hasLostName(x),
 			Confirm: c.Pushed && q.isLast(x), Alone: c.Pushed && q.isLast(x) && lostLease,
-			Last: c.History && q.isLast(x), Failed: failed,
+			Last: c.History && q.isLast(x), Failed: failed, StepCount: uint32(len(x.entries)),
 		})
 	}
 	for i, x := range received {
@@ -67,10 +70,24 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		}
 		m.lease(q, x, visibility, false)
 	}
-	if result.Repeatable && len(received) > 0 {
+	if q.addMaxAttempts(c, result); result.Repeatable && len(received) > 0 {
 		m.storeKey(by, modelResult{name: []byte(attempt), bornMS: m.now, result: whole})
 	}
 	return whole
+}
+
+func (q *modelQueue) addMaxAttempts(c *fsmpb.ReceiveMessage, result *fsmpb.ReceiveResult) {
+	if c.History && len(result.Deliveries) > 0 {
+		result.MaxAttempts = new(q.settings.MaxAttempts)
+	}
+}
+
+// keepsOrTells returns the seconds that tell a worker whether anyone reads the result of a job.
+func (q *modelQueue) keepsOrTells(x *modelMessage) uint32 {
+	if x.isAwaited() {
+		return max(1, q.keeps(x))
+	}
+	return q.keeps(x)
 }
 
 // receiveAgain repeats the last receive with an attempt ID and renews its leases, unless one of them has ended. l can be nil.
@@ -124,6 +141,9 @@ func (m *model) changeVisibility(q *modelQueue, changes []*fsmpb.VisibilityChang
 		if x != nil && x.receivedMS == 0 {
 			code = CodeMessageNotLeased
 		}
+		if code == "" && c.Step != nil {
+			code = m.save(x, c.Step)
+		}
 		if code == "" {
 			if c.Progress != nil {
 				x.output = *c.Progress
@@ -133,7 +153,7 @@ func (m *model) changeVisibility(q *modelQueue, changes []*fsmpb.VisibilityChang
 			} else {
 				m.lease(q, x, c.VisibilityTimeoutS, true)
 			}
-		} else if _, earlier := m.earlier(q, c.Receipt); x == nil && earlier != nil {
+		} else if _, earlier := m.earlier(q, c.Receipt); x == nil && earlier != nil && c.Step == nil {
 			code = ""
 		}
 		errors = append(errors, &fsmpb.Error{Code: code})

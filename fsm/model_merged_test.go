@@ -127,6 +127,9 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 	switch r := cmp.Or(o.Delete, o.Return.GetReceipt(), o.Change.GetReceipt()); {
 	case o.Send != nil:
 		c.Op = &fsmpb.Command_SendMessage{SendMessage: &fsmpb.SendMessage{Queue: queue, Messages: []*fsmpb.NewMessage{o.Send}, IdempotencyKey: o.IdempotencyKey}}
+	case o.Signal != nil:
+		signal := proto.CloneOf(o.Signal)
+		signal.Queue, c.Op = queue, &fsmpb.Command_SignalMessage{SignalMessage: signal}
 	case r == nil, r.Key != "", r.Queue == 0 && r.Delivery == 0 && r.Number != 0:
 		return nil
 	case o.Delete != nil:
@@ -145,6 +148,7 @@ func commandOf(p *fsmpb.Principal, queue string, o *fsmpb.Operation) *fsmpb.Comm
 // operationResultOf says the same as the result of a command for one message.
 func operationResultOf(r *fsmpb.Result) *fsmpb.OperationResult {
 	out := &fsmpb.OperationResult{Error: r.Error, Sent: r.GetDelete().GetSent(), Replayed: r.Replayed == fsmpb.Replayed_BY_IDEMPOTENCY_KEY}
+	out.Message = r.GetSignalled()
 	if sent := r.GetSend(); sent.GetStored() == 1 {
 		out.Message = sent.First
 	} else if sent.GetError() != nil {

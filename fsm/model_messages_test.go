@@ -27,6 +27,9 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			continue
 		}
 		set, err := m.setToJoin(by, n.Set, parent)
+		if older != nil && older.hasSteps() {
+			err = &fsmpb.Error{Code: CodeKeyTaken}
+		}
 		if err != nil {
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
 			continue
@@ -146,7 +149,7 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			return left, false
 		}
 		if first.atMS > m.now {
-			m.wake(q, place, first.atMS)
+			m.wakeBy(q, place, first.atMS)
 			return left, false
 		}
 		if left == m.budget.duePerTurn {
@@ -156,6 +159,8 @@ func (m *model) messagesDue(d store.Due) (left int, more bool) {
 			if m.leaseExpires(q, first, false) != "" {
 				return m.budget.duePerEntry, true // the next entry can move more
 			}
+		} else if first.wait != nil {
+			m.waitDue(q, first)
 		} else {
 			first.waitsFor, first.dueMS = 0, 0
 			m.delay(q, first, 0)
@@ -174,6 +179,7 @@ func (m *model) clear(q *modelQueue) {
 			}
 		})
 	}
+	m.purgeChildren(q)
 	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.queue == q })
 	q.finished, q.toTrim = nil, 0
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent
@@ -276,11 +282,11 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
-				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == ""
+				x, isPlain := q.find(r.Receipt.GetNumber()), r.Error == "" && r.GetDelayS() == 0 && !r.Dead && r.Queue == "" && r.Wait == nil
 				if _, code := m.received(q, r.Receipt); code == CodeMessageNotLeased && m.level >= 3 && isPlain && (p == nil || x.unconfirmed) {
 					m.endAttempt(q, x, r, true) // it has expired on its way
 				}
-				returned = m.returnOne(q, r)
+				returned = m.returnOne(m.identify(p), q, r)
 			}
 		}
 		result.Messages = append(result.Messages, returned)
@@ -288,7 +294,7 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 	return &fsmpb.Result{Value: &fsmpb.Result_Return{Return: result}}
 }
 
-func (m *model) returnOne(q *modelQueue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
+func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
 	if r.Receipt.GetKey() != "" {
 		id, code := m.withoutKey(q, r.Receipt)
 		if code != "" {
@@ -300,12 +306,18 @@ func (m *model) returnOne(q *modelQueue, r *fsmpb.MessageReturn) *fsmpb.Returned
 	x, code := m.named(q, r.Receipt)
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
 	switch other := m.queues[r.Queue]; {
+	case byID && r.Wait != nil:
+		code = CodeInvalid
 	case x == nil && byID && other != nil: // a retry of a move
 		to = other
 		x, code = m.named(other, r.Receipt)
 	case x == nil:
 	case byID:
 		to, code = m.returnByID(q, x, r)
+	case x.receivedMS != 0 && r.Wait != nil:
+		if err := m.beginWait(by, q, x, r); err != nil {
+			return &fsmpb.ReturnedMessage{Error: err}
+		}
 	case x.receivedMS != 0: // the first return decides
 		to, code = m.endAttempt(q, x, r, true)
 	}
@@ -313,7 +325,7 @@ func (m *model) returnOne(q *modelQueue, r *fsmpb.MessageReturn) *fsmpb.Returned
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
 	returned := &fsmpb.ReturnedMessage{State: x.state()}
-	if x.place == "delayed" {
+	if x.place == "delayed" && !x.isEndless() {
 		returned.UntilMs = x.atMS
 	}
 	for name, o := range m.queues {
@@ -333,7 +345,7 @@ func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.Str
 // endAttempt has the rules for attempts that did not delete their message. It returns the queue in which the message continues.
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
-	if x.replacedBy != 0 {
+	if x.isReplaced() {
 		if !failed {
 			x.attempts--
 		}
@@ -347,7 +359,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if to, code = m.target(q, x, name, died); code != "" {
 		return nil, code
 	}
-	if !died && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
+	if !died && x.progress == 0 && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
 		return nil, CodeInvalid
 	}
 	if !failed {
@@ -361,6 +373,10 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		seconds := math.Min(float64(q.settings.RetryDelayS)*math.Pow(2, float64(x.attempts-1)), float64(q.settings.MaxRetryDelayS))
 		wait = int64(seconds * 1000)
 		wait += int64(hashOfAttempt(x.number, x.attempts) % uint64(wait/4+1))
+	}
+	if died {
+		x.blame(r.FailedStep)
+		m.childEnds(x, "", strings.TrimSuffix("dead: "+r.Error, ": "))
 	}
 	m.move(q, to, x, died)
 	m.settle(q, to, x, died, wait)

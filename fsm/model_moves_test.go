@@ -29,14 +29,19 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (
 
 // moveCost counts a small message as its share of the bytes.
 func (m *model) moveCost(x *modelMessage) int {
-	return max(len(x.content), m.budget.movedBytes/m.budget.moved)
+	return max(x.weight(), m.budget.movedBytes/m.budget.moved)
 }
 
 // move moves a message to another queue. It keeps everything but its position in time.
 func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
+	if x.replacedBy != 0 && (died || from != to) {
+		x.joined = false
+		m.endWait(from, x)
+	}
 	if from == to {
 		return
 	}
+	m.childArrives(to, x)
 	to.remove(to.findFinished(x.number))
 	m.moved += m.moveCost(x)
 	x.source, x.joined, x.diedMS, x.outlived = "", false, 0, false
@@ -74,17 +79,20 @@ func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
 
 // returnByID ends the lease or delay of a message, and gives it all its attempts again.
 func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) (to *modelQueue, code string) {
-	if x.replacedBy != 0 {
+	if x.isReplaced() {
 		x.attempts = 0
 		return m.cancelReplaced(q, x), ""
 	}
 	died, name := r.Dead && r.Queue == "", r.Queue
 	if died {
 		name = q.settings.DeadLetterQueue
-	} else if source := m.queues[x.source]; name == "" && source != nil && source.settings.Fifo == q.settings.Fifo {
+	} else if source := m.queues[x.source]; name == "" && x.wait == nil && source != nil && source.settings.Fifo == q.settings.Fifo {
 		name = x.source
 	}
 	if to, code = m.target(q, x, name, died); code != "" {
+		return nil, code
+	}
+	if code = m.mayReturn(x, r, died); code != "" {
 		return nil, code
 	}
 	key := ""
@@ -96,14 +104,18 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	} else if holder != x.number {
 		return nil, CodeKeyTaken
 	}
+	delay := m.returnFlow(x, r, died)
+	if died {
+		m.childEnds(x, "", "dead")
+	}
 	if m.level >= 3 && (x.place == "dead" || x.place == "delayed" || x.source != "" || r.GetDelayS() > 0) {
-		x.readyMS = m.now + int64(r.GetDelayS())*1000
+		x.readyMS = m.now + delay
 	}
 	x.deliveries++ // no receipt is valid any more
 	x.attempts, x.firstMS, x.receivedMS, x.kept = 0, 0, 0, true
 	x.waitsFor, x.dueMS = 0, 0
 	m.move(q, to, x, died)
-	m.settle(q, to, x, died, int64(r.GetDelayS())*1000)
+	m.settle(q, to, x, died, delay)
 	m.leaveNote(q, to, x, died)
 	return to, ""
 }

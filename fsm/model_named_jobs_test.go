@@ -117,6 +117,9 @@ func (m *model) cancelReplaced(q *modelQueue, x *modelMessage) *modelQueue {
 
 // endWait lets the job go on that waits for one that has ended.
 func (m *model) endWait(q *modelQueue, ended *modelMessage) {
+	if ended.hasSteps() {
+		ended.replacedBy = 0
+	}
 	for _, x := range q.messages {
 		if x.waitsFor == ended.number {
 			x.atMS, x.waitsFor, x.dueMS = max(x.dueMS, m.now), 0, 0

@@ -47,7 +47,7 @@ func (q *modelQueue) peek(f *fsmpb.MessageFilter, set uint64) (numbers []uint64)
 		inSet := (f.Set == "" || f.Set == x.set) && (f.OpenIn == 0 || x.member != nil && x.member.Id == f.OpenIn && x.inSet() == "open")
 		if inSet && (set == 0 || set == x.setID) && (f.Worker == "" || f.Worker == x.worker) && (f.Group == "" || f.Group == x.group) &&
 			strings.HasPrefix(reason, f.Error) && x.attempts >= f.MinAttempts && (f.SentBeforeMs == 0 || x.sentMS < f.SentBeforeMs) &&
-			x.sentMS >= f.SentAfterMs {
+			x.sentMS >= f.SentAfterMs && (f.WaitName == "" || f.WaitName == x.waiting().GetName()) {
 			numbers = append(numbers, x.number)
 		}
 	}
@@ -106,6 +106,9 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 	if m.level >= 3 && draw(t, "new", 0, 3) == 0 {
 		filter.SentAfterMs = one(t, "as new as", append(slices.Clone(q.messages), &modelMessage{sentMS: m.now})).sentMS
 	}
+	if q.waiting() > 0 && rapid.Bool().Draw(t, "waiting") {
+		filter = &fsmpb.MessageFilter{WaitName: one(t, "for", []string{"x", "y"})}
+	}
 	var got []uint64
 	peek := &fsmpb.PeekMessages{Queue: name, Filter: filter, Limit: uint32(one(t, "limit", []int{1, 3, 1_000}))}
 	for more := true; more; {
@@ -115,7 +118,8 @@ func (m *model) wantPeek(t *rapid.T, f *FSM) {
 		for _, p := range page.GetMessages() {
 			got = append(got, p.Number)
 			x := cmp.Or(q.find(p.Number), q.findFinished(p.Number))
-			if p.WaitsFor != x.waitsFor || p.ReplacedBy != x.replacedBy || p.UntilMs != cmp.Or(x.dueMS, x.atMS) && x.place != "dead" ||
+			if p.WaitsFor != x.waitsFor || p.ReplacedBy != x.replacedBy || p.UntilMs != cmp.Or(x.dueMS, x.atMS) && x.place != "dead" && !x.isEndless() ||
+				!proto.Equal(p.Waiting, x.waiting()) || int(p.StepCount) != len(x.entries) ||
 				p.Attempts != x.attempts || p.Progress+p.Result != x.output || p.SinceMs < x.sentMS || !proto.Equal(&fsmpb.Failures{Failures: p.Failures}, &fsmpb.Failures{Failures: x.failures}) {
 				t.Fatalf("peek returned %v, the model has %+v", p, x)
 			}

@@ -28,16 +28,20 @@ var modelTime = flag.Duration("model-time", 0, "how long TestStateMachineMatches
 //
 //	go test ./fsm -run MatchesModel -model-time 1h -timeout 2h
 func TestStateMachineMatchesModel(t *testing.T) {
-	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
-		// The default of 100 takes too long for every run.
-		setFlag(t, "rapid.checks", 30)
-	}
+	fewerChecks(t, 30)
 	end, seed := time.Now().Add(*modelTime), flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
 	for rapid.Check(t, modelRound); time.Now().Before(end); rapid.Check(t, modelRound) {
 		if seed != 0 { // otherwise each call draws one
 			seed += 1 << 32
 			setFlag(t, "rapid.seed", seed)
 		}
+	}
+}
+
+// fewerChecks replaces the default of 100 rounds, which takes too long for every run.
+func fewerChecks(t *testing.T, n uint64) {
+	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
+		setFlag(t, "rapid.checks", n)
 	}
 }
 
@@ -59,6 +63,7 @@ func modelRound(t *rapid.T) {
 		"fail jobs":    c.failJobs,
 		"finish jobs":  c.finishJobs,
 		"name jobs":    c.nameJobs,
+		"run flows":    c.runFlows,
 		"limit rates":  c.limitRates,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,

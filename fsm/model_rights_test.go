@@ -56,6 +56,8 @@ func needs(c *fsmpb.Command) (verb fsmpb.Verb, queue string, targets []string) {
 		return fsmpb.Verb_MANAGE, op.CreateTask.Queue, []string{op.CreateTask.Return.GetQueue()}
 	case *fsmpb.Command_SendMessage:
 		return fsmpb.Verb_SEND, op.SendMessage.Queue, nil
+	case *fsmpb.Command_SignalMessage:
+		return fsmpb.Verb_SEND, op.SignalMessage.Queue, nil
 	case *fsmpb.Command_ReceiveMessage:
 		queue, named = op.ReceiveMessage.Queue, op.ReceiveMessage.Delete
 	case *fsmpb.Command_DeleteMessage:

@@ -44,6 +44,9 @@ func drawBudgets(t *rapid.T) budgets {
 		callerKeys:     size(t, "keys of a caller", b.callerKeys),
 		sessionResults: size(t, "results of a session", b.sessionResults),
 		sets:           one(t, "sets", []int{b.sets, b.sets, 4, 5}),
+		steps:          one(t, "steps", []int{b.steps, 12, draw(t, "few steps", 1, 8)}),
+		stepsBytes:     one(t, "bytes of steps", []int{b.stepsBytes, 2_500, draw(t, "few bytes of steps", 1, 1_500)}),
+		signalsBytes:   size(t, "bytes of signals", 1_000) + one(t, "more bytes of signals", []int{b.signalsBytes, 0}),
 	}
 }
 

@@ -55,7 +55,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
-		lines = slices.Concat(lines, q.jobLines(), q.rateLines())
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines())
 		for _, k := range q.keys {
 			lines = append(lines, k.line(q.id))
 		}
@@ -170,6 +170,10 @@ func (s *stored) add(key, value []byte) {
 	case 'I':
 		for _, issuer := range decoded(s.t, value, &fsmpb.IssuerList{}).Issuers {
 			s.note("issuer %x", encode(issuer))
+		}
+	case 'E':
+		if !store.IsNameSlot(key) { // Verify compares the names with the entries
+			s.note(entryOfJob, bigEndian(key[1:9]), bigEndian(key[9:17]), bigEndian(key[17:]), value)
 		}
 	case 'M':
 		s.note("message of set %d: %x", bigEndian(key[1:]), value)
@@ -304,6 +308,9 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 		m = readySinceSent(number, content)
 	}
 	s.note(messageExtras, queue, number, content.Sender, m.keep, content.Set, m.set, m.output)
+	if w := m.waiting(); w != nil {
+		s.note(waitOfJob, queue, number, encode(w), m.isEndless())
+	}
 	if m.unconfirmed && m.state == leased {
 		s.note("unconfirmed %d/%d", queue, number)
 	}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // speakerClient numbers operations in one session.
@@ -162,10 +163,21 @@ func withoutEffects(c *fsmpb.Command) *fsmpb.Command {
 	return c
 }
 
-// queueContents is contents for the tables of queues and messages.
+// queueContents is contents for the tables of queues and messages. It leaves out the IDs of lists of children, because a session
+// can take its ID before or after them.
 func queueContents(f *FSM) string {
 	lines := slices.Collect(strings.Lines(contents(f)))
-	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains("KMNRSegmqrstvwx", line[1:2]) }), "")
+	lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.Contains("EKMNRSegmrstvwx", line[1:2]) })
+	lower, upper := store.Queues()
+	f.store.Scan(lower, upper, func(key, value []byte) bool {
+		q := &fsmpb.Queue{}
+		if f.state.decode(key, value, q); q.Steps != nil {
+			q.Steps.ChildList = 0
+		}
+		lines = append(lines, fmt.Sprintf("%q %x\n", key, encode(q)))
+		return true
+	})
+	return strings.Join(lines, "")
 }
 
 // wantClientUses compares what the limits of sessions count.

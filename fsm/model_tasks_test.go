@@ -112,10 +112,10 @@ func (m *model) stepTask(c *fsmpb.StepTask) *fsmpb.Result {
 	for _, number := range c.Numbers {
 		x := cmp.Or(q.find(number), q.findFinished(number))
 		if x != nil {
-			bytes += len(x.content)
+			bytes += x.weight()
 		}
 		tooMany := t.Create.PerSecond > 0 && m.rates[t.Id].used(m.now) >= int(t.Create.PerSecond)
-		tooLarge := bytes > m.budget.taskBytes && (x == nil || bytes > len(x.content))
+		tooLarge := bytes > m.budget.taskBytes && (x == nil || bytes > x.weight())
 		if limited() || tooMany || tooLarge {
 			break
 		}
@@ -156,13 +156,15 @@ func (m *model) handle(q *modelQueue, x *modelMessage, c *fsmpb.CreateTask) (cod
 	case c.Return == nil:
 		m.finish(q, x, "cancelled", "")
 		return ""
+	case x.wait != nil && c.Return.Queue == "" && !c.Return.Dead:
+		return jobWaits
 	}
 	if source := m.queues[x.source]; c.MustMove && c.Return.Queue == "" && !c.Return.Dead && (source == nil || source.settings.Fifo != q.settings.Fifo) {
 		return CodeQueueNotFound
 	}
 	r := proto.CloneOf(c.Return)
 	r.Receipt = &fsmpb.Receipt{Number: x.number}
-	return m.returnOne(q, r).GetError().GetCode()
+	return m.returnOne(nil, q, r).GetError().GetCode()
 }
 
 // matching returns the messages that a task has not handled, with the lowest number first.

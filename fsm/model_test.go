@@ -33,6 +33,9 @@ type model struct {
 	emptied  []*modelSet             // their last open members have just ended
 	ended    int                     // sets that the current entry has tried to end without a timer
 
+	reports []modelReport              // of the current command
+	purged  map[uint64][]*modelMessage // children whose parents do not know it yet, by the ID of their timer
+
 	clients  map[clientName]*modelClient
 	decided  map[modelOperation]bool // operations that have ever had a result in a session
 	unmerged []unmerged              // commands of the current entry, each merged one after those of its operations
@@ -64,6 +67,8 @@ type modelQueue struct {
 	finished []*modelMessage // and notes
 	toTrim   int
 	trimmed  uint64
+
+	purgeID uint64 // of the timer for its children after a purge; 0: it has had none since the last such timer
 }
 
 type modelMessage struct {
@@ -104,6 +109,8 @@ type modelMessage struct {
 	replacedBy uint64
 	waitsFor   uint64 // the leased job that it has replaced
 	dueMS      int64  // while it waits: the end of its own delay
+
+	modelFlow
 }
 
 func newModel(b budgets) *model {
@@ -111,13 +118,14 @@ func newModel(b budgets) *model {
 		budget: b, nextID: 1, rates: map[uint64]modelRate{}, users: map[string]*fsmpb.User{},
 		queues: map[string]*modelQueue{}, member: map[string]bool{}, due: map[store.Due]bool{}, schedules: map[string]*fsmpb.Schedule{},
 		clients: map[clientName]*modelClient{}, decided: map[modelOperation]bool{},
-		promises: map[uint64]modelPromise{}, sets: map[string]*modelSet{},
+		promises: map[uint64]modelPromise{}, sets: map[string]*modelSet{}, purged: map[uint64][]*modelMessage{},
 	}
 }
 
 // entry applies the commands of one entry.
 func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Result) {
 	m.advance(now)
+	m.tellParents()
 	m.endSets()
 	m.unmerged = nil
 	for _, c := range commands {
@@ -153,6 +161,8 @@ func (m *model) advance(now int64) {
 			handled, more = m.expire(m.queueOf(d))
 		case store.DueFinished:
 			handled, more = m.finishedDue(m.queueOf(d))
+		case store.DueOrphans:
+			handled = m.purgedDue(d.Owner)
 		case store.DueSet:
 			m.setDue(d.Owner)
 		case store.DueRate:
@@ -285,7 +295,7 @@ func (m *model) showQueue(name string) *fsmpb.Result {
 	return &fsmpb.Result{Value: &fsmpb.Result_Queue{Queue: &fsmpb.QueueInfo{
 		Name: name, Settings: proto.CloneOf(q.settings), CreatedMs: q.createdMS, ModifiedMs: q.changedMS,
 		Ready: q.count("ready"), Leased: q.count("leased"), Delayed: q.count("delayed"), Dead: q.count("dead"),
-		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed,
+		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed, Waiting: q.waiting(),
 	}}}
 }
 

@@ -142,6 +142,10 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 			result := m.send(by, q, op.SendMessage.Messages, nil)
 			return result, result.GetSend().Stored > 0 || slices.ContainsFunc(result.GetSend().Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate > 0 })
 		})
+	case *fsmpb.Command_SignalMessage:
+		return m.onceForKey(by.id, q, op.SignalMessage.IdempotencyKey, func() (*fsmpb.Result, bool) {
+			return m.signal(by, q, op.SignalMessage)
+		})
 	case *fsmpb.Command_ReceiveMessage:
 		return m.receive(by.id, q, op.ReceiveMessage)
 	case *fsmpb.Command_DeleteMessage:

@@ -44,11 +44,15 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 			old[i] = known
 		}
 	}
+	removed := 0 // entries, in timers
 	for _, m := range old {
-		s.expireMessage(q, m)
-		handled += int(m.entries) / entriesPerTimer
+		if removed >= s.budget.duePerTurn {
+			q.rec.ExpireLow, more = m.number, true
+			break
+		}
+		removed += s.expireMessage(q, m) / entriesPerTimer
 	}
-	if next != 0 {
+	if handled += removed; next != 0 {
 		s.schedule(q, store.DueRetention, next)
 	}
 	if q.isFIFO() && !more {
@@ -69,21 +73,24 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 		}
 		m := s.listed(q, first.number)
 		s.batch.Delete(store.TimelineKey(q.rec.Id, byte(restarted), first.at, first.number))
-		s.expireMessage(q, m)
+		handled += s.expireMessage(q, m) / entriesPerTimer
 		handled += 1 + int(m.size)*s.budget.duePerEntry/s.budget.expiredBytes
 	}
 	return handled, false
 }
 
-// expireMessage deletes a message at the end of its retention, unless it never expires.
-func (s *state) expireMessage(q *queue, m message) {
+// expireMessage deletes a message at the end of its retention, unless it never expires. It returns how many entries
+// have ended with it.
+func (s *state) expireMessage(q *queue, m message) (entries int) {
 	if m.waitsFor != 0 { // the job for which it waits may have just expired
 		m = s.listed(q, m.number)
 	}
-	if m.state < dead && !m.kept && !m.began {
-		s.finish(q, &m, expired, "")
-		q.rec.Expired++
+	if m.state >= dead || m.kept || m.began {
+		return 0
 	}
+	s.finish(q, &m, expired, "")
+	q.rec.Expired++
+	return int(m.entries)
 }
 
 // expect makes sure that a message expires in time. It was just sent, or it has moved here.

@@ -23,7 +23,7 @@ func (s *scenario) streamCommand(verb string, args []string, a arguments) string
 
 // merged applies one merged command and prints a line for each operation. A word like s/3 begins a part of the session s with the
 // lowest open number 3, and / one without a session. The other words are operations like 4:send:body, 5:delete:r1, 6:return:r1,
-// 7:change:r1 and 8:renew:r1. The options count for all of them. 4:send:body@QUEUE is an operation on another queue.
+// 7:change:r1, 8:renew:r1 and 9:signal:m1. The options count for all of them. 4:send:body@QUEUE is an operation on another queue.
 //
 // An operation keeps the time at which the scenario first named its session and number. age=DURATION makes that time earlier.
 func (s *scenario) merged(queue string, words []string, a arguments) string {
@@ -79,6 +79,8 @@ func (s *scenario) operation(word string, a arguments) *fsmpb.Operation {
 		}
 	case "return":
 		o.Return = &fsmpb.MessageReturn{Receipt: s.named(what)[0], Error: a.options["error"], DelayS: s.seconds(a, "delay"), Queue: a.options["to"]}
+	case "signal":
+		o.Signal = &fsmpb.SignalMessage{Job: s.named(what)[0], Name: a.options["signal"]}
 	case "change", "renew":
 		o.Change = &fsmpb.VisibilityChange{Receipt: s.named(what)[0], VisibilityTimeoutS: *s.visibility(a), Renewal: kind == "renew"}
 	default:

@@ -86,6 +86,7 @@ func (s *scenario) priority(a arguments) int32 {
 func (s *scenario) receive(queue string, a arguments) string {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Delete: s.named(strings.FieldsFunc(a.options["delete"], func(r rune) bool { return r == ',' })), Max: uint32(s.number(a, "max", 1)), VisibilityTimeoutS: s.seconds(a, "visibility"), Worker: a.options["worker"]}
 	c.Pushed, c.History = a.options["pushed"] == "true", a.options["history"] == "true"
+	c.AttemptId = a.options["attempt-id"]
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)
@@ -93,6 +94,9 @@ func (s *scenario) receive(queue string, a arguments) string {
 	s.fsm.FillMessages(r.GetReceive())
 	var out strings.Builder
 	out.WriteString(codes(r.GetReceive().DeleteErrors))
+	if most := r.GetReceive().MaxAttempts; most != nil && c.AttemptId != "" {
+		fmt.Fprintf(&out, "max_attempts=%d\n", *most)
+	}
 	for _, d := range r.GetReceive().Deliveries {
 		s.receipts = append(s.receipts, &fsmpb.Receipt{Queue: r.GetReceive().Queue, Number: d.Number, Delivery: d.Delivery})
 		content := &fsmpb.Content{}
@@ -116,7 +120,7 @@ func historyMarks(d *fsmpb.Delivery) (marks string) {
 	if d.Last {
 		marks += " last"
 	}
-	return marks
+	return marks + stepMarks(len(d.Steps), nil)
 }
 
 func source(queue string) string {
@@ -198,7 +202,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 	c.Queue = queue
 	for _, r := range c.Returns {
 		r.Error, r.DelayS, r.Dead = a.options["error"], s.seconds(a, "delay"), a.options["dead"] != ""
-		r.Queue = a.options["to"]
+		r.Queue, r.FailedStep = a.options["to"], a.options["failed-step"]
 	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})
 	if r.Error != nil {

@@ -81,7 +81,7 @@ func (s *scenario) groups(queue string, a arguments) string {
 func (s *scenario) filter(a arguments) *fsmpb.MessageFilter {
 	f := &fsmpb.MessageFilter{
 		Worker: a.options["worker"], Error: a.options["error"], Text: a.options["text"], Group: a.options["group"], MinAttempts: uint32(s.number(a, "attempts", 0)),
-		Set: a.options["set"],
+		Set: a.options["set"], WaitName: a.options["waits"],
 	}
 	if state, ok := a.options["state"]; ok {
 		f.State = fsmpb.MessageState(fsmpb.MessageState_value[strings.ToUpper(state)]).Enum()
@@ -126,5 +126,5 @@ func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 	for _, f := range m.Failures {
 		line += " failure=" + f.Error
 	}
-	return line + source(m.Source) + outputs(m) + "\n"
+	return line + source(m.Source) + outputs(m) + stepMarks(int(m.StepCount), m.Waiting) + "\n"
 }

@@ -366,6 +366,8 @@ func (s *scenario) command(line string) string {
 		return s.finishedCommand(verb, args, a)
 	case "create-set", "seal-set", "delete-set", "set", "sets", "counts":
 		return s.setCommand(verb, args, a)
+	case "save", "sleep", "wait-for", "call", "signal", "steps":
+		return s.stepCommand(verb, args, a)
 	case "failures":
 		return s.failures(args[0], args[1])
 	default:
@@ -424,6 +426,9 @@ func (s *scenario) show(queue string) string {
 	defer v.Close()
 	queues, _ := v.Queues(&fsmpb.ListQueues{Limit: MaxQueues})
 	for _, q := range queues {
+		if q.Name == queue && q.Waiting > 0 {
+			return fmt.Sprintf("ready=%d leased=%d delayed=%d (%d waiting) dead=%d\n", q.Ready, q.Leased, q.Delayed, q.Waiting, q.Dead)
+		}
 		if q.Name == queue {
 			return fmt.Sprintf("ready=%d leased=%d delayed=%d dead=%d\n", q.Ready, q.Leased, q.Delayed, q.Dead)
 		}

@@ -127,11 +127,11 @@ func (s *state) saveStep(q *queue, m *message, c *fsmpb.Step) *fsmpb.Error {
 		return reject(CodeInvalid)
 	}
 	switch known := s.stepNamed(q, m, c.Name); {
-	case known == nil || known.VoidMs != 0:
-	case known.Kind == fsmpb.StepKind_STEP:
-		return nil
-	default:
+	case known == nil:
+	case known.Kind != fsmpb.StepKind_STEP: // also a void call, whose children still count
 		return reject(CodeStepNameTaken)
+	case known.VoidMs == 0:
+		return nil
 	}
 	e := &fsmpb.Step{Name: c.Name, Value: c.Value, Error: c.Error, By: m.worker}
 	if err := s.noRoomForSteps(m, 1, sizeOfStep(e)); err != nil {

@@ -137,9 +137,11 @@ func (s *state) childEnds(q *queue, m *message, how fsmpb.MessageState, result s
 		return
 	}
 	m.child = reportedChild
-	r := report{parent: &fsmpb.Parent{}, child: m.number, value: result}
+	r := report{parent: &fsmpb.Parent{}, child: m.number}
 	s.decode(nil, s.unlistChild(q, m.number), r.parent)
-	if how != done {
+	if how == done {
+		r.value = result
+	} else {
 		r.reason = strings.ToLower(how.String())
 	}
 	if how == dead && m.failed {
@@ -223,7 +225,7 @@ func (s *state) orphansDue(list uint64) (handled int) {
 
 // mayReviveChild returns an error if a child has reported its death to a parent that still exists. Nobody would get its result.
 func (s *state) mayReviveChild(q *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
-	if m.child != reportedChild || r.Dead {
+	if m.child != reportedChild || dies(q, m, r) {
 		return nil
 	}
 	parent := s.content(q, m.number).Parent

@@ -105,10 +105,10 @@ func (s *state) mayEndWait(m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
 // returnWaiting is the part of restart for a job that waits. It returns the delay in ms. A move keeps the deadline, and a delay replaces it.
 func (s *state) returnWaiting(q *queue, m *message, r *fsmpb.MessageReturn) (delay int64) {
 	switch delay = int64(r.GetDelayS()) * 1000; {
-	case r.Dead: // after a retry, the handler waits again
-		m.dropWait()
 	case r.Queue != "":
 		return max(1, m.at-s.now)
+	case r.Dead: // after a retry, the handler waits again
+		m.dropWait()
 	case delay == 0:
 		s.timeOut(q, m)
 	case m.waitsOn == onSignal:

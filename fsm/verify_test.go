@@ -68,6 +68,17 @@ create-queue jobs max_per_period_per_group=1
 send jobs older name=k group=g
 receive jobs
 send jobs newer name=k group=g if-exists=replace
+create-queue flows
+create-queue parts
+create-queue purged
+send flows calls name=order
+send flows orphaned
+receive flows max=2
+save flows r6 charge value=paid
+signal flows name:order approval
+call flows r6 labels to=parts children=2
+call flows r7 labels to=purged children=1
+purge-queue purged
 ----`)
 	if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
 		t.Fatal(results)
@@ -130,7 +141,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 			timers[store.ParseDue([]byte(key)).Kind] = true
 		}
 		// Nothing but a timer refers to some records.
-		if !strings.Contains("Iabjly", key[:1]) && key != string(store.QueueKey("ordered")) {
+		if !strings.Contains("Iabjly", key[:1]) && key != string(store.QueueKey("ordered")) && key != string(store.QueueKey("purged")) {
 			s.finds("", records{key: nil})
 		}
 		if !strings.Contains("de", key[:1]) { // these can have any value
@@ -140,7 +151,7 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if len(key) > 2 {
 			s.finds("", records{key[:2]: value})
 		}
-		if strings.Contains("KNReghimrstvwx", key[:1]) {
+		if strings.Contains("EKNReghimrstvwx", key[:1]) {
 			s.finds("of the deleted", records{key[:1] + "\x01" + key[2:]: value})
 		}
 	}
@@ -215,6 +226,39 @@ func TestVerifyFindsWrongKeysAndRates(t *testing.T) {
 	older, _ := decodeMessage(q.rec.KeyIndex.Highest, s.records[string(key)])
 	older.replacedBy = 0
 	s.finds("will not end its wait", records{string(key): older.encode()})
+}
+
+func TestVerifyFindsWrongSteps(t *testing.T) {
+	s := newFullState(t)
+	id, number, parts := s.fsm.state.queues["flows"].rec.Id, s.receipts[5].Number, s.fsm.state.queues["parts"].rec
+	findsEdits(s, store.QueueKey("flows"), map[string]func(*fsmpb.Queue){
+		"records of steps": func(q *fsmpb.Queue) { q.Steps.Records++ },
+		"3 jobs that wait": func(q *fsmpb.Queue) { q.Steps.Waiting++ },
+		"1 children":       func(q *fsmpb.Queue) { q.Steps.Children++ },
+	})
+	findsEdits(s, store.StepKey(id, number, 0), map[string]func(*fsmpb.Step){
+		"does not fit its steps": func(e *fsmpb.Step) { e.Value += "!" },
+		"lost the names":         func(e *fsmpb.Step) { e.Name = "CHARGE" },
+	})
+	child := store.ChildKey(parts.Steps.ChildList, s.receipts[6].Number+1)
+	findsEdits(s, child, map[string]func(*fsmpb.Parent){
+		"wrong among the children":    func(p *fsmpb.Parent) { p.Index++ },
+		"wrong count of the children": func(p *fsmpb.Parent) { p.Number++ },
+	})
+	s.finds("has lost a step", records{string(store.StepKey(id, number, 1)): nil})
+	s.finds("leftover steps", records{string(store.StepKey(id, number, 3)): {}})
+	s.finds("belongs to nothing", records{string(store.ChildKey(99, 1)): s.records[string(child)]})
+	for text, edit := range map[string]func(*message){
+		"wrong count of the children": func(m *message) { m.open++ },
+		"wrong count of children":     func(m *message) { m.waitsOn = onSignal },
+		"does not fit its steps":      func(m *message) { m.signals-- },
+		"waits, but is not delayed":   func(m *message) { m.state = leased },
+	} {
+		key := string(store.StateKey(id, number))
+		m, _ := decodeMessage(number, s.records[key])
+		edit(&m)
+		s.finds(text, records{key: m.encode()})
+	}
 }
 
 func TestVerifyFindsWrongRecords(t *testing.T) {

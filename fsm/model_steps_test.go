@@ -1,0 +1,291 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// modelFlow is what a job has for durable steps. It has no counters, and looks at its entries each time.
+type modelFlow struct {
+	entries   []*fsmpb.Step
+	delivered int         // entries that its latest delivery had
+	progress  uint32      // the delivery in which it last saved a step or began a wait; 0: it never has
+	cause     *fsmpb.Step // of its death, if a retry can void it
+	wait      *modelWait  // nil: it does not wait
+	parent    *modelParent
+}
+
+type modelWait struct {
+	kind    fsmpb.StepKind // SLEEP, SIGNAL or CALL
+	name    string
+	endless bool
+}
+
+const (
+	stepEntry, sleepEntry     = fsmpb.StepKind_STEP, fsmpb.StepKind_SLEEP
+	signalEntry, timeoutEntry = fsmpb.StepKind_SIGNAL, fsmpb.StepKind_TIMEOUT
+	callEntry, childEntry     = fsmpb.StepKind_CALL, fsmpb.StepKind_CHILD
+)
+
+// The codes of several errors, as clients see them.
+const invalidStep, jobWaits = "invalid_step", "job_waits"
+
+func (x *modelMessage) hasSteps() bool { return x.progress != 0 || len(x.entries) > 0 }
+
+func (x *modelMessage) isReplaced() bool { return x.replacedBy != 0 && !x.hasSteps() }
+
+func (x *modelMessage) isEndless() bool { return x.wait != nil && x.wait.endless }
+
+// used returns the number and the size of a job's signals, or of its other entries.
+func (x *modelMessage) used(signals bool) (entries, bytes int) {
+	for _, e := range x.entries {
+		if (e.Kind == signalEntry) == signals {
+			entries, bytes = entries+1, bytes+len(e.Name+e.Value+e.Error)
+		}
+	}
+	return entries, bytes
+}
+
+// weight returns what a job counts for the limits of receives, moves and tasks.
+func (x *modelMessage) weight() int {
+	n := len(x.content)
+	for _, e := range x.entries {
+		n += len(e.Name+e.Value+e.Error) + 256
+	}
+	return n
+}
+
+func (m *model) hasRoom(x *modelMessage, entries, bytes int) bool {
+	n, size := x.used(false)
+	return n+entries <= m.budget.steps && size+bytes <= m.budget.stepsBytes
+}
+
+func (m *model) addEntry(x *modelMessage, e *fsmpb.Step) {
+	if e.AtMs = m.now; e.Kind == stepEntry || e.Kind == callEntry {
+		x.cause = nil
+	}
+	x.entries = append(x.entries, e)
+}
+
+// lastNamed returns the newest step or call with a name, or nil.
+func (x *modelMessage) lastNamed(name string) (last *fsmpb.Step) {
+	for _, e := range x.entries {
+		if e.Name == name && (e.Kind == stepEntry || e.Kind == callEntry) {
+			last = e
+		}
+	}
+	return last
+}
+
+// save appends a step once, or returns an error code.
+func (m *model) save(x *modelMessage, step *fsmpb.Step) string {
+	switch known := x.lastNamed(step.Name); {
+	case step.Name == "":
+		return CodeInvalid
+	case known.GetKind() == callEntry:
+		return invalidStep
+	case known != nil && known.VoidMs == 0:
+		return ""
+	case !m.hasRoom(x, 1, len(step.Name+step.Value+step.Error)):
+		return invalidStep
+	}
+	m.addEntry(x, &fsmpb.Step{Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker})
+	x.progress, x.attempts = x.deliveries, 1
+	return ""
+}
+
+// beginWait ends a run with a wait, or changes nothing.
+func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) *fsmpb.Error {
+	w, hasDelay := &modelWait{kind: r.Wait.Kind, name: r.Wait.Name, endless: r.DelayS == nil}, r.DelayS != nil
+	isValid := map[fsmpb.StepKind]bool{sleepEntry: hasDelay, signalEntry: true, callEntry: !hasDelay}[w.kind]
+	if !isValid || (w.kind == callEntry) != (len(r.Wait.Children) > 0) || w.name == "" ||
+		by == nil || r.Error != "" || r.Dead || r.Queue != "" {
+		return &fsmpb.Error{Code: CodeInvalid}
+	}
+	hasCome := w.kind == signalEntry && slices.ContainsFunc(x.entries[x.delivered:], func(e *fsmpb.Step) bool {
+		return e.Kind == signalEntry && e.Name == w.name
+	})
+	if w.kind == callEntry {
+		if err := m.call(by, q, x, r.Wait); err != nil {
+			return err
+		}
+	} else if hasDelay && !hasCome && !m.hasRoom(x, 1, len(w.name)) {
+		return &fsmpb.Error{Code: invalidStep}
+	}
+	x.recordFailure(m.now, "")
+	x.progress, x.attempts, x.firstMS, x.receivedMS, x.output, x.unconfirmed = x.deliveries, 0, 0, 0, "", false
+	switch x.wait, x.sinceMS = w, m.now; {
+	case hasCome:
+		m.wakeJob(q, x, m.now)
+	case w.endless:
+		m.hold(q, x, "delayed", untilLeaseEnds)
+	case *r.DelayS == 0:
+		m.timeOut(x)
+		m.wakeJob(q, x, m.now)
+	default:
+		m.hold(q, x, "delayed", int64(*r.DelayS)*1000)
+	}
+	return nil
+}
+
+// wakeJob makes a job ready whose wait has ended at some time.
+func (m *model) wakeJob(q *modelQueue, x *modelMessage, at int64) {
+	x.wait, x.readyMS = nil, at
+	m.put(q, x, "ready", 0)
+}
+
+func (m *model) timeOut(x *modelMessage) {
+	kind := map[fsmpb.StepKind]fsmpb.StepKind{sleepEntry: sleepEntry, signalEntry: timeoutEntry}[x.wait.kind]
+	m.addEntry(x, &fsmpb.Step{Kind: kind, Name: x.wait.name, BeganMs: x.sinceMS})
+	x.wait = nil
+}
+
+func (m *model) waitDue(q *modelQueue, x *modelMessage) {
+	if x.wait.endless {
+		m.hold(q, x, "delayed", untilLeaseEnds)
+		return
+	}
+	m.timeOut(x)
+	m.wakeJob(q, x, x.atMS)
+}
+
+// mayReturn returns an error code if steps keep an operator from returning a job.
+func (m *model) mayReturn(x *modelMessage, r *fsmpb.MessageReturn, died bool) string {
+	switch {
+	case x.wait != nil && x.wait.kind == callEntry:
+		return jobWaits
+	case x.isEndless() && !died && r.Queue == "" && !m.hasRoom(x, 1, len(x.wait.name)):
+		return invalidStep
+	case x.parent != nil && x.parent.knows && !died && m.parentExists(x.parent):
+		return CodeHasParent
+	}
+	return ""
+}
+
+// returnFlow is the part of a return by ID for steps. It returns the delay of the job in ms.
+func (m *model) returnFlow(x *modelMessage, r *fsmpb.MessageReturn, died bool) int64 {
+	switch {
+	case died:
+		x.wait = nil
+	case x.wait == nil:
+		m.voidCause(x)
+	case r.Queue != "":
+		return max(1, x.atMS-m.now)
+	case r.GetDelayS() == 0:
+		m.timeOut(x)
+	default:
+		x.wait.endless = false
+	}
+	return int64(r.GetDelayS()) * 1000
+}
+
+// blame finds the newest failure with a name, unless a step or a call has come after it.
+func (x *modelMessage) blame(name string) {
+	var cause *fsmpb.Step
+	for _, e := range x.entries {
+		switch {
+		case e.VoidMs != 0:
+		case e.Name == name && (e.Kind == timeoutEntry || e.Kind == stepEntry && e.Error != ""):
+			cause = e
+		case e.Name == name && e.Kind == childEntry && e.Error != "":
+			cause = x.lastNamed(name)
+		case e.Kind == stepEntry || e.Kind == callEntry:
+			cause = nil
+		}
+	}
+	if cause != nil {
+		x.cause = cause
+	}
+}
+
+func (m *model) voidCause(x *modelMessage) {
+	for _, e := range x.entries {
+		isChild := x.cause.GetKind() == callEntry && e.Kind == childEntry && e.Name == x.cause.Name
+		if e == x.cause || isChild && e.Error != "" && e.VoidMs == 0 {
+			e.VoidMs = m.now
+		}
+	}
+	x.cause = nil
+}
+
+// signal appends a signal to a job that has not finished. It reports whether it has.
+func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessage) (*fsmpb.Result, bool) {
+	byKey := c.Job.Key != ""
+	if c.Name == "" || byKey && named.settings.DeduplicatePerGroup != 0 && c.Job.Group == "" {
+		return coded(CodeInvalid), false
+	}
+	q, x := named, m.unfinished(named, c.Job)
+	if letters := m.queues[q.settings.DeadLetterQueue]; x == nil && letters != nil {
+		if q, x = letters, m.unfinished(letters, c.Job); x != nil && x.source != c.Queue {
+			x = nil
+		}
+	} else if x != nil && byKey && x.waitsFor != 0 && q.find(x.waitsFor).hasSteps() {
+		x = q.find(x.waitsFor)
+	}
+	if x == nil {
+		return coded(CodeMessageNotFound), false
+	}
+	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && !byKey && x.sender != by.id {
+		return err, false
+	}
+	if n, size := x.used(true); n == m.budget.steps || size+len(c.Name+c.Value) > m.budget.signalsBytes {
+		return coded(CodeLimitReached), false
+	}
+	m.addEntry(x, &fsmpb.Step{Kind: signalEntry, Name: c.Name, Value: c.Value, By: by.name})
+	if x.wait != nil && x.wait.kind == signalEntry && x.wait.name == c.Name {
+		m.wakeJob(q, x, m.now)
+	}
+	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}, true
+}
+
+// unfinished finds an open or dead job by its ID or key, or returns nil.
+func (m *model) unfinished(q *modelQueue, r *fsmpb.Receipt) *modelMessage {
+	for _, ended := range []bool{false, true} {
+		if x, _ := m.named(q, &fsmpb.Receipt{Number: r.Number, Key: r.Key, Group: r.Group, Ended: ended}); x != nil {
+			return x
+		}
+	}
+	return nil
+}
+
+// waiting returns what a peek shows of a job's wait.
+func (x *modelMessage) waiting() *fsmpb.Waiting {
+	if x.wait == nil {
+		return nil
+	}
+	w := &fsmpb.Waiting{Kind: x.wait.kind, Name: x.wait.name}
+	if w.Kind == callEntry {
+		w.Children = uint32(len(x.lastNamed(w.Name).Children))
+		w.Open = w.Children - uint32(len(x.outcomes(w.Name)))
+	}
+	return w
+}
+
+const (
+	entryOfJob = "entry of %d/%d at %d: %x"
+	waitOfJob  = "wait of %d/%d: %x, endless %v"
+)
+
+// flowLines formats entries and waits as storedState does.
+func (q *modelQueue) flowLines() (lines []string) {
+	for _, x := range slices.Concat(q.messages, q.finished) {
+		for i, e := range x.entries {
+			lines = append(lines, fmt.Sprintf(entryOfJob, q.id, x.number, i, encode(e)))
+		}
+		if x.wait != nil {
+			lines = append(lines, fmt.Sprintf(waitOfJob, q.id, x.number, encode(x.waiting()), x.wait.endless))
+		}
+	}
+	return lines
+}
+
+func (q *modelQueue) waiting() (n uint64) {
+	for _, x := range q.messages {
+		if x.wait != nil {
+			n++
+		}
+	}
+	return n
+}

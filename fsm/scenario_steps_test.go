@@ -1,0 +1,118 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// stepCommand runs a command about durable steps. Its words are the queue, a receipt or a job, and the name of an entry.
+// With bytes=N, dots fill a value.
+func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
+	queue, job := args[0], s.named(args[1:2])[0]
+	if verb == "steps" {
+		return s.steps(queue, job)
+	}
+	name, value := args[2], a.options["value"]
+	value += strings.Repeat(".", max(0, int(s.number(a, "bytes", 0))-len(value)))
+	switch verb {
+	case "save":
+		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"]}
+		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step})
+	case "signal":
+		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Name: name, Value: value}, a.options["key"])
+	}
+	w := &fsmpb.Wait{Kind: waitKinds[verb], Name: name, Queue: a.options["to"]}
+	for i := range s.number(a, "children", 0) {
+		w.Children = append(w.Children, s.message(fmt.Sprint("item", i), arguments{options: map[string]string{
+			"name": a.options["name"], "set": a.options["set"],
+		}}))
+		w.Children[i].Group = a.options["group"]
+	}
+	c := &fsmpb.ReturnMessage{Queue: queue, Returns: []*fsmpb.MessageReturn{{Receipt: job, Wait: w, DelayS: s.seconds(a, "delay")}}}
+	first := s.fsm.state.nextNumber
+	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})
+	for number := first; number < s.fsm.state.nextNumber && len(w.Children) < 10; number++ {
+		s.nameOf(number) // many children get no names
+	}
+	if err := cmp.Or(r.Error, only(r.GetReturn().GetMessages()).GetError()); err != nil {
+		return errorLine(err)
+	}
+	return s.returnedLine(r.GetReturn().Messages[0])
+}
+
+var waitKinds = map[string]fsmpb.StepKind{
+	"sleep": fsmpb.StepKind_SLEEP, "wait-for": fsmpb.StepKind_SIGNAL, "call": fsmpb.StepKind_CALL,
+}
+
+func (s *scenario) save(queue string, change *fsmpb.VisibilityChange) string {
+	c := &fsmpb.ChangeVisibility{Queue: queue, Changes: []*fsmpb.VisibilityChange{change}}
+	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: c}})
+	if r.Error != nil {
+		return errorLine(r.Error)
+	}
+	return codes(r.GetChangeVisibility().Errors)
+}
+
+func (s *scenario) signal(c *fsmpb.SignalMessage, idempotencyKey string) string {
+	if idempotencyKey != "" {
+		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: idempotencyKey, RequestHash: []byte(c.Name + c.Value)}
+	}
+	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_SignalMessage{SignalMessage: c}})
+	if r.Error != nil {
+		return errorLine(r.Error)
+	}
+	return replayed(r) + "signalled " + s.nameOf(r.GetSignalled()) + "\n"
+}
+
+// steps prints the entries that a peek shows.
+func (s *scenario) steps(queue string, job *fsmpb.Receipt) string {
+	c := &fsmpb.PeekMessages{Queue: queue, Number: job.Number, Key: job.Key, Group: job.Group, Ended: job.Ended}
+	r := s.fsm.Query(&fsmpb.Query{Principal: s.caller, Op: &fsmpb.Query_PeekMessages{PeekMessages: c}})
+	if r.Error != nil {
+		return errorLine(r.Error)
+	}
+	var out strings.Builder
+	for _, e := range r.GetPeek().Messages[0].Steps {
+		out.WriteString("  " + s.stepLine(e) + "\n")
+	}
+	return cmp.Or(out.String(), "no entries\n")
+}
+
+func (s *scenario) stepLine(e *fsmpb.Step) string {
+	line := strings.ToLower(e.Kind.String()) + " " + e.Name
+	for _, child := range e.Children {
+		line += " " + s.nameOf(child)
+	}
+	if e.Kind == fsmpb.StepKind_CHILD {
+		line += fmt.Sprintf("[%d] %s", e.Index, s.nameOf(e.Child))
+	}
+	for _, field := range [][2]string{{"value", strings.TrimRight(e.Value, ".")}, {"error", e.Error}, {"by", e.By}} {
+		if field[1] != "" {
+			line += " " + field[0] + "=" + field[1]
+		}
+	}
+	if e.BeganMs != 0 {
+		line += fmt.Sprintf(" after %s", s.until(e.AtMs)-s.until(e.BeganMs))
+	}
+	if e.VoidMs != 0 {
+		line += " void"
+	}
+	return line
+}
+
+// stepMarks shows how many entries a job has, and what it waits for.
+func stepMarks(entries int, w *fsmpb.Waiting) (marks string) {
+	if entries > 0 {
+		marks = fmt.Sprintf(" entries=%d", entries)
+	}
+	if w != nil {
+		marks += fmt.Sprintf(" waits=%s:%s", strings.ToLower(w.Kind.String()), w.Name)
+	}
+	if w.GetChildren() > 0 {
+		marks += fmt.Sprintf(" open=%d/%d", w.Open, w.Children)
+	}
+	return marks
+}
