@@ -634,6 +634,7 @@ paths:
                 delayed: 1
                 dead: 0
                 finished: 0
+                waiting: 0
                 oldest_message_age: 7
                 created: '2026-11-22T22:10:17Z'
                 modified: '2026-11-22T22:10:17Z'
@@ -1396,6 +1397,7 @@ paths:
         - `ChangeMessageVisibility` extends the lease of a message.
         - `PeekMessage` shows messages without receiving them, also those that are leased, delayed, dead or finished. It can
           wait for the end of a job.
+        - `SignalMessage` stores a signal in a job, and wakes the job if it waits for that name.
         - `SendMessageBatch`, `DeleteMessageBatch`, `ReturnMessageBatch` and `ChangeMessageVisibilityBatch` do the same
           for up to 1,000 messages.
 
@@ -1407,7 +1409,7 @@ paths:
         - name: Idempotency-Key
           in: header
           description: |
-            Makes it safe to repeat `SendMessage` and `SendMessageBatch`. Use a new key for each request, for example a
+            Makes it safe to repeat `SendMessage`, `SendMessageBatch` and `SignalMessage`. Use a new key for each request, for example a
             UUID. If you send the same request with the same key again, you get the first response, and FastQueue stores
             nothing. Keys are valid for 10 minutes if they are among the latest 10,000 keys of a user, and otherwise for at least
             2 minutes. Other actions ignore this
@@ -1429,6 +1431,7 @@ paths:
                 - $ref: '#/components/schemas/ReturnMessage'
                 - $ref: '#/components/schemas/ReturnMessageBatch'
                 - $ref: '#/components/schemas/PeekMessage'
+                - $ref: '#/components/schemas/SignalMessage'
               discriminator:
                 propertyName: Action
                 mapping:
@@ -1442,6 +1445,7 @@ paths:
                   ReturnMessage: '#/components/schemas/ReturnMessage'
                   ReturnMessageBatch: '#/components/schemas/ReturnMessageBatch'
                   PeekMessage: '#/components/schemas/PeekMessage'
+                  SignalMessage: '#/components/schemas/SignalMessage'
             examples:
               SendMessage:
                 summary: Send a message
@@ -1494,26 +1498,32 @@ paths:
                 value:
                   Action: PeekMessage
                   Filter: {State: dead, Error: smtp_timeout}
+              SignalMessage:
+                summary: Send a signal to a job
+                value: {Action: SignalMessage, MessageDeduplicationId: order-17, Name: approval, Value: '{"by": "ada"}'}
       # The schema of the response to each action, and the error codes that not every action has.
       x-actions:
         SendMessage:
           response: SentMessage
-          codes: [disk_low, idempotency_key_reused, message_too_long, queue_full, set_expired, set_not_found, set_sealed]
+          codes: [disk_low, idempotency_key_reused, key_taken, message_too_long, queue_full, set_expired, set_not_found, set_sealed]
         ReceiveMessage: {response: ReceivedMessages, codes: [limit_reached]}
         DeleteMessage:
           response: DeletedMessage
           codes:
-            [idempotency_key_reused, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded, set_sealed,
-             task_running]
-        ChangeMessageVisibility: {response: Confirmation, codes: [message_not_found, message_not_leased, receipt_superseded]}
+            [idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
+             set_sealed, task_running]
+        ChangeMessageVisibility: {response: Confirmation, codes: [invalid_step, message_not_found, message_not_leased, receipt_superseded]}
         SendMessageBatch: {response: BatchResult, codes: [disk_low, idempotency_key_reused, message_too_long]}
         DeleteMessageBatch: {response: BatchResult, codes: []}
         ChangeMessageVisibilityBatch: {response: BatchResult, codes: []}
         ReturnMessage:
           response: ReturnedMessage
-          codes: [busy, key_taken, limit_reached, message_not_found, queue_full, receipt_superseded, task_running]
-        ReturnMessageBatch: {response: BatchResult, codes: []}
+          codes:
+            [busy, has_parent, invalid_step, job_waits, key_taken, limit_reached, message_not_found, message_too_long, queue_full,
+             receipt_superseded, set_expired, set_not_found, set_sealed, task_running]
+        ReturnMessageBatch: {response: BatchResult, codes: [message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
+        SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found]}
       responses:
         '200':
           description: The action is done. A batch can succeed in part, so check its `Failed` entries.
@@ -1530,6 +1540,7 @@ paths:
                   - $ref: '#/components/schemas/ReturnedMessage'
                   - $ref: '#/components/schemas/BatchResult'
                   - $ref: '#/components/schemas/PeekedMessages'
+                  - $ref: '#/components/schemas/SignalledMessage'
               examples:
                 SendMessage:
                   value: {MessageId: 00000000-0000-0000-0000-000000000001, status: sent}
@@ -1573,6 +1584,8 @@ paths:
                             Until: null
                             Worker: mailer-1
                             Error: 'smtp_timeout: mail.example.com did not answer'
+                SignalMessage:
+                  value: {MessageId: 00000000-0000-0000-0000-000000000001}
         '202':
           description: |
             `ReturnMessage` or `DeleteMessage` has started a task for the messages that match its `Filter`.
@@ -1584,6 +1597,8 @@ paths:
           description: |
             - `invalid`: A field is missing or has an invalid value, and `detail` names it. Or the job to wait for is not kept, or
               follow-up jobs with `Overflow` can never fit into their queue.
+            - `invalid_step`: The job cannot have this step or wait, because of a limit, a repeated name or its children. A retry
+              does not help.
             - `invalid_json`: The body is not a valid JSON object.
             - `message_too_long`: The messages of the request have more than 1 MiB.
             - `body_unreadable`: The connection broke before the body was complete.
@@ -1591,8 +1606,8 @@ paths:
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '404':
           description: |
-            - `queue_not_found`: There is no queue with this name, or the `Queue` of a return or a follow-up job does not
-              exist.
+            - `queue_not_found`: There is no queue with this name, or the `Queue` of a return, a call or a follow-up job does
+              not exist.
             - `message_not_found`: The message is deleted, or it belongs to another queue.
             - `receipt_superseded`: Another consumer has received the message, it was returned by its ID, or it is in the
               dead-letter queue. Only the newest receipt handle is valid.
@@ -1603,10 +1618,14 @@ paths:
             - `idempotency_key_reused`: The `Idempotency-Key` belongs to another request. Use a new one.
             - `message_not_leased`: The message was returned or is dead. Receive the message again.
             - `key_taken`: Another message has taken the `MessageDeduplicationId` of the message to return. It stays as it is.
+              Or the job to replace has steps or signals.
+            - `job_waits`: The job waits for its children, so it cannot be returned or moved.
+            - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
             - `set_sealed`: The `Set` is sealed, so only follow-up jobs of its members can join it.
             - `set_expired`: The `Set` got neither a member nor its seal for a day.
-            - `limit_reached`: The cluster has 100,000 long polls, 100,000 waits, or 1,000 tasks that have not ended.
+            - `limit_reached`: The cluster has 100,000 long polls, 100,000 waits, or 1,000 tasks that have not ended. Or the job
+              has no room for the signal.
             - `upgrade_unfinished`: This feature starts one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '429':
@@ -2769,7 +2788,7 @@ components:
          dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased, max_leased_per_group,
          max_per_second, max_per_period, max_per_period_per_group, rate_period, fifo, deduplication_window,
          deduplicate_content, deduplicate_per_group, keep_finished, max_finished, fresh_attempts, tags, sqs_attributes,
-         ready, leased, delayed, dead, finished, oldest_message_age, created, modified]
+         ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -2804,6 +2823,7 @@ components:
         delayed: {type: integer, description: Messages whose delay has not passed.}
         dead: {type: integer, description: Messages that have failed and get no more attempts.}
         finished: {type: integer, description: 'Kept jobs that are done, cancelled or expired. They are not in `message_count`.'}
+        waiting: {type: integer, description: 'The delayed jobs that wait for a time, a signal or their children.'}
         oldest_message_age: {type: integer, description: 'Seconds since the oldest ready message was first ready, or 0 if there is none.'}
         created: {type: string, format: date-time}
         modified: {type: string, format: date-time, description: When the settings were last updated.}
@@ -2973,6 +2993,10 @@ components:
           type: array
           description: The received messages, at most 1 MiB. The list is empty if no message is ready.
           items: {$ref: '#/components/schemas/Message'}
+        MaxAttempts:
+          type: integer
+          description: |
+            Only with `History` and messages: `max_attempts` of the queue. If it is present, the cluster can save steps.
         DeleteResults:
           type: array
           description: One result for each of the `DeleteReceiptHandles`, in the same order.
@@ -2990,6 +3014,7 @@ components:
           type: object
           description: The requested system attributes. Times are in milliseconds since 1970. Only kept jobs have `KeepSeconds`.
           additionalProperties: {type: string}
+        Steps: {$ref: '#/components/schemas/Steps'}
         LastAttempt: {type: boolean, enum: [true], description: Only with `History`. The message dies if this attempt fails.}
         Failures:
           type: array
@@ -3092,6 +3117,7 @@ components:
         ReceiptHandle: {$ref: '#/components/schemas/ReceiptHandle'}
         VisibilityTimeout: {$ref: '#/components/schemas/VisibilityTimeout'}
         Progress: {$ref: '#/components/schemas/Progress'}
+        Step: {$ref: '#/components/schemas/SavedStep'}
     VisibilityTimeout:
       type: integer
       minimum: 0
@@ -3116,6 +3142,8 @@ components:
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
         Queue: {$ref: '#/components/schemas/TargetQueue'}
+        Wait: {$ref: '#/components/schemas/Wait'}
+        FailedStep: {$ref: '#/components/schemas/FailedStep'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -3215,6 +3243,7 @@ components:
         ReceiptHandle: {$ref: '#/components/schemas/ReceiptHandle'}
         VisibilityTimeout: {$ref: '#/components/schemas/VisibilityTimeout'}
         Progress: {$ref: '#/components/schemas/Progress'}
+        Step: {$ref: '#/components/schemas/SavedStep'}
     ReturnMessageBatch:
       type: object
       additionalProperties: false
@@ -3243,6 +3272,8 @@ components:
         DelaySeconds: {$ref: '#/components/schemas/ReturnDelay'}
         Dead: {$ref: '#/components/schemas/Dead'}
         Queue: {$ref: '#/components/schemas/TargetQueue'}
+        Wait: {$ref: '#/components/schemas/Wait'}
+        FailedStep: {$ref: '#/components/schemas/FailedStep'}
     PeekMessage:
       type: object
       additionalProperties: false
@@ -3285,6 +3316,7 @@ components:
         SentBefore: {type: string, format: date-time}
         SentAfter: {type: string, format: date-time, description: Includes this time.}
         Set: {type: string, minLength: 1, description: The set that the job has joined.}
+        WaitName: {type: string, minLength: 1, description: 'The name of the sleep, signal or call for which the job waits.'}
     StartedTask:
       type: object
       required: [TaskId]
@@ -3406,6 +3438,109 @@ components:
         Queue: {type: string, description: 'The queue to which a kept job has moved, if any, or in which a search has found the job.'}
         WaitsFor: {type: string, description: 'The ID of the leased job that this one has replaced, and for whose end it waits.'}
         ReplacedBy: {type: string, description: The ID of the job that has replaced this one.}
+        StepCount: {type: integer, description: 'The number of its entries. It has `Steps` only if the request names the job.'}
+        Steps: {$ref: '#/components/schemas/Steps'}
+        Waiting: {$ref: '#/components/schemas/Waiting'}
+        Parent: {$ref: '#/components/schemas/Parent'}
+    Steps:
+      type: array
+      description: The entries of a job with durable steps, from oldest to newest.
+      items: {$ref: '#/components/schemas/Step'}
+    Step:
+      type: object
+      required: [Kind, Name, Time]
+      properties:
+        Kind: {type: string, enum: [step, sleep, signal, timeout, call, child]}
+        Name: {type: string}
+        Time: {type: string, format: date-time}
+        Value: {type: string, description: 'Of a step, a signal or a child. A peek shows it only with the right `receive`.'}
+        Error: {type: string, description: Why a step or a child has failed.}
+        Voided: {type: string, format: date-time, description: When a retry has made the entry void. Workers skip it.}
+        Began: {type: string, format: date-time, description: The start of the wait that a `sleep` or `timeout` has ended.}
+        By: {type: string, description: 'The worker of a step or a call, or the sender of a signal.'}
+        Queue: {type: string, description: The queue of the children of a call.}
+        Children: {type: array, items: {type: string}, description: The ID of the job for each item of a call.}
+        Index: {type: integer, description: 'The position of a child among the items, from 0.'}
+        MessageId: {type: string, description: The ID of a child.}
+    Waiting:
+      type: object
+      required: [Kind, Name]
+      description: What a delayed job waits for. Without a deadline, the job has no `Until`.
+      properties:
+        Kind: {type: string, enum: [sleep, signal, call]}
+        Name: {type: string}
+        Children: {type: integer, description: The number of items of a call.}
+        Open: {type: integer, description: The children that have not ended.}
+    Parent:
+      type: object
+      required: [Queue, MessageId, Index]
+      description: The job that has sent this child.
+      properties:
+        Queue: {type: string}
+        MessageId: {type: string}
+        Index: {type: integer, description: 'The position of the child among the items, from 0.'}
+    StepName:
+      type: string
+      minLength: 1
+      maxLength: 128
+      description: The name of a step, a wait or a signal, in up to 128 bytes.
+    StepValue:
+      type: string
+      description: A text of up to 256 KiB. The libraries expect JSON in it.
+    SavedStep:
+      type: object
+      additionalProperties: false
+      required: [Name]
+      description: |
+        Saves the value or the failure of a step, and gives the job all its attempts again. Saving a name again changes nothing.
+      properties:
+        Name: {$ref: '#/components/schemas/StepName'}
+        Value: {$ref: '#/components/schemas/StepValue'}
+        Error: {type: string, maxLength: 4096, description: 'Why the step has failed for good, instead of `Value`.'}
+    Wait:
+      type: object
+      additionalProperties: false
+      required: [Kind, Name]
+      description: |
+        Lets the job wait, and gives it all its attempts again. Only with `ReceiptHandle`, and not with `Error`, `Dead` or `Queue`.
+      properties:
+        Kind:
+          type: string
+          enum: [sleep, signal, call]
+          description: '`sleep` needs `DelaySeconds`, `signal` takes it as a timeout, and `call` needs `Queue` and `Children`.'
+        Name: {$ref: '#/components/schemas/StepName'}
+        Queue: {$ref: '#/components/schemas/QueueName'}
+        Children: {type: array, minItems: 1, maxItems: 500, items: {$ref: '#/components/schemas/Child'}}
+    Child:
+      type: object
+      additionalProperties: false
+      required: [MessageBody]
+      description: A child job. `MessageDeduplicationId` and `IfExists` are rejected.
+      properties:
+        <<: *messageFields
+    FailedStep:
+      type: string
+      description: |
+        Only with `ReceiptHandle` and `Dead`: the name of the failed step, timeout or call of which the job dies. A retry makes that
+        entry void, unless the job has saved a step or a call after it.
+    SignalMessage:
+      type: object
+      additionalProperties: false
+      required: [Action, Name]
+      oneOf: [{required: [MessageId]}, {required: [MessageDeduplicationId]}]
+      properties:
+        Action: {type: string, enum: [SignalMessage]}
+        MessageId: {type: string, description: 'The ID of the job. Unless you have sent the job, you need the right `manage`.'}
+        MessageDeduplicationId: {type: string, description: 'The key of the job. It also finds a dead job.'}
+        MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
+        Name: {$ref: '#/components/schemas/StepName'}
+        Value: {$ref: '#/components/schemas/StepValue'}
+    SignalledMessage:
+      type: object
+      additionalProperties: false
+      required: [MessageId]
+      properties:
+        MessageId: {type: string, description: The ID of the job that has got the signal.}
     Failure:
       type: object
       required: [Received, Failed, Until, Worker, Error]

@@ -21,7 +21,7 @@ var requestTypes = map[string]any{
 	"TaskChange": taskChange{}, "PeekMessage": peekRequest{}, "MessageFilter": messageFilter{},
 	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": messageFields{}, "FollowUp": followUp{},
 	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": batchOf[returnEntry]{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
-	"NewIssuer": newIssuer{},
+	"NewIssuer": newIssuer{}, "SavedStep": savedStep{}, "Wait": jobWait{}, "Child": sendFields{}, "SignalMessage": signalRequest{},
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
@@ -39,6 +39,7 @@ var responseTypes = map[string]any{
 	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
 	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
+	"Step": stepView{}, "Waiting": waitingView{}, "Parent": parentView{}, "SignalledMessage": signalledMessage{},
 }
 
 // detailsType returns a struct with the fields of queueDetails. Those that only the leader knows are optional.
