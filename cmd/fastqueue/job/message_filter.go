@@ -28,7 +28,9 @@ type filterFlags struct {
 }
 
 // filterNames are the flags of filterFlags.
-var filterNames = []string{"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after"}
+var filterNames = []string{
+	"state", "group", "set", "worker", "error", "attribute", "text", "min-attempts", "sent-before", "sent-after", "waits-for",
+}
 
 func (o *filterFlags) add(f *pflag.FlagSet) {
 	cli.AddChoice(f, &o.state, "state", "any", "state of the messages: delayed, ready, leased, dead or any of these; for jobs that are kept after their end: done, cancelled, expired or finished",
@@ -39,6 +41,7 @@ func (o *filterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&o.filter.Error, "error", "", "beginning of the newest error, such as smtp_timeout")
 	f.StringArrayVar(&o.attributes, "attribute", nil, "attribute of the messages, as NAME=VALUE; can be given several times")
 	f.StringVar(&o.filter.Text, "text", "", "part of the body")
+	f.StringVar(&o.filter.WaitName, "waits-for", "", "name of the wait, signal or call for which the jobs wait")
 	f.IntVar(&o.filter.MinAttempts, "min-attempts", 0, "smallest number of attempts")
 	f.StringVar(&o.sentBefore, "sent-before", "", "time such as 2026-12-17T03:15:00Z, or the smallest age, such as 2h or 30d")
 	f.StringVar(&o.sentAfter, "sent-after", "", "time such as 2026-12-17T03:15:00Z, or the largest age, such as 2h or 30d")

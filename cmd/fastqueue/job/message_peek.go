@@ -39,6 +39,7 @@ func NewPeekCommand() *cobra.Command {
 
 Without IDs, the command lists the messages that match all filters. Dead messages come first, from newest to oldest. Then come leased
 and delayed ones, and ready ones in the order of delivery. With IDs or a --key, it shows the history and the body of each message.
+The history has the steps, waits, signals and children of a job. Long values are cut, except with --output json.
 
 Jobs that are kept after their end are listed only with --state done, cancelled or expired, or finished for all three. IDs find
 them too, with their results, and so does --key with --ended.
@@ -47,6 +48,7 @@ To retry messages, give their IDs to "fastqueue return". To cancel them, give th
 		Example: `  fastqueue peek jobs --state dead
   fastqueue peek jobs --error smtp_timeout --sent-before 2h --max 500
   fastqueue peek jobs --state done --set import-17
+  fastqueue peek orders --waits-for approval
   fastqueue peek jobs 2f
   fastqueue peek reminders --key order-4711`,
 		Args:    cobra.MinimumNArgs(1),
@@ -123,6 +125,8 @@ func details(m *client.Peeked) string {
 		return m.Result
 	case m.State == client.Cancelled && m.ReplacedBy != "":
 		return "replaced by job " + shortID(m.ReplacedBy)
+	case m.Waiting != nil:
+		return waitText(m)
 	case m.WaitsFor != "":
 		return "waits for job " + shortID(m.WaitsFor)
 	case m.State == client.Leased && m.Progress != "":
@@ -176,6 +180,9 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("replaced by job", shortID(m.ReplacedBy)))
+	if p := m.Parent; p != nil {
+		fmt.Fprintf(&b, "child %d of job %s in queue %s\n", p.Index, shortID(p.MessageID), p.Queue)
+	}
 	if m.KeepSeconds > 0 && m.Finished == nil {
 		fmt.Fprintf(&b, "kept for %s after its end\n", cli.ShownSeconds(m.KeepSeconds))
 	}
@@ -188,8 +195,8 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	if !m.Sent.IsZero() { // a dead job loses the time when it leaves its dead-letter queue
 		fmt.Fprintf(&b, "%s  sent\n", cli.ShownTime(&m.Sent))
 	}
-	for _, f := range m.Failures {
-		fmt.Fprintf(&b, "%s  failed after %s%s: %s\n", cli.ShownTime(&f.Failed), f.Failed.Sub(f.Received), by(f.Worker), f.Error)
+	for _, e := range historyOf(m) {
+		fmt.Fprintf(&b, "%s  %s\n", cli.ShownTime(&e.at), e.text)
 	}
 	fmt.Fprintf(&b, "%s  %s%s", cli.ShownTime(&m.Since), m.State, by(m.Worker))
 	if m.Finished != nil && m.Received != nil && m.State == client.Done {
@@ -198,9 +205,12 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	if m.Finished != nil {
 		b.WriteString(", kept")
 	}
-	if m.WaitsFor != "" {
+	switch {
+	case m.Waiting != nil:
+		b.WriteString(", " + waitText(m))
+	case m.WaitsFor != "":
 		fmt.Fprintf(&b, " until the lease of job %s ends", shortID(m.WaitsFor))
-	} else if m.Until != nil {
+	case m.Until != nil:
 		fmt.Fprintf(&b, " until %s", cli.ShownTime(m.Until))
 	}
 	fmt.Fprintf(&b, "\n%s\n\n", m.Body)

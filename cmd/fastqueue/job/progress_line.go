@@ -55,6 +55,8 @@ func jobProgress(job *client.Peeked) string {
 	switch {
 	case job.State == client.Ready:
 		return text + "ready and waits for a worker"
+	case job.Waiting != nil:
+		return "job " + shortID(job.MessageID) + " " + waitText(job)
 	case job.State != client.Leased:
 		return text + string(job.State) + " " + details(job)
 	case job.Attempts > 1:

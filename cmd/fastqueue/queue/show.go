@@ -50,7 +50,11 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 			fmt.Fprintln(t, "paused\tyes, so consumers receive no messages")
 		}
 		fmt.Fprintf(t, "messages\t%d of %d\n", q.MessageCount, q.MaxLength)
-		fmt.Fprintf(t, "  delayed\t%d\n  ready\t%d\n  leased\t%d\n  dead\t%d\n", q.Delayed, q.Ready, q.Leased, q.Dead)
+		fmt.Fprintf(t, "  delayed\t%d\n", q.Delayed)
+		if q.Waiting > 0 {
+			fmt.Fprintf(t, "    waiting\t%d\n", q.Waiting)
+		}
+		fmt.Fprintf(t, "  ready\t%d\n  leased\t%d\n  dead\t%d\n", q.Ready, q.Leased, q.Dead)
 		if q.Finished > 0 || q.KeepFinished > 0 {
 			fmt.Fprintf(t, "finished jobs\t%d of %d\n", q.Finished, q.MaxFinished)
 		}

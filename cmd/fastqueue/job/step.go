@@ -1,0 +1,77 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// maxShownValue is the number of characters that a history shows of a value. --output json has all of them.
+const maxShownValue = 200
+
+// waitText says what a job waits for.
+func waitText(m *client.Peeked) string {
+	w := m.Waiting
+	text := "waits for signal " + w.Name
+	switch w.Kind {
+	case client.KindCall:
+		return fmt.Sprintf("waits for %d of %d children of %s", w.Open, w.Children, w.Name)
+	case client.KindSleep:
+		text = "waits for " + w.Name
+	}
+	if m.Until != nil {
+		text += " until " + cli.ShownTime(m.Until)
+	}
+	return text
+}
+
+// event is a line in the history of a job.
+type event struct {
+	at   time.Time
+	text string
+}
+
+// historyOf returns the entries and the failed attempts of a job, oldest first.
+func historyOf(m *client.Peeked) []event {
+	var all []event
+	for i := range m.Steps {
+		all = append(all, event{m.Steps[i].Time, entryText(&m.Steps[i])})
+	}
+	for _, f := range m.Failures {
+		all = append(all, event{f.Failed, fmt.Sprintf("failed after %s%s: %s", f.Failed.Sub(f.Received), by(f.Worker), f.Error)})
+	}
+	slices.SortStableFunc(all, func(a, b event) int { return a.at.Compare(b.at) })
+	return all
+}
+
+func entryText(e *client.StepEntry) string {
+	text := string(e.Kind) + " " + e.Name
+	switch {
+	case e.Kind == client.KindCall:
+		text += fmt.Sprintf(" of %s in %s", childrenText(e.Children), e.Queue)
+	case e.Index != nil:
+		text += fmt.Sprintf("[%d], job %s", *e.Index, shortID(e.MessageID))
+	case e.Began != nil:
+		text += fmt.Sprintf(" after %s", e.Time.Sub(*e.Began))
+	}
+	if text += by(e.By); e.Voided != nil {
+		text += ", void after a retry"
+	}
+	switch {
+	case e.Error != "":
+		return text + ", failed: " + cell(e.Error, maxShownValue)
+	case e.Value != "":
+		return text + ": " + cell(e.Value, maxShownValue)
+	}
+	return text
+}
+
+func childrenText(ids []string) string {
+	if len(ids) == 1 {
+		return "job " + shortID(ids[0])
+	}
+	return fmt.Sprintf("%d jobs", len(ids))
+}
