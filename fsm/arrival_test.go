@@ -10,7 +10,7 @@ import (
 )
 
 // Arrivals must use the field numbers of the sends and match no other command.
-func TestOnlySendsHaveArrivals(t *testing.T) {
+func TestOnlySendsAndSignalsHaveArrivals(t *testing.T) {
 	fields := (&fsmpb.Command{}).ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		f := fields.Get(i)
@@ -24,7 +24,7 @@ func TestOnlySendsHaveArrivals(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := Arrivals(b) != nil, f.Name() == "send_message" || f.Name() == "merged_sends"; got != want {
+		if got, want := Arrivals(b) != nil, f.Name() == "send_message" || f.Name() == "merged_sends" || f.Name() == "signal_message"; got != want {
 			t.Errorf("%s: %v", f.Name(), got)
 		}
 	}
@@ -42,8 +42,11 @@ func TestArrivalsCountMessagesByQueue(t *testing.T) {
 		{Queue: "a", Session: "s", Operations: []*fsmpb.Operation{{Send: m, Number: 1}, {Send: m, Queue: "b"}, {Send: m}}},
 		{Queue: "c", Operations: []*fsmpb.Operation{{Send: m, Queue: "a"}}},
 	}}
-	want := []map[string]int64{{"a": 3}, {"a": 3, "b": 1}}
-	for i, c := range []*fsmpb.Command{{Op: &fsmpb.Command_SendMessage{SendMessage: batch}}, {Op: &fsmpb.Command_MergedSends{MergedSends: merged}}} {
+	want := []map[string]int64{{"a": 3}, {"a": 3, "b": 1}, {"c": 1}}
+	for i, c := range []*fsmpb.Command{
+		{Op: &fsmpb.Command_SendMessage{SendMessage: batch}}, {Op: &fsmpb.Command_MergedSends{MergedSends: merged}},
+		{Op: &fsmpb.Command_SignalMessage{SignalMessage: &fsmpb.SignalMessage{Queue: "c", Name: "n"}}},
+	} {
 		b, err := proto.Marshal(c)
 		if got := Arrivals(b); err != nil || !maps.Equal(got, want[i]) {
 			t.Errorf("%v brings %v (%v), want %v", c, got, err, want[i])

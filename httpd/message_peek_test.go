@@ -106,11 +106,11 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 	id := "MessageId must be the ID of a message, such as 00000000-0000-0000-0000-00000000002f or 2f."
 	for request, want := range map[string]string{
 		`PeekMessage"`:                                                                   `Filter must be given, or the MessageId or MessageDeduplicationId of one message. {"State": "any"} selects all messages.`,
-		`PeekMessage","Filter":{}`:                                                       `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set. {"State": "any"} selects all messages.`,
-		`PeekMessage","Filter":{"Attributes":{}}`:                                        `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set. {"State": "any"} selects all messages.`,
+		`PeekMessage","Filter":{}`:                                                       `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName. {"State": "any"} selects all messages.`,
+		`PeekMessage","Filter":{"Attributes":{}}`:                                        `Filter must have a condition: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName. {"State": "any"} selects all messages.`,
 		`PeekMessage","Filter":{"Error":""}`:                                             "Filter.Error must be a string that is not empty.",
 		`PeekMessage","Filter":{"State":"visible"}`:                                      "Filter.State must be ready, delayed, leased, dead, done, cancelled, expired, finished or any.",
-		`PeekMessage","Filter":{"Colour":"red"}`:                                         "Filter.Colour is not a field of this request. Allowed fields: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set.",
+		`PeekMessage","Filter":{"Colour":"red"}`:                                         "Filter.Colour is not a field of this request. Allowed fields: State, MessageGroupId, Worker, Error, Attributes, Text, MinAttempts, SentBefore, SentAfter, Set, WaitName.",
 		`PeekMessage","Filter":{"MinAttempts":0}`:                                        "Filter.MinAttempts must be a whole number from 1 to 2147483647.",
 		`PeekMessage","Filter":{"SentBefore":"1h"}`:                                      "Filter.SentBefore must be a time such as 2026-12-17T03:15:00Z.",
 		`PeekMessage","Filter":{"Text":"` + "\xff" + `"}`:                                "The body must be text in UTF-8, but byte 42 is not. Save text as UTF-8, and send binary data in base64.",
@@ -121,7 +121,7 @@ func TestUnclearPeeksAndNamesAreRejected(t *testing.T) {
 		`ReturnMessage","MessageId":"1","ReceiptHandle":"x"`:                             "MessageId must not be given with ReceiptHandle. Name the message with one of them.",
 		`ReturnMessage","MessageId":"1","Error":"x"`:                                     "Error must be given only with ReceiptHandle, because only the consumer of a message can fail an attempt.",
 		`DeleteMessageBatch","Entries":[{"Id":"a","MessageId":"1","ReceiptHandle":"x"}]`: "Entries[0].MessageId must not be given with ReceiptHandle. Name the message with one of them.",
-		`ChangeMessageVisibility","MessageId":"1","VisibilityTimeout":5`:                 "MessageId is not a field of this request. Allowed fields: Action, ReceiptHandle, VisibilityTimeout, Progress.",
+		`ChangeMessageVisibility","MessageId":"1","VisibilityTimeout":5`:                 "MessageId is not a field of this request. Allowed fields: Action, ReceiptHandle, VisibilityTimeout, Progress, Step.",
 	} {
 		if r := a.do("POST", "/v1/queue/q", `{"Action":"`+request+`}`); r.status != 400 || r.text("detail") != want {
 			t.Errorf("%s:\n got %d %s\nwant %s", request, r.status, r.body, want)

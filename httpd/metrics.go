@@ -89,7 +89,7 @@ func NewMetrics(registry *prometheus.Registry) *Metrics {
 		blocked:     counter("follow_ups_blocked_total", "Deletes and calls that were rejected, because the queue of a follow-up job or child was full."),
 		stepsSaved:  counter("steps_saved_total", "Steps whose values workers have saved through this node."),
 		stepsFailed: counter("steps_failed_total", "Steps whose failures workers have saved through this node."),
-		waits:       counter("waits_total", "Waits for a time, a signal or children that jobs have begun through this node."),
+		waits:       counter("job_waits_total", "Waits for a time, a signal or children that jobs have begun through this node."),
 		signals:     counter("signals_total", "Signals sent to jobs through this node."),
 		timeInQueue: f.NewHistogram(prometheus.HistogramOpts{
 			Name: "fastqueue_time_in_queue_seconds", Help: "Time from sending a message to its first receive, including its delay.",

@@ -61,7 +61,7 @@ const (
 	keepOverhead      = 40 + fsm.MaxQueueNameBytes // of the time and the set
 	labelOverhead     = 64                         // of a group and a key
 	stepOverhead      = 256                        // of an entry
-	childOverhead     = 24                         // of an ID in a call
+	childOverhead     = 40                         // of an ID in a call
 )
 
 // maxResultBytes is the maximum size of the result of a batch entry or a delete in JSON, without its

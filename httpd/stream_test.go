@@ -43,6 +43,7 @@ func TestStream(t *testing.T) {
 		{"full queue", (*rig).fullQueue},
 		{"many follow-up jobs", (*rig).manyFollowUps},
 		{"replaced job", (*rig).replacedJob},
+		{"steps", (*rig).steps},
 		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
 		{"processes", (*rig).processes},
 		{"metrics", (*rig).countedOperations},
