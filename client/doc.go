@@ -25,6 +25,12 @@
 // A job that is sent with Message.Keep stays after its end, and Wait returns its state and result. JSONJob
 // and JSONResult do the same with types. A set counts jobs and sends a message after the last one (CreateSet).
 //
+// # Steps
+//
+// Step saves the value of a function in its job, so that the function does not run again. Delivery.Wait, WaitFor and
+// Call free the worker until a time, a signal or the end of child jobs. Return the errors of all these, unless
+// IsFailure says that the job can go on.
+//
 // # Keys and several queues
 //
 // Message.Key names a job, and Message.IfExists makes it unique or debounces it. WorkQueues runs the jobs of several

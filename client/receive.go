@@ -20,7 +20,7 @@ type Delivery struct {
 
 	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
 	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
-	// a cluster gives no failures, and LastAttempt only on the stream.
+	// a cluster gives no failures, and LastAttempt only on the stream. After a Step, use IsLastAttempt.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
 	Failures    []Failure `json:"Failures,omitempty"`
 
@@ -34,13 +34,29 @@ type Delivery struct {
 }
 
 // ReceiveCount returns how often the message was received, including this time. It needs
-// ReceiveOptions.SystemAttributes.
+// ReceiveOptions.SystemAttributes. In a job with steps, it begins again at 1 with each saved step and each wait.
 func (d *Delivery) ReceiveCount() int {
+	if f := d.begunFlow(); f != nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		return f.attempt
+	}
 	n, err := strconv.Atoi(d.SystemAttributes["ApproximateReceiveCount"])
 	if err != nil {
 		return 0
 	}
 	return n
+}
+
+// IsLastAttempt is LastAttempt, but also knows that a step of this run has given the job all its attempts again.
+func (d *Delivery) IsLastAttempt() bool {
+	f := d.begunFlow()
+	if f == nil || f.maxAttempts == nil {
+		return d.LastAttempt
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.isLastAttempt()
 }
 
 // Sent returns when the message was sent. It needs ReceiveOptions.SystemAttributes.

@@ -19,6 +19,14 @@ type Tracer interface {
 	StartJob(ctx context.Context, queue string, d Delivery) (jobCtx context.Context, trace map[string]string, end func(err error))
 }
 
+// StepTracer is a Tracer that also records steps.
+type StepTracer interface {
+	Tracer
+	// StartStep is called before the function of a step, which then runs with stepCtx. A step that returns its saved
+	// value has no span. end gets the error of the function.
+	StartStep(ctx context.Context, queue string, d Delivery, name string) (stepCtx context.Context, end func(err error))
+}
+
 const (
 	maxAttributes = 10      // of a message
 	leastMaxBytes = 1 << 10 // the lowest MaxMessageBytes that a queue can have
@@ -108,7 +116,7 @@ func (c *Client) batchWithTrace(ctx context.Context, queue string, messages []Me
 	return traced
 }
 
-// deleteTraced is DeleteWithResult for a job. Its follow-up messages get its trace context, unless the cluster then rejects them.
+// deleteTraced is requestEnd. The follow-up messages or children of the job get its trace context, unless the cluster then rejects them.
 func (w *worker) deleteTraced(j *job, e *ending) error {
 	if len(j.trace) > 0 && len(e.followUps) > 0 {
 		traced := *e
@@ -116,11 +124,11 @@ func (w *worker) deleteTraced(j *job, e *ending) error {
 		for i, f := range e.followUps {
 			traced.followUps[i].Message, _ = f.Message.withTrace(j.trace, maxBatchBytes)
 		}
-		if err := w.c.delete(w.requests, w.queue, j.ReceiptHandle, &traced); !isInvalid(err) {
+		if err := w.requestEnd(j, &traced); !isInvalid(err) {
 			return err
 		}
 	}
-	return w.c.delete(w.requests, w.queue, j.ReceiptHandle, e)
+	return w.requestEnd(j, e)
 }
 
 // endSpan ends the span of a job that has returned err, if it has one.

@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client/internal/dryrun"
 )
@@ -13,25 +15,38 @@ func init() {
 	}
 }
 
-// dryRun runs a job without a worker.
+// dryRun runs a job without a worker, up to its first new step or wait.
 func dryRun(ctx context.Context, d Delivery, run func(context.Context, Delivery) error) dryrun.Outcome {
-	j, progress := &job{}, new([]string)
-	j.Delivery, j.made.history = d, progress
+	j, host, progress := &job{}, &dryHost{}, new([]string)
+	j.Delivery, j.made.history, j.made.host = d, progress, host
 	j.output = &j.made
 	err := withoutPanic(run)(ctx, j.Delivery)
+	wait, err := j.begunFlow().outcome(err)
 	followUps, result, unfit := j.final()
-	if err == nil {
-		err = unfit
-	}
-	if err == nil {
-		err = checkFollowUps(followUps)
-	}
 	j.made.mu.Lock()
 	defer j.made.mu.Unlock()
-	if err != nil {
-		return dryrun.Outcome{Err: err, Return: returnAfter(err), Progress: *progress}
+	o := dryrun.Outcome{Progress: *progress, Saved: host.saved}
+	switch {
+	case err == errReplay:
+		o.Again = true
+		return o
+	case wait != nil:
+		if err = checkWait(wait.Wait); err == nil {
+			o.Again, o.Return = true, *wait
+			return o
+		}
+	case err != nil:
+	case unfit != nil:
+		err = unfit
+	default:
+		err = checkFollowUps(followUps)
 	}
-	return dryrun.Outcome{Result: result, Progress: *progress, FollowUps: followUps}
+	if o.Err = err; err != nil {
+		o.Return = returnAfter(err)
+	} else {
+		o.Result, o.FollowUps = result, followUps
+	}
+	return o
 }
 
 // checkFollowUps finds some of the follow-up messages that every cluster rejects.
@@ -43,4 +58,40 @@ func checkFollowUps(followUps []FollowUp) error {
 		return GiveUp(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))
 	}
 	return nil
+}
+
+// checkWait finds some of the children that every cluster rejects.
+func checkWait(w *JobWait) error {
+	for i, child := range w.Children {
+		if child.Key != "" || child.IfExists != "" {
+			return invalidStep("call %q was rejected: child %d has a Key or IfExists", w.Name, i)
+		}
+	}
+	if _, err := (entry{}).withWait(w); err != nil {
+		return invalidStep("call %q was rejected: %w", w.Name, err)
+	}
+	return nil
+}
+
+// errReplay ends a dry run after a saved step.
+var errReplay = RetryAfter(0, nil)
+
+// dryHost is a stepHost that saves steps in memory.
+type dryHost struct {
+	mu    sync.Mutex
+	saved []StepEntry
+}
+
+func (*dryHost) mayBeginStep() error      { return nil }
+func (*dryHost) interruption(error) error { return nil }
+
+func (*dryHost) traceStep(ctx context.Context, _ string) (context.Context, func(error)) {
+	return ctx, func(error) {}
+}
+
+func (h *dryHost) saveStep(s StepOutcome) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.saved = append(h.saved, StepEntry{Kind: KindStep, Name: s.Name, Time: time.Now(), Value: s.Value, Error: s.Error})
+	return errReplay
 }

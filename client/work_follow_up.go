@@ -9,19 +9,44 @@ import (
 	"time"
 )
 
-// ending is the delete of a job that has succeeded.
+// ending is the delete of a job that has succeeded, or the return of one that waits.
 type ending struct {
 	result    string
-	followUps []FollowUp
-	overflow  bool // the follow-up messages may fill a queue to twice its maximum length
-	isTooOld  bool // the cluster, for overflow
+	wait      *ReturnOptions // nil: the job has succeeded
+	followUps []FollowUp     // or the children of the wait
+	overflow  bool           // the follow-up messages may fill a queue to twice its maximum length
+	isTooOld  bool           // the cluster, for overflow
+}
+
+// request describes the request for an error message.
+func (e *ending) request(j *job) string {
+	if e.wait == nil {
+		return deleteOf(j)
+	}
+	return fmt.Sprintf("begin %s %q of message %s, which may be received again", nounOf(e.wait.Wait.Kind), e.wait.Wait.Name, j.MessageID)
+}
+
+// sends names the messages that the job sends.
+func (e *ending) sends() string {
+	if e.wait == nil {
+		return "follow-up jobs"
+	}
+	return "children"
+}
+
+// rejection returns why a job is dead whose request the cluster has rejected.
+func (e *ending) rejection(err error) error {
+	if e.wait == nil {
+		return fmt.Errorf("follow-up message to %s rejected: %w", targets(e.followUps), err)
+	}
+	return invalidStep("%s %q was rejected: %w", nounOf(e.wait.Wait.Kind), e.wait.Wait.Name, err)
 }
 
 // finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. Whatever happens to
 // them, the job must not run again.
 func (w *worker) finishAndSend(j *job, e *ending) {
 	var err error
-	_ = w.retry(deleteOf(j), false, func() error {
+	_ = w.retry(e.request(j), false, func() error {
 		if err = w.deleteAndSend(j, e); lacksRoom(err) || isUnfit(err) {
 			return nil // the cluster has decided
 		}
@@ -32,11 +57,11 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 	}
 	switch {
 	case err == ErrDrained:
-		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s has no room for its follow-up messages",
-			j.MessageID, targets(e.followUps)))
+		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s has no room for its %s",
+			j.MessageID, targets(e.followUps), e.sends()))
 		w.returnMessage(j, ReturnOptions{})
 	case isUnfit(err):
-		why := fmt.Errorf("follow-up message to %s rejected: %w", targets(e.followUps), err)
+		why := e.rejection(err)
 		w.o.OnError(fmt.Errorf("job of message %s is dead: %w", j.MessageID, why))
 		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true})
 	default:
@@ -59,8 +84,8 @@ func (w *worker) deleteAndSend(j *job, e *ending) error {
 
 // awaitRoom keeps the lease of a job and repeats its delete. It returns ErrDrained after the drain time.
 func (w *worker) awaitRoom(j *job, e *ending) error {
-	progress := "waiting for room in " + targets(e.followUps) + " for its follow-up jobs"
-	w.o.OnError(fmt.Errorf("job of message %s has succeeded, and is %s", j.MessageID, progress))
+	progress := "waiting for room in " + targets(e.followUps) + " for its " + e.sends()
+	w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is %s", j.MessageID, progress))
 	progress = strings.ToValidUTF8(progress[:min(len(progress), MaxProgressBytes)], "")
 	_ = j.SetProgress(progress) // it fits
 	w.block(j)
@@ -79,7 +104,7 @@ func (w *worker) awaitRoom(j *job, e *ending) error {
 		case isUnfit(err):
 			return err
 		case isGone(err), isFinal(err):
-			w.o.OnError(fmt.Errorf("%s: %w", deleteOf(j), err))
+			w.o.OnError(fmt.Errorf("%s: %w", e.request(j), err))
 			return err
 		default:
 			doubt = doubt || OutcomeOf(err) == Unknown

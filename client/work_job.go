@@ -51,7 +51,7 @@ func (w *worker) add(u *subscription, messages []pushedJob, leased time.Time) {
 	for i := range messages {
 		j := new(job) // in one slice, a long job would keep the bodies of the others in memory
 		j.pushedJob, j.slot, j.output = messages[i], -1, &j.made
-		j.worker, j.LastAttempt = w, j.LastAttempt || j.Confirm
+		j.worker, j.made.host, j.LastAttempt = w, j, j.LastAttempt || j.Confirm
 		j.arrived, j.leased, j.renewAt, j.polled = now, leased, leased.Add(w.o.VisibilityTimeout/2), u == nil
 		switch {
 		case !j.Alone:
@@ -247,15 +247,16 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *worker) ended(j *job, err error) {
+	wait, err := j.begunFlow().outcome(err)
 	cause := context.Cause(j.ctx)
 	j.cancel(nil)
 	took := max(time.Since(j.began), time.Microsecond)
 	followUps, result, unfit := j.final()
-	if err == nil {
+	if err == nil && wait == nil {
 		err = unfit
 	}
 	j.endSpan(err)
-	keepsSlot := j.Confirm || len(followUps) > 0 // a crash must not make a finished job dead
+	keepsSlot := j.Confirm || len(followUps) > 0 || wait != nil && len(wait.Wait.Children) > 0 // a crash must not make a finished job dead
 	w.mu.Lock()
 	if w.pool != nil {
 		w.pool.ended(took)
@@ -269,7 +270,7 @@ func (w *worker) ended(j *job, err error) {
 	}
 	w.jobTime += (took - w.jobTime) / 8
 	// A receipt works until another worker has the message. Work must not have returned.
-	isLateSuccess := !isOurs && err == nil && cause == ErrLeaseLost && (w.held > 0 || w.receiving.Err() == nil)
+	isLateSuccess := !isOurs && err == nil && wait == nil && cause == ErrLeaseLost && (w.held > 0 || w.receiving.Err() == nil)
 	if isLateSuccess {
 		w.held++
 	}
@@ -281,6 +282,10 @@ func (w *worker) ended(j *job, err error) {
 		return
 	}
 	switch {
+	case wait != nil && keepsSlot:
+		w.suspend(j, wait)
+	case wait != nil:
+		go w.suspend(j, wait)
 	case err == nil && keepsSlot:
 		w.finish(j, result, followUps, false)
 	case err == nil:

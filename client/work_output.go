@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 )
 
@@ -13,6 +14,9 @@ type jobOutput struct {
 	result    string
 	progress  *string   // nil: the cluster has the latest one
 	history   *[]string // gets every progress; nil unless it is a dry run
+
+	host stepHost             // nil: a test has created the delivery
+	flow atomic.Pointer[flow] // nil: the job has not used steps
 }
 
 // write changes the output of a job. method is the name of the caller.
@@ -34,10 +38,13 @@ func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
 //
 // Follow-up messages may fill a queue to twice its MaxLength. Beyond that, the worker keeps the lease and waits for
 // room, so the job does not run again unless the worker stops. If the cluster rejects one for another reason, such as a
-// missing queue, the job is dead at once.
+// missing queue, the job is dead at once. So it is if a Step of the job is running, because a replay would skip that Send.
 //
 // Send panics for a message of Receive. Give the follow-up messages to Delete instead.
 func (d *Delivery) Send(queue string, m Message) {
+	if f := d.begunFlow(); f != nil {
+		f.checkSend()
+	}
 	d.write("Send", "give the follow-up messages to Delete", func(o *jobOutput) { o.followUps = append(o.followUps, FollowUp{queue, m}) })
 }
 

@@ -25,6 +25,9 @@ type Handler struct {
 
 // Middleware wraps a job, for example in a database transaction. It calls next to run the job, and returns what
 // decides the attempt. If the job panics, next returns a *PanicError.
+//
+// If a job with steps waits or yields to a stop, next returns nil. That outcome holds whatever the middleware returns,
+// as does a step that has failed its attempt.
 type Middleware func(ctx context.Context, queue string, d Delivery, next func(context.Context, Delivery) error) error
 
 // WorkQueues is Work for several queues, which share the slots of WorkerOptions.Concurrency. They take turns, unless
@@ -83,7 +86,16 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 	if m == nil {
 		return job
 	}
-	next := withoutPanic(job)
+	safe := withoutPanic(job)
+	next := func(ctx context.Context, d Delivery) error {
+		err := safe(ctx, d)
+		if f := d.begunFlow(); f != nil {
+			if _, err = f.outcome(err); err == errStepAfterStop {
+				return nil
+			}
+		}
+		return err
+	}
 	return func(ctx context.Context, d Delivery) error { return m(ctx, queue, d, next) }
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,6 +13,7 @@ type jobError struct {
 	err  error // nil: the attempt does not count
 	wait time.Duration
 	dead bool
+	step string // the entry of which the job dies; empty: none
 }
 
 // Error returns the text of the job's error.
@@ -45,7 +47,7 @@ func returnAfter(err error) ReturnOptions {
 	for _, part := range joined(err) {
 		decided, ok := errors.AsType[*jobError](part)
 		if ok {
-			o.Dead = o.Dead || decided.dead
+			o.Dead, o.FailedStep = o.Dead || decided.dead, cmp.Or(o.FailedStep, decided.step)
 			if o.Delay == nil || decided.wait > *o.Delay {
 				o.Delay = &decided.wait
 			}

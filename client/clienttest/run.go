@@ -4,37 +4,74 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/internal/dryrun"
 )
 
-// Attempt is how one run of a job has ended.
+// Attempt is how one attempt of a job has ended.
 type Attempt struct {
-	Err        error             // nil: the job is done. A panic is a *client.PanicError
-	Dead       bool              // the job has given up, or has failed in its last attempt
-	RetryAfter *time.Duration    // the wait that the job has chosen with client.RetryAfter; nil: none
-	Result     string            // only if the job is done
-	Progress   []string          // all that it has reported
-	FollowUps  []client.FollowUp // only if the job is done
+	Err        error              // nil: the job is done. A panic is a *client.PanicError
+	Dead       bool               // the job has given up, or has failed in its last attempt
+	RetryAfter *time.Duration     // the wait that the job has chosen with client.RetryAfter; nil: none
+	Result     string             // only if the job is done
+	Progress   []string           // all that it has reported, also in replays
+	FollowUps  []client.FollowUp  // only if the job is done
+	Steps      []client.StepEntry // its entries. A sleep or a timeout has Began, and the Time at which it would end
+	Children   []client.FollowUp  // all that its calls have sent
 }
 
-// Run runs a job once, without a node. Usually d needs only a Body, but LastAttempt, Failures and SystemAttributes
-// have their effect. The job counts as kept, so it has a result.
+// Run runs one attempt of a job, without a node. Usually d needs only a Body, but LastAttempt, Failures, Steps,
+// MaxAttempts and SystemAttributes have their effect. The job counts as kept, so it has a result.
 //
-// Run does not know your queues. Use Start to see whether the cluster accepts the follow-up jobs.
-func Run(ctx context.Context, d client.Delivery, job func(context.Context, client.Delivery) error) Attempt {
-	system := map[string]string{"ApproximateReceiveCount": "1", "KeepSeconds": "3600"}
+// Run skips waits, and runs the job again from its first line after each step and wait. So an effect outside a step
+// happens several times. A step that fails ends the attempt. To test what follows its last failure, set LastAttempt.
+// A WaitFor times out unless it has a WithSignal, and each call needs a WithChildren.
+//
+// Run does not know your queues. Use Start to see whether the cluster accepts the follow-up jobs and children.
+func Run(ctx context.Context, d client.Delivery, job func(context.Context, client.Delivery) error, options ...RunOption) Attempt {
+	system := map[string]string{countAttribute: "1", "KeepSeconds": "3600"}
 	maps.Copy(system, d.SystemAttributes)
-	d.SystemAttributes, d.MessageID = system, cmp.Or(d.MessageID, "00000000-0000-0000-0000-000000000001")
+	d.SystemAttributes, d.MessageID = system, cmp.Or(d.MessageID, messageID(1))
+	if d.Steps = slices.Clone(d.Steps); d.MaxAttempts == nil {
+		if d.MaxAttempts = new(0); d.LastAttempt {
+			*d.MaxAttempts = d.ReceiveCount()
+		}
+	}
+	w := world{signals: map[string][]any{}, children: map[string][]any{}}
+	for _, option := range options {
+		option(&w)
+	}
+	var a Attempt
+	for {
+		o := runOnce(ctx, d, job)
+		returned, _ := o.Return.(client.ReturnOptions)
+		saved, _ := o.Saved.([]client.StepEntry)
+		if returned.Wait != nil {
+			var ends []client.StepEntry
+			ends, o.Err = w.endWait(returned)
+			saved, returned = append(saved, ends...), client.ReturnOptions{}
+		}
+		if d.Steps = append(d.Steps, saved...); len(saved) > 0 {
+			d.SystemAttributes = maps.Clone(d.SystemAttributes)
+			d.SystemAttributes[countAttribute], d.LastAttempt = "1", *d.MaxAttempts == 1
+		}
+		if a.Progress = append(a.Progress, o.Progress...); o.Again && o.Err == nil {
+			continue
+		}
+		a.Err, a.Dead, a.RetryAfter = o.Err, returned.Dead || d.LastAttempt && returned.Error != "", returned.Delay
+		a.Result, a.Steps, a.Children = o.Result, d.Steps, w.sent
+		a.FollowUps, _ = o.FollowUps.([]client.FollowUp)
+		return a
+	}
+}
+
+const countAttribute = "ApproximateReceiveCount"
+
+func runOnce(ctx context.Context, d client.Delivery, job func(context.Context, client.Delivery) error) dryrun.Outcome {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	o := dryrun.Run(ctx, d, job)
-	returned, _ := o.Return.(client.ReturnOptions)
-	followUps, _ := o.FollowUps.([]client.FollowUp)
-	return Attempt{
-		Err: o.Err, Dead: returned.Dead || d.LastAttempt && returned.Error != "", RetryAfter: returned.Delay,
-		Result: o.Result, Progress: o.Progress, FollowUps: followUps,
-	}
+	return dryrun.Run(ctx, d, job)
 }

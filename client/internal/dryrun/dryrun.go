@@ -6,7 +6,9 @@ import "context"
 // Outcome is what a worker would tell the cluster about an attempt. Its types of package client are any.
 type Outcome struct {
 	Err       error
-	Return    any // client.ReturnOptions, if there is an error
+	Return    any  // client.ReturnOptions, if there is an error or a wait
+	Again     bool // the run has ended with a saved step or a wait
+	Saved     any  // []client.StepEntry
 	Result    string
 	Progress  []string
 	FollowUps any // []client.FollowUp

@@ -1,4 +1,4 @@
-// Package otelfastqueue traces the sends and jobs of FastQueue's Go client with OpenTelemetry.
+// Package otelfastqueue traces the sends, jobs and steps of FastQueue's Go client with OpenTelemetry.
 //
 //	c, err := client.New(client.Config{URLs: urls, APIKey: key, Tracer: otelfastqueue.NewTracer(nil)})
 //
@@ -59,7 +59,18 @@ func (t tracer) StartJob(ctx context.Context, queue string, d client.Delivery) (
 	return ctx, inject(ctx), func(err error) { end(span, err) }
 }
 
-// describe returns the attributes that all spans have.
+var _ client.StepTracer = tracer{}
+
+// StartStep implements client.StepTracer.
+func (t tracer) StartStep(ctx context.Context, queue string, d client.Delivery, name string) (context.Context, func(error)) {
+	ctx, span := t.spans.Start(ctx, "step "+name, trace.WithAttributes(
+		attribute.String("messaging.system", "fastqueue"), attribute.String("messaging.destination.name", queue),
+		messageID.String(d.MessageID), attribute.String("fastqueue.step.name", name),
+	))
+	return ctx, func(err error) { end(span, err) }
+}
+
+// describe returns the attributes that the spans of sends and jobs have.
 func describe(operation, queue string) []attribute.KeyValue {
 	return []attribute.KeyValue{
 		attribute.String("messaging.system", "fastqueue"),

@@ -1,0 +1,206 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"unicode/utf8"
+)
+
+// maxStepsBytes limits the names, values and errors of the entries of a job, without its signals.
+const maxStepsBytes = 1 << 20
+
+// stepHost is the worker or the dry run in which the steps of a job run. Its errors end the run.
+type stepHost interface {
+	// mayBeginStep returns why no new step may run, or nil.
+	mayBeginStep() error
+	// interruption returns nil if a step has caused its error itself, so that it can be saved.
+	interruption(err error) error
+	saveStep(StepOutcome) error
+	traceStep(ctx context.Context, name string) (stepCtx context.Context, end func(error))
+}
+
+// insideStep is the key under which the context of a step has its flow.
+type insideStep struct{}
+
+// flow has the steps, waits and calls of one run of a job. The first of them creates it. mu guards the fields after it.
+type flow struct {
+	host        stepHost
+	maxAttempts *int // nil: the cluster has no steps
+
+	mu       sync.Mutex
+	named    map[string]*StepEntry    // the newest step or call of the delivery, which can be void
+	waits    map[waitKey][]*StepEntry // those that no wait of this run has taken
+	children map[string][]*StepEntry
+	names    map[string]bool // of all entries that are not void
+	used     map[string]bool // by the steps and calls of this run
+	entries  int             // towards MaxSteps, with the running steps
+	bytes    int             // towards maxStepsBytes
+	attempt  int
+	running  int       // steps
+	idle     sync.Cond // running is 0
+	ended    *runEnded // nil: the run goes on
+	spoiled  bool      // a running step has done what a replay would skip, so it must not be saved
+}
+
+// flow returns the flow of a job, and creates it if necessary.
+func (d *Delivery) flow() *flow {
+	if d.output == nil || d.output.host == nil {
+		panic("client: steps, waits and calls work only in a job of Work or clienttest.Run. After Receive, use SaveStep and Return")
+	}
+	if f := d.output.flow.Load(); f != nil {
+		return f
+	}
+	d.output.flow.CompareAndSwap(nil, newFlow(d))
+	return d.output.flow.Load()
+}
+
+// begunFlow returns nil if the job has not used steps.
+func (d *Delivery) begunFlow() *flow {
+	if d.output == nil {
+		return nil
+	}
+	return d.output.flow.Load()
+}
+
+func newFlow(d *Delivery) *flow {
+	f := &flow{
+		host: d.output.host, maxAttempts: d.MaxAttempts, attempt: d.ReceiveCount(),
+		named: map[string]*StepEntry{}, waits: map[waitKey][]*StepEntry{}, children: map[string][]*StepEntry{},
+		names: map[string]bool{}, used: map[string]bool{},
+	}
+	f.idle.L = &f.mu
+	for i := range d.Steps {
+		e := &d.Steps[i]
+		if e.Kind != KindSignal {
+			f.entries, f.bytes = f.entries+1, f.bytes+len(e.Name)+len(e.Value)+len(e.Error)
+		}
+		switch {
+		case e.Kind == KindStep, e.Kind == KindCall:
+			f.named[e.Name] = e
+		case e.Voided != nil:
+		case e.Kind == KindChild && e.Index != nil:
+			f.children[e.Name] = append(f.children[e.Name], e)
+		case e.Kind == KindSleep, e.Kind == KindSignal, e.Kind == KindTimeout:
+			key := waitKey{KindSignal, e.Name}
+			if e.Kind == KindSleep {
+				key.kind = KindSleep
+			}
+			f.waits[key] = append(f.waits[key], e)
+		}
+		if e.Voided == nil && e.Kind != KindChild {
+			f.names[e.Name] = true
+		}
+	}
+	return f
+}
+
+// nounOf returns what the code of a job calls the cause of an entry.
+func nounOf(kind StepKind) string {
+	if kind == KindStep || kind == KindCall {
+		return string(kind)
+	}
+	return "wait"
+}
+
+// enter checks the rules that hold whether or not a step, wait or call has its entry. The caller holds the mutex.
+func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
+	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
+	switch known := f.named[name]; {
+	case ctx.Value(insideStep{}) == f && f.running > 0:
+		f.spoiled = true
+		return f.end(invalidStep("%s %q is inside a step, where a replay would skip it. Move it out of the step", noun, name))
+	case f.ended != nil:
+		return f.ended
+	case name == "" || len(name) > MaxStepNameBytes || !utf8.ValidString(name):
+		return f.end(invalidStep("the name of a %s must be 1 to %d bytes of UTF-8, and %.200q has %d", noun, MaxStepNameBytes, name, len(name)))
+	case kind != KindStep && f.running > 0:
+		return f.end(invalidStep("%s %q begins while a step runs. Let the steps end first", noun, name))
+	case !isUnique:
+		return nil
+	case f.used[name], known != nil && known.Kind != kind && (known.Voided == nil || kind == KindStep):
+		return f.end(invalidStep("the job already has a step or a call with the name %q. Give each one its own name", name))
+	}
+	f.used[name] = true
+	return nil
+}
+
+// checkRoom ends the run unless the cluster can store more entries. The caller holds the mutex.
+func (f *flow) checkRoom(kind StepKind, name string, entries int) error {
+	switch {
+	case f.maxAttempts == nil:
+		return f.end(fmt.Errorf("%s %q: the cluster is too old for steps. Install version 0.4 on all nodes", nounOf(kind), name))
+	case f.entries+entries > MaxSteps:
+		return f.end(invalidStep("with %s %q, the job would have %d entries, and the limit is %d. Continue a long loop in a follow-up job",
+			nounOf(kind), name, f.entries+entries, MaxSteps))
+	case entries > 0 && f.bytes+len(name) > maxStepsBytes:
+		return f.end(invalidStep("%s %q has no room, because the entries of the job have %d of %d bytes",
+			nounOf(kind), name, f.bytes, maxStepsBytes))
+	}
+	return nil
+}
+
+// end ends the run with an error. The first one holds, unless a later one makes the job dead or uses the attempt that
+// the first one does not. The caller holds the mutex.
+func (f *flow) end(err error) error {
+	if f.ended == nil || severity(err) > severity(f.ended.err) {
+		f.ended = &runEnded{err: err}
+	}
+	return f.ended
+}
+
+func severity(err error) int {
+	if err == nil {
+		return 0
+	}
+	switch o := returnAfter(err); {
+	case o.Dead:
+		return 2
+	case o.Error != "":
+		return 1
+	}
+	return 0
+}
+
+func (f *flow) endLocking(err error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.end(err)
+}
+
+// isLastAttempt reports whether the queue gives the job no other attempt. The caller holds the mutex.
+func (f *flow) isLastAttempt() bool {
+	return f.maxAttempts != nil && *f.maxAttempts > 0 && f.attempt >= *f.maxAttempts
+}
+
+// checkSend ends the run if a follow-up message may come from a step. Send has no context that could tell.
+func (f *flow) checkSend() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.running > 0 {
+		f.spoiled = true
+		_ = f.end(invalidStep("Send is called while a step runs, and a replay would skip it. Send after the step"))
+	}
+}
+
+// outcome waits for the running steps of a job that has returned err. It returns the wait with which the run ends,
+// or else the error that decides the attempt. f can be nil.
+func (f *flow) outcome(err error) (*ReturnOptions, error) {
+	if f == nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for f.running > 0 {
+		f.idle.Wait()
+	}
+	if f.ended != nil {
+		return f.ended.wait, f.ended.err
+	}
+	name, ok := failedEntry(err)
+	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
+		err = &jobError{err: err, dead: true, step: name}
+	}
+	return nil, err
+}

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime/debug"
+)
+
+// StepOption changes how a step runs.
+type StepOption func(*stepOptions)
+
+type stepOptions struct{ attempts int }
+
+// Attempts limits the attempts of a step, after which it returns a *StepFailedError. It cannot raise MaxAttempts of the
+// queue. By default, and with 0, only that applies, so in a queue without a limit the step is retried forever.
+func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n } }
+
+// Step returns the value that the job has saved under a name. Without one, it calls run, and saves the value as JSON on
+// a majority of the nodes first. So run is not called again when the job continues after a failure or a wait, but all
+// code outside steps is. A step can still run twice, if the worker dies before the save.
+//
+// If run fails or panics, the attempt fails, and Step returns ErrRunEnded. In the last attempt, or with GiveUp, the
+// failure is saved instead, and Step returns a *StepFailedError in this and all later runs. Each save gives the job
+// all its attempts again.
+//
+// Each step and call of a job needs its own name. Steps can run in several goroutines, but run must not begin a step or
+// a wait, or call d.Send. These mistakes make the job dead, as does a value that is not JSON or has more than
+// MaxStepBytes. Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
+func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
+	var value T
+	f := d.flow()
+	text, err := f.step(ctx, name, options, func(ctx context.Context) (string, error) {
+		value, err := run(ctx)
+		if err != nil {
+			return "", err
+		}
+		text, err := json.Marshal(value)
+		if err == nil {
+			err = json.Unmarshal(text, new(T)) // once it is saved, no run could go on
+		}
+		if err != nil {
+			return "", unsavable{err}
+		}
+		return string(text), nil
+	})
+	if err == nil {
+		err = f.decode(text, &value, "the value of step", name)
+	}
+	return value, err
+}
+
+// Do is Step for a function without a value.
+func (d *Delivery) Do(ctx context.Context, name string, run func(context.Context) error, options ...StepOption) error {
+	_, err := d.flow().step(ctx, name, options, func(ctx context.Context) (string, error) { return "", run(ctx) })
+	return err
+}
+
+// Has reports whether the job has a step, a finished wait, a signal or a call with a name. It keeps a new step away
+// from jobs that are already past its place. An early signal counts, so ask for the name of a step if you can.
+func (d *Delivery) Has(name string) bool {
+	f := d.flow()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.names[name]
+}
+
+// unsavable is the error of a value that cannot pass through JSON.
+type unsavable struct{ error }
+
+// step returns the saved text of a step, and runs it first if there is none.
+func (f *flow) step(ctx context.Context, name string, options []StepOption, run func(context.Context) (string, error)) (string, error) {
+	saved, err := f.beginStep(ctx, name)
+	if err == nil && saved == nil {
+		var o stepOptions
+		for _, option := range options {
+			option(&o)
+		}
+		saved, err = f.runStep(ctx, name, o, run)
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case saved.Error != "":
+		return "", &StepFailedError{Name: name, Reason: saved.Error}
+	}
+	return saved.Value, nil
+}
+
+// beginStep returns the entry of a step. Without one and without an error, the step counts as running.
+func (f *flow) beginStep(ctx context.Context, name string) (*StepEntry, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.enter(ctx, KindStep, name); err != nil {
+		return nil, err
+	}
+	if e := f.named[name]; e != nil && e.Voided == nil {
+		return e, nil
+	}
+	if err := f.checkRoom(KindStep, name, 1); err != nil {
+		return nil, err
+	}
+	if err := f.host.mayBeginStep(); err != nil {
+		return nil, f.end(err)
+	}
+	f.running++
+	f.entries++
+	return nil, nil
+}
+
+// runStep calls the function of a step that has begun, and saves its value or its last failure.
+func (f *flow) runStep(ctx context.Context, name string, o stepOptions, run func(context.Context) (string, error)) (*StepEntry, error) {
+	defer f.leaveStep()
+	ctx, endSpan := f.host.traceStep(context.WithValue(ctx, insideStep{}, f), name)
+	value, err := callStep(ctx, run)
+	endSpan(err)
+	s := StepOutcome{Name: name, Value: value}
+	if bad, ok := errors.AsType[unsavable](err); ok {
+		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", name, bad))
+	}
+	if err != nil {
+		verdict := returnAfter(err)
+		if interrupted := f.host.interruption(err); interrupted != nil && !verdict.Dead {
+			return nil, f.endLocking(interrupted)
+		}
+		if !verdict.Dead && (verdict.Error == "" || !f.isLastFailure(o, err)) {
+			return nil, f.endLocking(fmt.Errorf("step %q: %w", name, err))
+		}
+		s.Error = verdict.Error
+	}
+	if err := f.reserve(s); err != nil {
+		return nil, err
+	}
+	if err := f.host.saveStep(s); err != nil {
+		return nil, f.endLocking(err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.attempt, f.names[name] = 1, true
+	return &StepEntry{Value: s.Value, Error: s.Error}, nil
+}
+
+func callStep(ctx context.Context, run func(context.Context) (string, error)) (value string, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = &PanicError{Value: p, Stack: debug.Stack()}
+		}
+	}()
+	if value, err = run(ctx); err != nil {
+		_ = err.Error() // that of a nil pointer panics
+	}
+	return value, err
+}
+
+// isLastFailure reports whether a step has no attempt left after an error.
+func (f *flow) isLastFailure(o stepOptions, err error) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.ended != nil && errors.Is(err, context.Canceled) { // for example by an errgroup, because another step has failed
+		return false
+	}
+	return o.attempts > 0 && f.attempt >= o.attempts || f.isLastAttempt()
+}
+
+// reserve counts the bytes of an outcome, or ends the run if it must not be saved.
+func (f *flow) reserve(s StepOutcome) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.spoiled {
+		return f.ended
+	}
+	if err := checkText("value", s.Value, MaxStepBytes); err != nil {
+		return f.end(invalidStep("step %q cannot be saved: %v", s.Name, err))
+	}
+	size := f.bytes + len(s.Name) + len(s.Value) + len(s.Error)
+	if size > maxStepsBytes {
+		return f.end(invalidStep("with step %q, the entries of the job would have %d bytes, and the limit is %d. "+
+			"Store large values elsewhere, and save their addresses", s.Name, size, maxStepsBytes))
+	}
+	f.bytes = size
+	return nil
+}
+
+func (f *flow) leaveStep() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.running--; f.running == 0 {
+		f.idle.Broadcast()
+	}
+}
+
+// decode reads the value of an entry. An empty one leaves the zero value.
+func (f *flow) decode(text string, into any, what, name string) error {
+	if text == "" {
+		return nil
+	}
+	if err := json.Unmarshal([]byte(text), into); err != nil {
+		return f.endLocking(invalidStep("%s %q does not fit its type: %v", what, name, err))
+	}
+	return nil
+}

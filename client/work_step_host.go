@@ -1,0 +1,109 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// mayBeginStep implements stepHost.
+func (j *job) mayBeginStep() error {
+	if cause := context.Cause(j.ctx); cause != nil {
+		return cause
+	}
+	if j.worker.receiving.Err() != nil {
+		return errStepAfterStop
+	}
+	return nil
+}
+
+// interruption implements stepHost. After the time limit, no step could undo anything, so that is no saved failure.
+func (j *job) interruption(err error) error {
+	switch {
+	case j.ctx.Err() != nil:
+		return err
+	case j.worker.isSharedStop(err):
+		return errStepAfterStop
+	}
+	return nil
+}
+
+// saveStep implements stepHost. It also saves after the context of the job has ended, because the work is done.
+func (j *job) saveStep(s StepOutcome) error {
+	w, what := j.worker, fmt.Sprintf("save step %q of message %s", s.Name, j.MessageID)
+	w.mu.Lock()
+	isOver := j.over
+	if !isOver {
+		w.held++ // Work waits for OnError
+	}
+	w.mu.Unlock()
+	if isOver {
+		return ErrLeaseLost
+	}
+	defer w.settled()
+	var asked time.Time
+	var err error
+	_ = w.retry(what, false, func() error {
+		asked = time.Now()
+		err = w.c.saveStep(w.requests, operation{w.queue, renewLease, true}, j.ReceiptHandle, w.o.VisibilityTimeout, s)
+		if isGone(err) || isInvalidStep(err) {
+			return nil // the cluster has decided
+		}
+		return err
+	})
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case err == nil:
+		if asked.After(j.leased) {
+			j.leased, j.renewAt = asked, asked.Add(w.o.VisibilityTimeout/2)
+		}
+		return nil
+	case isGone(err):
+		w.lose(j, err)
+		return ErrLeaseLost
+	case isInvalidStep(err):
+		return invalidStep("step %q cannot be saved: %w", s.Name, err)
+	}
+	return fmt.Errorf("step %q was not saved: %w", s.Name, err)
+}
+
+func isInvalidStep(err error) bool { return isInvalid(err) || hasCode(err, CodeInvalidStep) }
+
+// traceStep implements stepHost.
+func (j *job) traceStep(ctx context.Context, name string) (context.Context, func(error)) {
+	tracer, ok := j.worker.c.tracer.(StepTracer)
+	if !ok {
+		return ctx, func(error) {}
+	}
+	ctx, end := tracer.StartStep(ctx, j.worker.queue, j.Delivery, name)
+	return ctx, func(err error) {
+		if severity(err) == 0 { // RetryAfter without an error
+			err = nil
+		}
+		end(err)
+	}
+}
+
+// suspend returns a job whose run has ended with a wait. Its children get the same care as follow-up messages.
+func (w *worker) suspend(j *job, o *ReturnOptions) {
+	e := &ending{wait: o, overflow: true}
+	for _, child := range o.Wait.Children {
+		e.followUps = append(e.followUps, FollowUp{o.Wait.Queue, child})
+	}
+	w.finishAndSend(j, e)
+}
+
+// requestEnd sends the delete or the wait with which a run ends.
+func (w *worker) requestEnd(j *job, e *ending) error {
+	if e.wait == nil {
+		return w.c.delete(w.requests, w.queue, j.ReceiptHandle, e)
+	}
+	o, wait := *e.wait, *e.wait.Wait
+	o.Wait, wait.Children = &wait, nil
+	for _, f := range e.followUps { // they may have a trace context now
+		wait.Children = append(wait.Children, f.Message)
+	}
+	_, err := w.c.returnMessage(w.requests, w.queue, ByReceipt(j.ReceiptHandle), o)
+	return err
+}

@@ -1,0 +1,141 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+)
+
+// Forever is the timeout of a WaitFor that only a signal or an operator ends.
+const Forever time.Duration = math.MaxInt64
+
+// Wait continues a job of Work after a delay, which is rounded up to whole seconds and can be ten years. It returns
+// ErrRunEnded, and the job frees its worker without using an attempt. Afterwards the job runs again from its first
+// line, and Wait returns nil.
+//
+// Waits can repeat a name, as in a loop. A wait while a step of the job runs makes the job dead. Follow-up messages of
+// a run that ends with a wait are dropped, because the last run sends them again.
+func (d *Delivery) Wait(ctx context.Context, name string, delay time.Duration) error {
+	_, err := d.flow().wait(ctx, waitKey{KindSleep, name}, &delay)
+	return err
+}
+
+// WaitUntil is Wait until a time, by the clock of this machine. Only the first run that gets here uses the time.
+func (d *Delivery) WaitUntil(ctx context.Context, name string, t time.Time) error {
+	return d.Wait(ctx, name, time.Until(t))
+}
+
+// WaitFor returns the value of a signal (see Client.Signal), or a *SignalTimeoutError. If the job has neither yet, it
+// waits as in Delivery.Wait. The timeout can be Forever, and 0 only looks for a signal that has come.
+//
+// The nth WaitFor with a name gets the nth signal or timeout, so a late signal goes to the next one. A signal without
+// a value gives the zero value. One whose JSON does not fit T makes the job dead.
+func WaitFor[T any](ctx context.Context, d Delivery, name string, timeout time.Duration) (value T, err error) {
+	f, delay := d.flow(), &timeout
+	if timeout == Forever {
+		delay = nil
+	}
+	e, err := f.wait(ctx, waitKey{KindSignal, name}, delay)
+	switch {
+	case err != nil:
+	case e.Kind == KindTimeout:
+		err = &SignalTimeoutError{Name: name}
+	default:
+		err = f.decode(e.Value, &value, "the value of signal", name)
+	}
+	return value, err
+}
+
+// Call sends a child job, waits for it as in Delivery.Wait, and returns its result or a *ChildFailedError. The child is
+// an ordinary job, for example of JSONJob, and the worker needs the right send for its queue. It cannot have a Key.
+//
+// A child without a result gives the zero value. A result whose JSON does not fit T makes the job dead, as does a
+// missing queue. Each step and call of a job needs its own name.
+func Call[T any](ctx context.Context, d Delivery, name, queue string, child Message) (value T, err error) {
+	values, err := CallMany[T](ctx, d, name, queue, []Message{child})
+	if len(values) > 0 {
+		value = values[0]
+	}
+	if failed, ok := errors.AsType[*ChildFailedError](err); ok && IsFailure(err) {
+		err = failed
+	}
+	return value, err
+}
+
+// CallMany is Call for up to MaxChildren messages. It waits until all children have ended, and returns their results in
+// order. If some have failed, it returns the other results, too, and the error joins a *ChildFailedError for each.
+//
+// Every run must give the same messages, because a retry of the job sends only the failed ones again.
+func CallMany[T any](ctx context.Context, d Delivery, name, queue string, children []Message) ([]T, error) {
+	f := d.flow()
+	ends, err := f.call(ctx, &JobWait{Kind: KindCall, Name: name, Queue: queue, Children: children})
+	if err != nil {
+		return nil, err
+	}
+	values, failures := make([]T, len(ends)), []error(nil)
+	for i, e := range ends {
+		if e.Error != "" {
+			failures = append(failures, &ChildFailedError{Name: name, Index: i, MessageID: e.MessageID, Reason: e.Error})
+		} else if err := f.decode(e.Value, &values[i], "a result of call", name); err != nil {
+			return nil, err
+		}
+	}
+	return values, errors.Join(failures...)
+}
+
+// waitKey names the entries that end the waits of one kind. Timeouts belong to KindSignal.
+type waitKey struct {
+	kind StepKind
+	name string
+}
+
+// wait returns the entry that has ended a wait, or begins the wait. A nil delay means no deadline.
+func (f *flow) wait(ctx context.Context, key waitKey, delay *time.Duration) (*StepEntry, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.enter(ctx, key.kind, key.name); err != nil {
+		return nil, err
+	}
+	if left := f.waits[key]; len(left) > 0 {
+		f.waits[key] = left[1:]
+		return left[0], nil
+	}
+	entries := 0
+	if delay != nil {
+		entries, *delay = 1, min(max(*delay, 0), Forever-time.Second) // rounding up must not overflow
+	}
+	return nil, f.beginWait(ReturnOptions{Wait: &JobWait{Kind: key.kind, Name: key.name}, Delay: delay}, entries)
+}
+
+// call returns the entries of the children of a call in their order, or begins to wait for them.
+func (f *flow) call(ctx context.Context, w *JobWait) ([]*StepEntry, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.enter(ctx, KindCall, w.Name); err != nil {
+		return nil, err
+	}
+	ends := f.children[w.Name]
+	switch e := f.named[w.Name]; {
+	case e != nil && e.Voided == nil:
+		slices.SortFunc(ends, func(a, b *StepEntry) int { return *a.Index - *b.Index })
+		return ends, nil
+	case len(w.Children) == 0:
+		return nil, nil
+	case len(w.Children) > MaxChildren:
+		return nil, f.end(invalidStep("call %q has %d children, and the limit is %d. Split it into several calls",
+			w.Name, len(w.Children), MaxChildren))
+	}
+	w.Children = slices.Clone(w.Children)
+	return nil, f.beginWait(ReturnOptions{Wait: w}, 1+len(w.Children)-len(ends))
+}
+
+// beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
+func (f *flow) beginWait(o ReturnOptions, entries int) error {
+	if err := f.checkRoom(o.Wait.Kind, o.Wait.Name, entries); err != nil {
+		return err
+	}
+	f.ended = &runEnded{wait: &o}
+	return f.ended
+}
