@@ -39,6 +39,8 @@
 //	history      print "history NAME LAST COUNT DIED_IN ERROR", and fail with "failure-" and COUNT plus 1; likewise.
 //	             LAST is true or false, COUNT the number of failures, and ERROR the "failure-" and number in the newest one.
 //	             A missing DIED_IN or ERROR is "-"
+//	give-up TEXT fail with GiveUp; likewise
+//	flow JSON    run a list of operations with steps, print "end NAME", and succeed; likewise
 //	report FILE  report the progress "1", "2" and so on, about 1,000 times a second, until the file exists. Then report "last",
 //	             print "reported NAME", and run until the worker ends the job
 //
@@ -51,6 +53,30 @@
 // "leave": succeed, and leave a child that keeps standard input open for a minute without reading it, with its ID after PID.
 //
 // The jobs of "receive --post" run in application_test.go, and PID is that of the worker. They have no actions spawn and report.
+//
+// # The operations of a flow
+//
+// An operation that is a string is an action, without "begin". The others are objects, in which "op" is one of these
+// words. An error ends the list, and passes up:
+//
+//	step       a step with "name", and perhaps "attempts". Its function prints "run NAME STEP LAST", where LAST says whether
+//	           this is the job's last attempt, and runs the operations "do". It returns "value", or null, or "size" times
+//	           "x". With "special", it returns what JSON cannot encode ("not-json") or what JSON changes ("lossy")
+//	wait       wait under "name" for "seconds"
+//	wait_for   wait for the signal "name", for "seconds" or forever
+//	call       send the one body in "items" to "queue" as a child, exactly as it is
+//	call_many  the same for all "items". With "errors", failed children are no error
+//	has        print "has NAME STEP BOOLEAN" for "name"
+//	try        run "do". After a failed step, a timeout or a failed child, print "caught NAME KIND STEP" and run "else".
+//	           KIND is step, timeout or child
+//	swallow    run "do", and ignore every error
+//	start      run "do" in the background, ignore its errors, and go on after 300 ms
+//	if         run "do" if "file" exists, and otherwise "else"
+//
+// The first five then print "got NAME STEP VALUE" with compact JSON. A step with "size" prints the length, and a lossy
+// one whether its value has changed. Calls print a list such as [7,null,failed].
+//
+// # Running the cases
 //
 // The libraries must be installed first, with "sdk/python/check.sh install" and "sdk/typescript/check.sh install". To test only some kinds, add
 // -args -kinds python,asyncio. To see which cases another program "fastqueue" fails with --exec, add -exec-program PATH.

@@ -20,6 +20,7 @@ func TestSystemQuickWorkerContract(t *testing.T) {
 		check{name: "a slow job holds up no other slot", run: slowJobHoldsUpNoSlot},
 		check{name: "a stop is graceful", run: stopIsGraceful},
 		check{name: "a result is stored", run: resultIsStored},
+		check{name: "a job has steps, waits and children", run: orderFlows, applies: ofLibrary},
 		check{name: "no process outlives SIGKILL", run: nothingOutlivesSIGKILL, applies: withProcesses},
 	)
 }

@@ -21,9 +21,10 @@ type proxy struct {
 	noUpgrade bool   // remove the header Upgrade
 	stop      func() // closes the port and all connections
 
-	silent   atomic.Bool // drop all bytes
-	streams  atomic.Int64
-	receives atomic.Int64 // requests
+	silent     atomic.Bool // drop all bytes
+	hidesSteps atomic.Bool // deliveries look like those of version 0.3
+	streams    atomic.Int64
+	receives   atomic.Int64 // requests
 
 	connections atomic.Int64
 	silentUpTo  atomic.Int64 // drop the bytes of the first so many connections
@@ -79,6 +80,9 @@ func (p *proxy) copy(to, from net.Conn, number int64, fromNode bool) {
 		b := buffer[:n]
 		if fromNode {
 			time.Sleep(time.Duration(p.pause.Load()))
+			if p.hidesSteps.Load() { // a frame keeps its length
+				b = bytes.ReplaceAll(b, []byte(`,"MaxAttempts":0`), []byte(`                `))
+			}
 		} else if !isUsed && n > 0 && b[0] == textFrame {
 			isUsed = true
 			p.usedStreams.Add(1)

@@ -63,9 +63,17 @@ var counts map[string]int
 func job(ctx context.Context, d client.Delivery) error {
 	line, _, _ := strings.Cut(d.Body, "\n")
 	name, rest, _ := strings.Cut(line, " ")
-	action, argument, _ := strings.Cut(rest, " ")
 	fmt.Println("begin", name, os.Getpid())
+	return act(ctx, d, name, rest)
+}
+
+func act(ctx context.Context, d client.Delivery, name, text string) error {
+	action, argument, _ := strings.Cut(text, " ")
 	switch action {
+	case "flow":
+		return runFlow(ctx, d, name, argument)
+	case "give-up":
+		return client.GiveUp(errors.New(argument))
 	case "ok":
 		return nil
 	case "fail":

@@ -1,0 +1,141 @@
+//go:build system
+
+package contract
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+)
+
+// No queue limits the attempts, so only the worker can make a job dead.
+func TestSystemWorkerStepsInvalid(t *testing.T) {
+	runLibraryChecks(t,
+		check{name: "3 values and names", run: badValueRunsOnce},
+		check{name: "3 no free entry", run: fullJobRunsNoStep},
+		check{name: "3 an old cluster", run: oldClusterRunsNoStep},
+		check{name: "9 mistakes", run: mistakeRunsOnce},
+		check{name: "children", run: badCallRunsOnce},
+	)
+}
+
+// mistake is a job that is dead after one run.
+type mistake struct {
+	job     string
+	ops     []any
+	named   string // in its reason
+	runs    int    // of the functions of its steps
+	entries string
+}
+
+// makes runs jobs with mistakes. Each one catches failures and has a later step, which must not run.
+func (s *scene) makes(mistakes ...mistake) {
+	s.Helper()
+	for _, m := range mistakes {
+		s.send(flow(m.job, swallow(try(m.ops...)), step("later")))
+	}
+	s.start(options{slots: 2})
+	for _, m := range mistakes {
+		s.isInvalid(m.job, m.named)
+		s.counts("begin "+m.job, 1)
+		s.counts("run "+m.job, m.runs)
+		s.counts("caught "+m.job, 0)
+		s.hasEntries(m.job, m.entries)
+	}
+}
+
+func (s *scene) isInvalid(job, named string) {
+	s.Helper()
+	s.dies(nodes.Timeout, job, named)
+	if failures := s.message(job).Failures; len(failures) != 1 || !strings.HasPrefix(failures[0].Error, "invalid_step:") {
+		s.Errorf("job %s has failed with %+v, want invalid_step once", job, failures)
+	}
+}
+
+func badValueRunsOnce(s *scene) {
+	s.createForSteps(0)
+	var five []any
+	for i := range 5 {
+		five = append(five, step(fmt.Sprint("part", i)).with("size", 250_000))
+	}
+	long := strings.Repeat("é", client.MaxStepNameBytes/2+1)
+	s.makes(
+		mistake{job: "large", ops: []any{step("photo").with("size", client.MaxStepBytes)}, named: "photo", runs: 1},
+		mistake{job: "sum", ops: five, named: "part4", runs: 5, entries: "step:part0 step:part1 step:part2 step:part3"},
+		mistake{job: "json", ops: []any{step("socket").with("special", "not-json")}, named: "socket", runs: 1},
+		mistake{job: "empty", ops: []any{step("")}},
+		mistake{job: "long", ops: []any{step(long)}},
+		mistake{job: "long-wait", ops: []any{waitFor(long)}},
+	)
+}
+
+func mistakeRunsOnce(s *scene) {
+	s.createForSteps(0)
+	s.allow("send", s)
+	s.makes(
+		mistake{job: "repeated", ops: []any{step("twice"), step("twice")}, named: "twice", runs: 1, entries: "step:twice"},
+		mistake{job: "call", ops: []any{step("twice"), s.call("twice", "c ok")}, named: "twice", runs: 1, entries: "step:twice"},
+		mistake{job: "step-in-step", ops: []any{step("outer", step("inner"))}, named: "inner", runs: 1},
+		mistake{job: "wait-in-step", ops: []any{step("outer", wait("inner", 0))}, named: "inner", runs: 1},
+		mistake{job: "send-in-step", ops: []any{step("outer", "send "+s.queue+" 1")}, runs: 1},
+		mistake{job: "wait-beside-step", ops: []any{background(step("slow", "sleep 3")), wait("early", 0)}, named: "early", runs: 1,
+			entries: "step:slow"},
+	)
+}
+
+func badCallRunsOnce(s *scene) {
+	small, forbidden, missing := s.fullTarget(), s.another(client.QueueSettings{}), s.another(client.QueueSettings{})
+	must(s.T, s.admin.DeleteQueue(s.Context(), missing.queue))
+	s.allow("send", missing, s)
+	s.makes(
+		mistake{job: "missing", ops: []any{missing.call("labels", "c ok")}, named: "labels"},
+		mistake{job: "forbidden", ops: []any{forbidden.call("labels", "c ok")}, named: "labels"},
+		mistake{job: "never-fits", ops: []any{small.callMany("labels", short("c", 3)...)}, named: "labels"},
+		mistake{job: "too-many", ops: []any{s.callMany("labels", short("c", client.MaxChildren+1)...)}, named: "labels"},
+	)
+}
+
+// Children that are purged fill the entries of a job more quickly than steps.
+func fullJobRunsNoStep(s *scene) {
+	s.createForSteps(0)
+	children := s.childQueue()
+	call := func(name string, n int) op { return children.callMany(name, short("c", n)...).with("errors", true) }
+	s.send(flow("job", call("first", client.MaxChildren), call("second", client.MaxSteps-client.MaxChildren-3), step("fits"), step("extra")))
+	s.start(options{})
+	for _, name := range []string{"first", "second"} {
+		s.waits("job", name)
+		_, err := s.admin.PurgeQueue(s.Context(), children.queue)
+		must(s.T, err)
+	}
+	s.isInvalid("job", "extra")
+	s.shows("run job", "fits false")
+}
+
+func oldClusterRunsNoStep(s *scene) {
+	s.create(client.QueueSettings{RetryDelay: 3600})
+	s.allow("send", s)
+	s.proxy.hidesSteps.Store(true)
+	jobs := map[string]op{"step": step("a"), "wait": waitFor("a"), "call": s.call("a", "c ok")}
+	for name, o := range jobs {
+		s.send(flow(name, swallow(o)))
+	}
+	s.start(options{})
+	for name := range jobs {
+		within(s.T, nodes.Timeout, "job "+name+" has failed", func() bool { return len(s.message(name).Failures) > 0 })
+		if m := s.message(name); m.State != client.Delayed || time.Until(*m.Until) < time.Minute || !strings.Contains(m.Failures[0].Error, "too old") {
+			s.Errorf("job %s is %s after %+v", name, m.State, m.Failures)
+		}
+		s.hasEntries(name, "")
+	}
+	s.counts("run", 0)
+}
+
+func hasCode(err error, code string) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Code == code
+}
