@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 const rewindYear = 365 * 24 * 3_600_000
@@ -212,11 +213,25 @@ func TestRewindOfScenarios(t *testing.T) {
 					break
 				}
 			}
-			if c := d.recount(); c.Leased+c.Delayed > 0 {
+			if c := d.recount(); c.Leased > 0 || c.Delayed != endlessWaits(f) {
 				t.Errorf("%s: years later, the state has %+v", file, c)
 			}
 		}
 	}
+}
+
+// endlessWaits counts the jobs that wait for a signal or for children without a deadline.
+func endlessWaits(f *FSM) (n uint64) {
+	for id := range f.state.byID {
+		lower, upper := store.States(id)
+		f.store.Scan(lower, upper, func(key, value []byte) bool {
+			if m, _ := decodeMessage(store.Number(key), value); m.isEndless() {
+				n++
+			}
+			return true
+		})
+	}
+	return n
 }
 
 func TestRewindOfAges(t *testing.T) {
