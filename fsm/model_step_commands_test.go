@@ -46,9 +46,9 @@ func (s *speaker) flowCommand(t *rapid.T, queue string) *fsmpb.Command {
 	x := one(t, "job", q.messages)
 	id, receipt := &fsmpb.Receipt{Number: x.number}, &fsmpb.Receipt{Queue: q.id, Number: x.number, Delivery: max(1, x.deliveries)}
 	switch {
-	case n > 29 || x.wait != nil && n > 20:
+	case n > 29 || x.wait != nil && n < 10:
 		return s.signal(t, queue, x)
-	case n > 27 || x.place == "dead" || (x.wait != nil || x.cause != nil) && n > 10:
+	case n > 27 || x.place == "dead" || (x.wait != nil || x.cause != nil) && n > 15:
 		r := &fsmpb.MessageReturn{Receipt: id}
 		if draw(t, "with options", 0, 2) == 2 {
 			r = s.returns(t, queue).Returns[0]
@@ -78,12 +78,15 @@ func (s *speaker) stepName(t *rapid.T) string {
 }
 
 func (s *speaker) stepValue(t *rapid.T) string {
-	return strings.Repeat("v", one(t, "value", []int{1, 0, 30, 600}))
+	return strings.Repeat("v", one(t, "value", []int{1, 0, 30, 600, 2_000}))
 }
 
 func (s *speaker) signal(t *rapid.T, queue string, x *modelMessage) *fsmpb.Command {
 	c := signalJob(queue, &fsmpb.Receipt{Number: x.number}, s.stepName(t), s.stepValue(t))
 	signal := c.GetSignalMessage()
+	if x.wait != nil && draw(t, "other name", 0, 3) < 3 {
+		signal.Name = x.wait.name
+	}
 	if x.key != "" && rapid.Bool().Draw(t, "by key") {
 		signal.Job = &fsmpb.Receipt{Key: x.key, Group: x.group}
 	}
