@@ -3,6 +3,8 @@ package store
 import "encoding/binary"
 
 // The keys of the tables 'E' and 'O' in schema.go.
+//
+// Keys of 'O' begin with the ID of a list instead of a queue, because purged children must outlast their queue.
 
 // firstNameSlot is the slot of the first record with the names of a job's steps. Positions of entries are lower.
 const firstNameSlot = 0xff00
