@@ -112,7 +112,7 @@ func (r *reader) typeCommands(blocks []commandBlock) {
 		failed := blocks[len(printed)-1]
 		r.t.Fatalf("%s:\n%s\n%v\n%s", failed.page, failed.commands, err, tail(stderr.String(), 500))
 	}
-	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^\d+ +`) // IDs count the messages of all guides
+	id := regexp.MustCompile(`(?m)00000000-[0-9a-f-]{27}|^\d[0-9a-f]* +`) // IDs count the messages of all guides, in hexadecimal
 	plain := func(text string) string {
 		return changing.ReplaceAllString(id.ReplaceAllString(strings.TrimSpace(text), "ID "), "?")
 	}
