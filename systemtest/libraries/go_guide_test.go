@@ -56,7 +56,7 @@ func TestSystemGoGuide(t *testing.T) {
 	if got := worker.Output(); !strings.Contains(got, "email to grace@example.com") || !strings.Contains(got, "invalid address: nobody") {
 		t.Errorf("the worker printed %q", got)
 	}
-	if got := finish(t, dev.paste(t, dir, "go test -v")); !strings.Contains(got, "--- PASS: TestSendEmail") {
+	if got := finish(t, dev.paste(t, dir, "go test -v")); strings.Count(got, "--- PASS: Test") != 2 {
 		t.Errorf("the test printed %q", got)
 	}
 }
