@@ -71,6 +71,9 @@ def handle(job):
             job.progress("hanging")
             start_family()
             time.sleep(100)
+        case "lose the keeper":
+            os.kill(os.getppid(), signal.SIGKILL)
+            time.sleep(100)
         case "hold the GIL":
             start_family()
             ctypes.PyDLL(None).sleep(100)

@@ -83,6 +83,12 @@ def test_time_limit_kills_the_family_before_the_attempt_ends(queue, work):
     assert [worker.stdout.readline() for _ in range(2)] == ["sleeping\n", "cleaned up\n"]
 
 
+def test_time_limit_kills_a_child_whose_keeper_was_killed(queue, work):
+    work(time_limit=0.5)
+    hung, following = queue.send_many([{"action": "lose the keeper"}, {"action": "ok"}])
+    assert "its process was killed" in reason_of(hung) and following.result(PATIENCE)
+
+
 def test_cancel_and_the_death_of_the_worker_kill_the_family(queue, work):
     worker = work()
     cancelled, _ = queue.send_many([{"action": "hang"}, {"action": "hold the GIL"}])
@@ -116,11 +122,12 @@ IN_CHILD = "if os.getpid() != int(os.environ.setdefault('WORKER', str(os.getpid(
     [
         (HANDLER, f"from app import q, handle\n{WORK}\nq.send(2)", ""),
         ("", HANDLER + WORK, "would run its line 3 again. Move the call"),
+        ("", f"{HANDLER}if __name__ == '__main__':\n def inner(job): pass\n q.work(inner, processes=1)", "at the top level of a file"),
         (HANDLER + WORK, "import app", "starts a worker while a child process imports it"),
         (HANDLER + IN_CHILD + "1 / 0", f"from app import *\n{WORK}", "cannot start: ZeroDivisionError"),
         (HANDLER + IN_CHILD + "time.sleep(100)", "from app import *\nq.work(handle, processes=2, start_timeout=0.3)", "within 0.3 s"),
     ],
-    ids=["only imports", "no guard", "work at import", "fails at import", "hangs at import"],
+    ids=["only imports", "no guard", "under the guard", "work at import", "fails at import", "hangs at import"],
 )
 def test_program_works_or_fails_at_the_start(queue, python, tmp_path, module, script, error):
     (tmp_path / "app.py").write_text(module)

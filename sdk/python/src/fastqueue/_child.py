@@ -31,6 +31,7 @@ from ._runners import _await
 
 _PROGRESS_PAUSE = 0.2  # seconds between two reports
 _PLAIN = (str, int, float, bool, type(None))
+_WHERE = 'Define handlers, middleware and types at the top level of a file, outside if __name__ == "__main__"'
 
 
 class Start(NamedTuple):
@@ -83,7 +84,7 @@ class _Child:
             self._reports.send("failed", headline(error))
             return
         threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
-        self._reports.send("ready", None)
+        self._reports.send("ready", os.getpgrp())
         while (message := self._jobs.receive())[0] == "job":
             number, queue, fields = message[1]
             self._run(handlings[number], Job(queue, fields))
@@ -93,7 +94,12 @@ class _Child:
         sys.argv[:], _program.is_loading = start.argv, True
         if start.script:
             start.script.load()
-        handlings = [pickle.loads(one) for one in start.handlings]
+        try:
+            handlings = [pickle.loads(one) for one in start.handlings]
+        except AttributeError as error:
+            if "get attribute" not in str(error):  # it comes from the code of a module
+                raise
+            raise ImportError(f"{error}. {_WHERE}") from None
         _program.is_loading = False
         if not logging.root.handlers:
             logging.root.addHandler(_LogForwarder(self))
@@ -134,11 +140,11 @@ class _Child:
         while not poll.poll(1000 * _PROGRESS_PAUSE):
             if (job := self._job) and job._progress is not self._progress:
                 self._link("progress", job._progress)
-        self._cause = os.read(self._tells, 1000).decode()
-        if not self._cause:  # the worker is gone, and so is the keeper if this process lives on
-            os.killpg(0, signal.SIGKILL)
-        if job := self._job:
-            job._tell(self._cause)
+        while cause := os.read(self._tells, 1000).decode():
+            self._cause = cause
+            if job := self._job:
+                job._tell(cause)
+        os.killpg(0, signal.SIGKILL)  # the worker is gone, and so is the keeper if this process lives on
 
 
 def main() -> None:

@@ -1,6 +1,6 @@
 """A program that starts one child process of a worker, and kills it together with all that it has started.
 
-Its arguments are the worker's process ID and the command of the child. Its standard input is a socket, the lifeline.
+Its arguments are the worker's process ID, the child's pipes and its command. Its standard input is a socket, the lifeline.
 It kills when the lifeline has a byte or ends, and when the worker or the child has ended. It runs no code of the user,
 so nothing keeps it from that. It writes the child's ID on the lifeline, and its exit code when all is gone.
 
@@ -52,7 +52,7 @@ def _kill_group(group: int) -> bool:
     return True
 
 
-def main(worker: int, command: list[str]) -> None:
+def main(worker: int, pipes: list[int], command: list[str]) -> None:
     woken, wake = os.pipe()
     os.set_blocking(wake, False)
     signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
@@ -62,6 +62,8 @@ def main(worker: int, command: list[str]) -> None:
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     _adopt_orphans()
     child = os.posix_spawn(command[0], command, os.environ, setpgroup=0)
+    for pipe in pipes:
+        os.close(pipe)  # or a dead child would seem to take a job
     codes: dict[int, int] = {}
     with suppress(OSError):
         os.write(lifeline, b"%d\n" % child)
@@ -80,4 +82,4 @@ def main(worker: int, command: list[str]) -> None:
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]), sys.argv[2:])
+    main(int(sys.argv[1]), [int(pipe) for pipe in sys.argv[2].split(",")], sys.argv[3:])

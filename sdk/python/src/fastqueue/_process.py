@@ -23,12 +23,14 @@ class Process:
     def __init__(self) -> None:
         self.jobs = 0
         self._end = ""
+        self._group = 0  # of the child, from when it is ready until it is gone
         self._lifeline, far_end = socket.socketpair()
         jobs, reports, tells = os.pipe(), os.pipe(), os.pipe()
         self._jobs, self._reports, self._tells = Sender(jobs[1]), Receiver(reports[0]), open(tells[1], "wb", 0)  # noqa: SIM115
         theirs = jobs[0], reports[1], tells[0]
         flags = subprocess._args_from_interpreter_flags()  # type: ignore[attr-defined]
         keeper = [sys.executable, "-P", "-S", str(Path(__file__).with_name("_keeper.py")), str(os.getpid())]
+        keeper.append(",".join(map(str, theirs)))
         child = [sys.executable, *flags, "-c", _BOOT.format(__package__), *map(str, [*theirs, *sys.path])]
         try:
             # In a session of its own, it gets no Ctrl-C and no signal for the worker's process group.
@@ -44,12 +46,13 @@ class Process:
     def start(self, start: object) -> str | None:
         """Waits until the child has imported the handlers. If it cannot, the child ends, and this returns why."""
         self._jobs.send("start", start)
-        kind, reason = self._reports.receive()
+        kind, value = self._reports.receive()
         if kind == "ready":
+            self._group = value
             return None
         self.kill()
         end = self.wait()
-        return str(reason or f"it {end}")
+        return str(value or f"it {end}")
 
     def begin(self, handler: int, job: Job[Any]) -> bool:
         """Returns False if the child had ended before, so that the job has not begun."""
@@ -76,6 +79,9 @@ class Process:
     def kill(self) -> None:
         with suppress(OSError):
             self._lifeline.shutdown(socket.SHUT_WR)  # unlike close, it also works if a fork has the socket
+        if (group := self._group) and self._keeper.poll():  # the keeper was killed itself
+            with suppress(OSError):
+                os.killpg(group, signal.SIGKILL)
 
     def wait(self, grace: float | None = None) -> str:
         """Lets the child end, and kills it after the grace. Returns how it has ended, when all that it started is gone."""
@@ -86,7 +92,7 @@ class Process:
             except subprocess.TimeoutExpired:
                 self.kill()
                 self._keeper.wait()
-            self._end = self._read_end()
+            self._end, self._group = self._read_end(), 0
             self._close()
         return self._end
 
