@@ -7,7 +7,7 @@ from test_worker import reason_of
 
 from fastqueue import Client, Job, Worker
 from fastqueue._errors import from_fields
-from fastqueue._follow_ups import WaitingDelete
+from fastqueue._follow_ups import WaitingDelete, after_rejection, explained
 from fastqueue._outcome import Outcome
 from fastqueue.testing import working
 
@@ -80,6 +80,19 @@ def test_old_cluster_gets_the_delete_without_overflow(code):
         ["Send"],
     ]
     done.assert_called_once_with(None)
+
+
+@pytest.mark.parametrize(
+    ("detail", "feature"),
+    [
+        ("Send[0].IfExists is not a field of this request. Allowed fields: Queue.", "if_exists"),
+        ("Send must be an array of at most 10 elements.", "more than 10 follow-up jobs"),
+    ],
+)
+def test_job_is_dead_if_the_cluster_is_too_old_for_its_follow_ups(detail, feature):
+    error = explained(from_fields(400, {"code": "invalid", "detail": detail}))
+    fields = json.loads("{" + after_rejection(Outcome("DeleteMessage", "", "mails"), error).fields[1:] + "}")
+    assert fields["Dead"] and f"too old for {feature}." in str(fields)
 
 
 def test_job_knows_its_history(fastqueue_client):

@@ -101,7 +101,7 @@ def too_old(feature: str, status: int = 0, outcome: Outcome = "not_applied") -> 
 
 def explain_unknown_field(error: FastQueueError) -> FastQueueError:
     """The library sends only fields that today's nodes know, so a node that rejects one is older."""
-    found = error.code == "invalid" and re.search(r'(\w+)"? is not a field of this request', error.detail)
+    found = error.code == "invalid" and re.search(r'(\w+)"?(?: of follow-up job \d+)? is not a field of this request', error.detail)
     return too_old(found[1], error.status, error.outcome) if found else error
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from . import _clock as time
 from ._calls import log
-from ._errors import FastQueueError
+from ._errors import FastQueueError, explain_unknown_field, too_old
 from ._job import Job
 from ._outcome import Outcome, failure
 
@@ -19,6 +19,13 @@ _FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5  # seconds
 
 def needs_room(error: FastQueueError) -> bool:
     return error.outcome == "not_applied" and (error.code == "queue_full" or error.status == 507)
+
+
+def explained(error: FastQueueError) -> FastQueueError:
+    """Names the cause if a node of 0.3 has rejected follow-up jobs."""
+    if error.code == "invalid" and "Send must be an array of at most 10 " in error.detail:
+        return too_old("more than 10 follow-up jobs", error.status)
+    return explain_unknown_field(error)
 
 
 def after_rejection(delete: Outcome, error: FastQueueError) -> Outcome:

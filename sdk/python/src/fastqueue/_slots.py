@@ -12,7 +12,7 @@ from typing import Any, Protocol
 from . import _clock as time
 from ._calls import log
 from ._errors import FastQueueError, from_fields
-from ._follow_ups import WaitingDelete, after_rejection, needs_room
+from ._follow_ups import WaitingDelete, after_rejection, explained, needs_room
 from ._gate import gate
 from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, Job
 from ._lease import Lease
@@ -253,6 +253,7 @@ class Slots:
             return
         is_rejected = error and outcome.follow_ups and error.outcome == "not_applied" and error.code not in _GONE
         if error and is_rejected:
+            error = explained(error)
             log.error("Job %s in %s has finished, but its follow-up jobs were rejected: %s", lease.job.id, self.queue, error)
         elif error and not (lease.job._cause == LEASE_LOST and _is_gone(error)):
             log.warning("%s has failed for job %s in %s, which can run again: %s", outcome.action, lease.job.id, self.queue, error)
