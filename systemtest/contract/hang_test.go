@@ -11,7 +11,7 @@ import (
 
 // Rule 5.
 func TestSystemHungJobLosesItsSlot(t *testing.T) {
-	inProcess := func(v variant) bool { return !v.hasProcesses && !v.posts }
+	inProcess := func(v variant) bool { return !v.hasProcesses && !v.hasChildren && !v.posts }
 	runChecks(t,
 		check{name: "cancelled", run: cancelledJobLosesItsSlot},
 		check{name: "time limit", applies: inProcess, run: func(s *scene) {
@@ -41,7 +41,11 @@ func cancelledJobLosesItsSlot(s *scene) {
 			s.Error("two commands run in one slot")
 		}
 	}
-	if s.prints(2*time.Second+2*time.Second+margin, "begin next"); !s.posts {
+	if s.prints(2*time.Second+2*time.Second+margin, "begin next"); s.hasChildren {
+		if anyRuns(pids) {
+			s.Error("the child of the cancelled job is still running")
+		}
+	} else if !s.posts {
 		s.logs(w, "has not returned")
 	}
 }

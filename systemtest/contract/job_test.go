@@ -100,7 +100,7 @@ func jobEndsWithItsLease(s *scene) {
 	s.create(client.QueueSettings{})
 	s.send("long sleep 100")
 	s.start(options{visibility: int(visibility.Seconds())})
-	s.begins("long")
+	pids := s.begins("long")
 	s.proxy.stop()
 	until := *s.message("long").Until
 	within(s.T, visibility+margin, "the lease expires", func() bool {
@@ -110,6 +110,10 @@ func jobEndsWithItsLease(s *scene) {
 		}
 		return isOver
 	})
+	if s.hasChildren { // the kill can come before the job prints
+		within(s.T, margin, "the child ends", func() bool { return !anyRuns(pids) })
+		return
+	}
 	s.prints(margin, "told long")
 }
 
@@ -243,7 +247,7 @@ func reachTimeLimit(s *scene, action string) {
 	s.start(options{timeLimit: 2})
 	pids := s.begins("long")
 	s.dies(2*time.Second+2*time.Second+margin, "long", "time limit")
-	if s.hasProcesses && anyRuns(pids) {
+	if (s.hasProcesses || s.hasChildren) && anyRuns(pids) {
 		s.Errorf("one of the processes %v is still running", pids)
 	}
 	if f := s.message("long").Failures[0]; f.Failed.Sub(f.Received) < 2*time.Second {

@@ -30,6 +30,7 @@ type kind struct {
 	command      func() []string
 	panicked     string // part of the reason after the action panic, which says where it happened
 	hasProcesses bool   // each job has its own
+	hasChildren  bool   // its jobs run in reused child processes, which it kills if they do not end
 	isLibrary    bool   // it has follow-up jobs, several queues and the history of a job
 	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
@@ -46,7 +47,7 @@ var kinds = []kind{
 	}},
 	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
 	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, sharesLoop: true},
-	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
+	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, hasChildren: true},
 	{name: "typescript", panicked: "contract-worker.mjs", isLibrary: true, needsStream: true, sharesLoop: true, command: func() []string {
 		return []string{"node", "../../sdk/typescript/test/contract-worker.mjs"}
 	}},

@@ -15,6 +15,7 @@ from fastqueue import Client, JobCancelled, Worker
 style, names = sys.argv[1:3]
 slots, visibility, time_limit, drain_time = map(int, sys.argv[3:7])
 flags = sys.argv[7:]
+worker_pid = int(os.environ.setdefault("CONTRACT_WORKER", str(os.getpid())))
 client = Client()
 queues = [client.queue(name, text=True) for name in names.split(",")]
 
@@ -32,7 +33,8 @@ def steps(job, name, action, argument):
         case "panic":
             return {}[name]
         case "crash":
-            os.kill(os.getpid(), signal.SIGKILL)
+            os.kill(worker_pid, signal.SIGKILL)
+            time.sleep(100)  # a child process ends with its worker
         case "sleep":
             yield int(argument)
         case "spawn":
