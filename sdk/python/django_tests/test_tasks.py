@@ -138,3 +138,9 @@ def test_tasks_run_while_each_node_is_killed(site, cases, cluster):
             cluster.nodes[i] = cluster.start(i)
         assert [ended(result).return_value for result in results] == list(range(121))
     assert set(notes(site.prefix)) == set(range(121))
+
+
+def test_worker_ends_when_its_queues_are_empty(site, cases):
+    result = cases.echo.enqueue("once")
+    assert site.worker("--until-empty").wait(PATIENCE) == 0
+    assert cases.echo.get_result(result.id).return_value == "once"
