@@ -37,8 +37,13 @@ TABLES = {
     ],
     "Python": [
         *on_redis("Celery with 2 processes", 1_000, "python", f"{HERE}/with_celery.py"),
+        *on_fastqueue("FastQueue with 2 processes", 20_000, "python", f"{HERE}/with_fastqueue.py", "processes"),
         *on_fastqueue("FastQueue with 2 threads", 40_000, "python", f"{HERE}/with_fastqueue.py", "plain"),
         *on_fastqueue("FastQueue with 100 async jobs", 25_000, "python", f"{HERE}/with_fastqueue.py", "async"),
+    ],
+    "Python, CPU-bound jobs": [
+        on_fastqueue(f"FastQueue with 2 {kind}", 400, "python", f"{HERE}/with_fastqueue.py", f"compute-{kind}")[0]
+        for kind in ("threads", "processes")
     ],
     "Celery with its defaults, one producer": celery_on_both(1_200, measures_producer=True),
     "Celery with its defaults, one worker that stores results": celery_on_both(800, measures_producer=False),

@@ -56,10 +56,14 @@ def wait_for_success(process: Process) -> None:
 def cpu_seconds(processes: Sequence[Process]) -> float:
     """Returns the user and system time of the processes and all their children."""
     groups = {process.pid for process in processes}
-    ticks = 0
+    all_fields: dict[int, list[bytes]] = {}
     for stat in Path("/proc").glob("[0-9]*/stat"):
         with suppress(OSError):  # the process has just ended
-            fields = stat.read_bytes().rpartition(b")")[2].split()
-            if int(fields[2]) in groups:
-                ticks += sum(map(int, fields[11:15]))  # utime, stime, cutime and cstime
+            all_fields[int(stat.parent.name)] = stat.read_bytes().rpartition(b")")[2].split()
+
+    def belongs(pid: int) -> bool:
+        """The child processes of FastQueue's workers have groups of their own."""
+        return pid in all_fields and (int(all_fields[pid][2]) in groups or belongs(int(all_fields[pid][1])))
+
+    ticks = sum(sum(map(int, fields[11:15])) for pid, fields in all_fields.items() if belongs(pid))  # utime to cstime
     return ticks / os.sysconf("SC_CLK_TCK")
