@@ -16,7 +16,9 @@ func jobsFor(queue string, count int) string {
 func TestManyFollowUps(t *testing.T) {
 	a := newQueueAPI(t, "")
 	_, h := a.startJob("q", "")
-	deletion := func(send string) string { return fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,%s}`, h, send) }
+	deletion := func(send string) string {
+		return fmt.Sprintf(`{"Action":"DeleteMessage","ReceiptHandle":%q,%s}`, h, send)
+	}
 	a.rejectsWith(a.keyed("q", deletion(jobsFor("q", 501)), "i"), 400, fsm.CodeInvalid, "500")
 	large := strings.ReplaceAll(jobsFor("q", 500), `"MessageBody":"`, `"MessageBody":"`+strings.Repeat("x", 2_100))
 	a.expectError(a.keyed("q", deletion(large), "i"), 400, fsm.CodeMessageTooLong)
