@@ -54,7 +54,7 @@ func replacedJob(b *browser) {
 	b.open("/send?name=index")
 	b.fill("body", "version 2")
 	b.choose("if_exists", "replace")
-	b.click("Send")
+	b.eval("$('[name=confirmed]').click()") // the navigation has a link Send, too
 	b.sees("Enter a deduplication key")
 	b.fill("key", "product-7")
 	b.click("Send 1 message", "Follow")

@@ -236,7 +236,8 @@ var journeys = []struct {
 	}},
 	{"take the messages of a worker back", func(b *browser) {
 		b.lease("orders", 2, "stuck-7")
-		b.click("Workers", "Return 2 messages", "Retry 2 messages")
+		b.eval("$('.tabs a[href*=workers]').click()") // the navigation has a link with the same name
+		b.click("Return 2 messages", "Retry 2 messages")
 		b.has("orders", 2, 0)
 	}},
 	{"workers connect and leave", connectedWorkers},

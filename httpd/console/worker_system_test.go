@@ -34,7 +34,9 @@ func workerProcesses(b *browser) {
 	b.queue("labels", 2)
 	b.queue("letters", 0)
 	ws := b.subscribe(0, "labels", "shop-1/17", 4)
-	b.must(wsjson.Write(b.Context(), ws, object{"Subscribe": []object{{"Number": 1_000, "QueueName": "letters", "Worker": "shop-1/17", "Slots": 2}}}))
+	b.must(wsjson.Write(b.Context(), ws, object{"Subscribe": []object{
+		{"Number": 1_000, "QueueName": "letters", "Worker": "shop-1/17", "Slots": 2, "VisibilityTimeout": 3_600},
+	}}))
 	b.open("")
 	b.sees("1 worker")
 	b.press("g", "w")
