@@ -44,10 +44,16 @@ func (w *worker) exceedRates(ctx context.Context) {
 	w.history.AddLimits(l)
 }
 
-// useRated sends a message and receives all that the rates allow. One group always has too many messages. Others run
-// empty before they reach their limit, or have only one message.
+// useRated sends messages and receives all that the rates allow. One group always has too many messages. Others have
+// only one, or run empty after their first one and get too many three steps later. So a fault nearly always meets a
+// group whose earlier delivery must be remembered.
 func (w *worker) useRated(ctx context.Context, queue string, step int) {
-	w.sendInGroup(ctx, queue, []string{"loud", fmt.Sprint("single-", step), fmt.Sprint("passing-", step/24)}[step%3])
+	w.sendInGroup(ctx, queue, []string{"loud", fmt.Sprint("single-", step), fmt.Sprint("passing-", step)}[step%3])
+	if step%3 == 2 && step > 3 {
+		for range groupRate {
+			w.sendInGroup(ctx, queue, fmt.Sprint("passing-", step-3))
+		}
+	}
 	for _, d := range w.receive(ctx, queue, receiveOptions{max: client.MaxBatch, lease: Lease}) {
 		if w.random.IntN(8) == 0 { // its next delivery counts, too
 			w.returnMessage(ctx, d, client.ReturnOptions{Error: "torture: failure", Delay: new(time.Duration(0))})
