@@ -1,6 +1,9 @@
 """With "old", it makes calls of version 0.3. With "new", each new option must fail without an effect."""
 
 import sys
+from collections.abc import Callable
+from functools import partial
+from typing import Any
 
 from fastqueue import Client, Message, UpgradeError
 
@@ -18,7 +21,7 @@ if sys.argv[1] == "old":
     queue.unschedule("nightly")
 else:
     before = queue.details()
-    calls = [
+    calls: list[Callable[[], object]] = [
         lambda: queue.send(2, key="k", if_exists="replace"),
         lambda: queue.send_many([*range(1000), Message(2, key="k", if_exists="ignore")]),
         lambda: queue.schedule("nightly", "0 2 1 1 *", 4, key="k", if_exists="update"),
@@ -26,9 +29,10 @@ else:
         queue.job(key="k", ended=True).cancel,
         lambda: client.find("k"),
     ]
+    setting: Any
     for setting in {"max_per_period": 5}, {"max_per_period_per_group": 5}, {"rate_period": 5}, {"fresh_attempts": True}:
-        calls.append(lambda setting=setting: client.queue("new").create(**setting))
-        calls.append(lambda setting=setting: queue.update(max_attempts=9, **setting))
+        calls.append(partial(client.queue("new").create, **setting))
+        calls.append(partial(queue.update, max_attempts=9, **setting))
     for number, call in enumerate(calls):
         try:
             call()
