@@ -82,7 +82,7 @@ func (c *Client) SetJobs(ctx context.Context, name, queue string) iter.Seq2[Peek
 	return func(yield func(Peeked, error) bool) {
 		for _, state := range []State{Finished, Dead} {
 			for job, err := range c.Peek(ctx, queue, Filter{Set: name, State: state}) {
-				if job.DeadLetterQueueSource != "" { // the set has counted it as dead, whatever has happened since
+				if job.DeadLetterQueueSource != "" { // the set counts a dead letter as dead, even if it succeeds later
 					continue
 				}
 				if !yield(job, err) || err != nil {
