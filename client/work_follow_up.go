@@ -17,8 +17,8 @@ type ending struct {
 	isTooOld  bool // the cluster, for overflow
 }
 
-// finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. Whatever happens to
-// them, the job must not run again.
+// finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster
+// rejects them, the job must not run again.
 func (w *worker) finishAndSend(j *job, e *ending) {
 	var err error
 	_ = w.retry(deleteOf(j), false, func() error {

@@ -63,7 +63,7 @@ func sendAll(queue string, messages ...*fsmpb.NewMessage) *fsmpb.Command {
 func (c *comparison) nameJobs(t *rapid.T) {
 	s, fifo := c.speaker, one(t, "fifo", []uint32{0, 0, 0, 0, 1})
 	if c.model.level < 2 {
-		t.Skip("two levels behind")
+		t.Skip("this action needs cluster level 2")
 	}
 	for _, q := range [][2]string{{"b", ""}, {"a", one(t, "dead_letter_queue", []string{"b", ""})}} {
 		create := createQueue(q[0])
@@ -134,7 +134,7 @@ func (s *speaker) namedJobCommand(t *rapid.T, queue string) *fsmpb.Command {
 func (c *comparison) limitRates(t *rapid.T) {
 	s, create := c.speaker, createQueue("a")
 	if c.model.level < 3 {
-		t.Skip("no periods")
+		t.Skip("rate periods need cluster level 3")
 	}
 	o := create.GetCreateQueue().Settings
 	o.Fifo, o.VisibilityTimeoutS, o.RatePeriodS = one(t, "fifo", []uint32{0, 0, 1}), 1, uint32(draw(t, "rate_period", 1, 4))

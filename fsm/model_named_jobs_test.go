@@ -63,7 +63,7 @@ func isReplacement(n *fsmpb.NewMessage) bool {
 	return n.IfExists == fsmpb.IfExists_REPLACE || n.IfExists == fsmpb.IfExists_UPDATE
 }
 
-// existing returns the number of the job of which a new message is a duplicate, or the job that it replaces, or neither. The job
+// existing looks up a new message's key. It returns the original's number for a duplicate, or the job to replace. The job
 // parent is about to end, and can be nil.
 func (m *model) existing(q *modelQueue, n *fsmpb.NewMessage, parent *modelMessage) (duplicateOf uint64, older *modelMessage) {
 	text := q.keyOf(n)
