@@ -42,8 +42,8 @@ func (e *ending) rejection(err error) error {
 	return invalidStep("%s %q was rejected: %w", nounOf(e.wait.Wait.Kind), e.wait.Wait.Name, err)
 }
 
-// finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. Whatever happens to
-// them, the job must not run again.
+// finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster
+// rejects them, the job must not run again.
 func (w *worker) finishAndSend(j *job, e *ending) {
 	var err error
 	_ = w.retry(e.request(j), false, func() error {
