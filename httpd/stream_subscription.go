@@ -19,6 +19,8 @@ const (
 	maxPoolBytes     = 64
 	// aheadLife is how long Ahead applies. A worker that has not set its credit since then is idle or frozen.
 	aheadLife = 500 * time.Millisecond
+	// pollGrace is how long a receive goes on after a lower credit. In a busy queue, it has its jobs by then.
+	pollGrace = 10 * time.Millisecond
 )
 
 // subscribe is the JSON of Subscribe.
@@ -75,7 +77,8 @@ type subscription struct {
 	// The mutex of the stream guards these fields.
 	credit, ahead, pushed int64
 	aheadUntil            time.Time
-	lowered               bool // the credit, since the current receive began
+	lowered               bool               // the credit, since the current receive began
+	endPoll               context.CancelFunc // of that receive
 }
 
 // errUnsubscribed ends a subscription at the wish of its client.
@@ -207,7 +210,10 @@ func (in *setCredit) validate() error {
 
 func (st *stream) setCredit(in *setCredit) {
 	st.withSubscription(in.Number, func(u *subscription) {
-		u.lowered = u.lowered || in.Credit.value < u.credit
+		if !u.lowered && in.Credit.value < u.credit && u.endPoll != nil { // it would lease jobs that the worker does not take
+			u.lowered = true
+			time.AfterFunc(pollGrace, u.endPoll)
+		}
 		u.credit, u.ahead, u.aheadUntil = in.Credit.value, in.Ahead.value, time.Now().Add(aheadLife)
 		select {
 		case u.more <- struct{}{}:
@@ -222,12 +228,17 @@ func (u *subscription) run(ctx context.Context) error {
 	limited := true // until a receive says otherwise
 	idle := true
 	for {
-		most, valid := u.awaitCredit(ctx, limited)
+		poll, endPoll := context.WithCancel(ctx)
+		most, valid := u.awaitCredit(ctx, limited, endPoll)
 		if most == 0 {
+			endPoll()
 			return ctx.Err()
 		}
-		received, err := u.receive(ctx, most, min(valid, pollTime(idle)))
-		if err != nil {
+		received, err := u.receive(poll, most, min(valid, pollTime(idle)))
+		ended := poll.Err() != nil && ctx.Err() == nil
+		if endPoll(); err != nil && ended {
+			continue
+		} else if err != nil {
 			return err
 		}
 		if idle = len(received.GetDeliveries()) == 0; !idle {
@@ -243,13 +254,16 @@ func (u *subscription) run(ctx context.Context) error {
 }
 
 // awaitCredit returns how many jobs the worker wants and for how long, or 0 if ctx ends first.
-func (u *subscription) awaitCredit(ctx context.Context, limited bool) (uint32, time.Duration) {
+func (u *subscription) awaitCredit(ctx context.Context, limited bool, endPoll context.CancelFunc) (uint32, time.Duration) {
 	for ctx.Err() == nil {
 		u.st.mu.Lock()
 		u.lowered = false
 		most, valid := u.credit-u.pushed, fsm.MaxSubscriptionWait
 		if left := time.Until(u.aheadUntil); !limited && u.ahead > 0 && left > 0 {
 			most, valid = most+u.ahead, left
+		}
+		if u.endPoll = nil; most > 0 {
+			u.endPoll = endPoll
 		}
 		u.st.mu.Unlock()
 		if most > 0 {

@@ -51,6 +51,20 @@ func (r *rig) loweredCredit() {
 	p.expectJobs(3)
 }
 
+// A job that the node leases and returns would count for the rate.
+func (r *rig) loweredCreditWithRate() {
+	r.must("PATCH", "/v1/queues/"+r.queue, `{"max_per_period":3,"rate_period":3600}`)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Slots":3}]}`)
+	r.until("the long poll", func() bool { return r.node.polls.Load() == 1 })
+	p.send(`{"SetCredit":[{"Number":1,"Credit":1}]}`)
+	r.until("a long poll for one job", func() bool { return r.node.most.Load() == 1 })
+	r.fill(3)
+	p.expectJobs(1)
+	p.send(`{"SetCredit":[{"Number":1,"Credit":3}]}`)
+	p.expectJobs(3)
+}
+
 func (r *rig) limitedQueue() {
 	r.must("PATCH", "/v1/queues/"+r.queue, `{"max_leased":10}`)
 	r.fill(10)

@@ -49,6 +49,7 @@ func TestStream(t *testing.T) {
 		{"metrics", (*rig).countedOperations},
 		{"credit", (*rig).credit},
 		{"lowered credit", (*rig).loweredCredit},
+		{"lowered credit with a rate", (*rig).loweredCreditWithRate},
 		{"expired Ahead", (*rig).expiredAhead},
 		{"limited queue", (*rig).limitedQueue},
 		{"last attempt", (*rig).lastAttempt},

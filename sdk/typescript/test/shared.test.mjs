@@ -47,7 +47,6 @@ test("a job without a slot stays in its queue, and the first queue goes first", 
   await sleep(700); // until the node has the lower credit
   await fill(second, 1);
   await fill(first, 2);
-  await until(async () => (await first.details()).leased === 0); // the node returns what its open long poll has leased
   for (let i = 0; i < 5; i++, await sleep(50)) t.expect([(await first.details()).leased, (await second.details()).leased]).toEqual([0, 1]);
   for (let i = 0; i < 4; i++) (await until(() => releases[i])).resolve();
   t.expect(releases[1].queue === first.name || releases[2].queue === first.name).toBe(true);
