@@ -177,8 +177,9 @@ func (n *Node) replicaConfig() replica.Config {
 				n.forgetFormerMembers(r)
 			}
 		},
-		Fatal:  n.exitAfter,
-		Tuning: c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
+		Fatal:      n.exitAfter,
+		HasWorkers: n.hasWorkers,
+		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 	}
 }
 

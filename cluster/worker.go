@@ -50,6 +50,12 @@ func (n *Node) Workers(ctx context.Context, queue, after string, limit uint32) W
 	return n.gatherWorkers(ctx, &clusterpb.ListWorkers{Queue: queue, After: after, Limit: limit})
 }
 
+// hasWorkers implements replica.Config.HasWorkers.
+func (n *Node) hasWorkers(ctx context.Context, queue string) (found, complete bool) {
+	list := n.Workers(ctx, queue, "", 1)
+	return len(list.Workers) > 0, len(list.Missing) == 0
+}
+
 func (n *Node) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) WorkerList {
 	ctx, cancel := context.WithTimeout(ctx, workersTimeout)
 	defer cancel()

@@ -21,7 +21,7 @@ func (s *state) applyEntry(index uint64, data []byte) []*fsmpb.Result {
 	if entryFields.level(data) > MaxLevel {
 		s.corrupt(fmt.Errorf("log entry %d: %w", index, errNewer))
 	}
-	s.moved, s.sets.sent = 0, 0
+	s.moved, s.copied, s.sets.sent = 0, 0, 0
 	s.batch.Step()
 	s.advance(entry.NowMs)
 	s.endCommand()
@@ -85,6 +85,8 @@ func (s *state) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return s.applyRecordKeyUse(op.RecordKeyUse)
 	case *fsmpb.Command_StepTask:
 		return s.applyStepTask(op.StepTask)
+	case *fsmpb.Command_DeleteIdleQueue:
+		return s.applyDeleteIdleQueue(op.DeleteIdleQueue)
 	case *fsmpb.Command_TrimFinished:
 		return s.applyTrimFinished(op.TrimFinished)
 	case *fsmpb.Command_FireSchedule:

@@ -56,12 +56,16 @@ func (s *state) loadAudit(r scanner) (err error) {
 // applyCommand applies a command and records it if it is administrative.
 func (s *state) applyCommand(c *fsmpb.Command) *fsmpb.Result {
 	r := s.auditRecordOf(c)
+	temporary := r != nil && s.isAboutTemporary(r, c)
 	result := s.carryOut(c)
 	if s.endCommand(); r == nil {
 		return result
 	}
 	r.Error, _, _ = strings.Cut(result.Error.GetCode(), ".")
 	if r.Error == CodeUnauthenticated { // nobody knows who it was
+		return result
+	}
+	if temporary && r.Error != CodeForbidden {
 		return result
 	}
 	if r.Error != "" {

@@ -22,6 +22,7 @@ type budgets struct {
 	recordKeys, recordBytes, indexedKeys  int
 	sessionResults, callerKeys, sets      int
 	steps, stepsBytes, signalsBytes       int
+	copiesBytes, subscribers              int
 }
 
 var defaultBudgets = budgets{
@@ -32,6 +33,7 @@ var defaultBudgets = budgets{
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
 	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
 	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes,
+	copiesBytes: MaxCopiesBytes, subscribers: MaxSubscribers,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -48,7 +48,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 // checkFollowUps returns the first follow-up job that cannot be sent after the message m of q is deleted, and the reason.
 func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
 	added, keys := map[*queue]uint64{}, map[keyInQueue]bool{}
-	fullAt, full := 0, (*fsmpb.Error)(nil)
+	fullAt, full, copied := 0, (*fsmpb.Error)(nil), 0
 	for i, f := range c.Send {
 		to := s.queues[f.Queue]
 		if to == nil {
@@ -70,24 +70,52 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.Delete
 		if exists {
 			continue
 		}
-		length, limit := to.length()+added[to], to.maxLength()
-		if added[to]++; to == q {
-			length--
+		takers, size := []*queue{to}, 0
+		if to.isTopic() {
+			if takers, size, err = s.checkCopies(to, f.Message); err != nil {
+				return i, err
+			}
 		}
-		if c.Overflow {
-			limit *= 2
+		if copied += size; copied > s.budget.copiesBytes {
+			return i, copiesTooLarge(copied, s.budget.copiesBytes)
 		}
-		if c.Overflow && added[to] > limit {
-			return i, &fsmpb.Error{Code: CodeNeverFits, Count: added[to], Limit: limit, Queue: to.rec.Name}
-		}
-		if length >= limit && full == nil {
-			fullAt, full = i, &fsmpb.Error{Code: CodeQueueFull, Count: length, Limit: limit}
+		for _, taker := range takers {
+			added[taker]++
+			switch err := noRoomForFollowUp(q, taker, added[taker], c.Overflow); {
+			case err.GetCode() == CodeNeverFits:
+				return i, err
+			case err != nil && full == nil:
+				if fullAt, full = i, err; taker != to {
+					full.Code, full.Queue = CodeSubscriberFull, taker.rec.Name
+				}
+			}
 		}
 		if full != nil && !c.Overflow { // otherwise the worker would wait for room, although a later job can never be sent
 			break
 		}
 	}
+	if full == nil && copied > 0 && !s.hasRoomForCopies(copied) {
+		return 0, reject(CodeTooManyCopies)
+	}
 	return fullAt, full
+}
+
+// noRoomForFollowUp returns an error if the queue to cannot take the nth follow-up job of a job in q.
+func noRoomForFollowUp(q, to *queue, nth uint64, overflow bool) *fsmpb.Error {
+	length, limit := to.length()+nth-1, to.maxLength()
+	if to == q {
+		length--
+	}
+	if overflow {
+		limit *= 2
+	}
+	if overflow && nth > limit {
+		return &fsmpb.Error{Code: CodeNeverFits, Count: nth, Limit: limit, Queue: to.rec.Name}
+	}
+	if length >= limit {
+		return &fsmpb.Error{Code: CodeQueueFull, Count: length, Limit: limit}
+	}
+	return nil
 }
 
 type keyInQueue struct {

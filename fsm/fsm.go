@@ -74,6 +74,7 @@ type FSM struct {
 	kept        atomic.Uint64
 	setCounters atomic.Pointer[SetCounters]
 	needs       atomic.Pointer[queueNeeds]
+	topics      atomic.Pointer[topics]
 
 	started, finished atomic.Uint64 // calls of ApplyBatch
 
@@ -268,6 +269,7 @@ func (f *FSM) publish(applied uint64) {
 	f.publishSchedules()
 	f.publishSets()
 	f.needs.Store(f.state.needs)
+	f.topics.Store(f.state.topics)
 	f.kept.Store(f.state.kept)
 	f.now.Store(f.state.now)
 	if f.state.cluster != nil {
@@ -305,10 +307,10 @@ func (f *FSM) Progress() (started, finished uint64) {
 }
 
 // ReadyMessages returns how many messages of a queue can be received after the last batch. It returns
-// false if the queue does not exist.
+// false if the queue does not exist, or is a topic.
 func (f *FSM) ReadyMessages(queue string) (int64, bool) {
 	n, ok := f.queues.Load().Load(queue)
-	if !ok {
+	if !ok || n.(*published).topic.Load() {
 		return 0, false
 	}
 	return n.(*published).ready.Load(), true

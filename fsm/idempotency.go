@@ -32,7 +32,7 @@ func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 	}
 	return s.once(by, q, c.IdempotencyKey, func() (*fsmpb.Result, bool) {
 		result := s.send(by, q, c.Messages, nil)
-		return result, result.GetSend().Stored > 0 || hasDuplicate(result.GetSend())
+		return result, HasChanged(result.GetSend())
 	})
 }
 

@@ -69,6 +69,14 @@ const (
 
 	MaxFollowUps = 500 // messages that a delete sends
 
+	MaxTopics      = 100   // to which a queue subscribes
+	MaxSubscribers = 1_000 // of a topic
+	// MaxCopiesBytes is the size of the copies of one message, of the follow-up jobs of one job, and of one log entry. A copy counts
+	// for at least minCopyBytes.
+	MaxCopiesBytes = 16 << 20
+	minCopyBytes   = 1 << 10
+	MinIdle        = 10 * time.Second // of delete_when_idle, so that a consumer has time to find another node
+
 	// A job can have MaxSteps entries of its own, and as many signals. Names, values and errors count for their sizes.
 	MaxSteps           = 1_000
 	MaxStepsBytes      = 1 << 20

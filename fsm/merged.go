@@ -21,7 +21,7 @@ type PartDone func(results []*fsmpb.OperationResult, doubt bool, err *Error)
 // stores all other results.
 func IsUndecided(e *fsmpb.Error) bool {
 	switch e.GetCode() {
-	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves:
+	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies:
 		return true
 	}
 	return false

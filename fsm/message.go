@@ -12,6 +12,9 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	if q.isTopic() {
+		return &fsmpb.Result{Error: isTopic(q)}
+	}
 	visibility := int64(q.rec.Settings.GetVisibilityTimeoutS())
 	if c.VisibilityTimeoutS != nil {
 		visibility = int64(*c.VisibilityTimeoutS)

@@ -11,6 +11,9 @@ import (
 // send stores messages until the queue reaches max_length. The remaining ones get an error, except for
 // duplicates and messages that are invalid in this queue. parent is the job that they follow, or nil.
 func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent *message) *fsmpb.Result {
+	if q.isTopic() {
+		return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: s.publish(by, q, messages, parent)}}
+	}
 	r := &struct { // one allocation instead of three
 		result fsmpb.Result
 		value  fsmpb.Result_Send
@@ -52,6 +55,7 @@ type admission struct {
 	older *message // that it replaces; nil: none
 
 	parent *fsmpb.Parent // nil: it is no child
+	topic  string        // from which it is a copy; empty: none
 }
 
 // admitMessage checks a new message. With an exception, it is not stored even if the queue has room.
@@ -84,6 +88,7 @@ func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *
 func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) {
 	content := &fsmpb.Message{
 		SentMs: s.now, Content: n.Content, Group: n.Group, Key: a.key, Priority: n.Priority, Sender: sender, KeepS: n.KeepS, Parent: a.parent,
+		Topic: a.topic,
 	}
 	if a.set != nil {
 		content.Set, content.SetId = a.set.rec.Name, a.set.rec.Id
@@ -115,8 +120,9 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) 
 	s.countSend(q, &m)
 }
 
-func hasDuplicate(r *fsmpb.SendResult) bool {
-	return slices.ContainsFunc(r.Exceptions, func(e *fsmpb.SendException) bool { return e.Duplicate != 0 })
+// HasChanged reports whether a send has stored a message or found a duplicate. Its idempotency key then keeps the result.
+func HasChanged(r *fsmpb.SendResult) bool {
+	return r.GetStored() > 0 || slices.ContainsFunc(r.GetExceptions(), func(e *fsmpb.SendException) bool { return e.Duplicate != 0 })
 }
 
 // fifoWait returns how many milliseconds a new message has to wait for older, delayed ones. It is 0 unless q is a FIFO queue.

@@ -31,6 +31,8 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 		return q, nil
 	case to == nil:
 		return nil, targetNotFound(r.Queue)
+	case to.isTopic():
+		return nil, isTopic(to)
 	case to.isFIFO() != q.isFIFO():
 		return nil, otherOrder(to)
 	case to.length() >= limit:
@@ -43,7 +45,7 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 
 // similar returns the queue with this name if messages of q can move there, or nil.
 func (s *state) similar(q *queue, name string) *queue {
-	if to := s.queues[name]; to != nil && to.isFIFO() == q.isFIFO() {
+	if to := s.queues[name]; to != nil && to.isFIFO() == q.isFIFO() && !to.isTopic() {
 		return to
 	}
 	return nil
@@ -147,7 +149,9 @@ func (s *state) checkDeadLetterQueue(name, next string, fifo uint32) *fsmpb.Erro
 	if s.isDeadLetterCircle(name, next) {
 		return reject(CodeDeadLetterCircle)
 	}
-	if to := s.queues[next]; to != nil && to.rec.Settings.GetFifo() != fifo {
+	if to := s.queues[next]; to != nil && to.isTopic() {
+		return isTopic(to)
+	} else if to != nil && to.rec.Settings.GetFifo() != fifo {
 		return otherOrder(to)
 	}
 	return nil

@@ -3,6 +3,8 @@ package fsm
 import (
 	"sync/atomic"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -36,17 +38,21 @@ type queue struct {
 
 // published is what any goroutine may read of a queue.
 type published struct {
-	ready    atomic.Int64                  // ready messages that can be delivered after the last batch
-	wait     atomic.Uint32                 // wait_time in seconds
-	lease    atomic.Uint32                 // visibility_timeout in seconds
-	attempts atomic.Uint32                 // max_attempts
-	direct   atomic.Bool                   // see DeliversAtOnce
+	ready    atomic.Int64  // ready messages that can be delivered after the last batch
+	wait     atomic.Uint32 // wait_time in seconds
+	lease    atomic.Uint32 // visibility_timeout in seconds
+	attempts atomic.Uint32 // max_attempts
+	direct   atomic.Bool   // see DeliversAtOnce
+	topic    atomic.Bool
+	leases   atomic.Bool                   // it has leased messages
 	oldest   atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 }
 
 func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
-	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
+	q.published.topic.Store(q.isTopic())
+	q.published.leases.Store(q.rec.Leased > 0)
+	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && !q.isTopic() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
 	q.published.lease.Store(q.rec.Settings.GetVisibilityTimeoutS())
 	q.published.attempts.Store(q.rec.Settings.GetMaxAttempts())
 	q.published.wait.Store(q.rec.Settings.GetWaitTimeS())
@@ -67,6 +73,7 @@ func (s *state) cacheQueue(rec *fsmpb.Queue) *queue {
 	q.dropWindows(s.now)
 	s.queues[rec.Name], s.byID[rec.Id] = q, q
 	s.needs.add(rec.Settings.GetDeadLetterQueue(), needOfQueue, 1)
+	s.listQueue(q)
 	return q
 }
 
@@ -172,8 +179,11 @@ func (s *state) applyCreateQueue(by *caller, c *fsmpb.CreateQueue) *fsmpb.Result
 	if err := contradiction(settings); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	if err := s.checkTopics(by, nil, settings); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
 	q := s.cacheQueue(&fsmpb.Queue{
-		Id: s.newID(), Name: c.Name, Settings: settings, CreatedMs: s.now, ModifiedMs: s.now,
+		Id: s.newID(), Name: c.Name, Settings: settings, CreatedMs: s.now, ModifiedMs: s.now, Topics: withBlocking(by, nil, nil, settings),
 	})
 	s.touch(q)
 	return queueResult(q)
@@ -197,8 +207,16 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	if err := contradiction(next); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	s.touch(q)
-	q.rec.Settings, q.rec.ModifiedMs = next, s.now
+	if err := s.checkTopics(by, before, next); err != nil {
+		return &fsmpb.Result{Error: err}
+	}
+	if len(c.RemoveSubscribers) > 0 && !q.isTopic() {
+		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeNotATopic, Queue: c.Name}}
+	}
+	s.putSettings(by, q, next)
+	for _, name := range c.RemoveSubscribers {
+		s.unsubscribe(s.queues[name], c.Name)
+	}
 	s.needs.move(before.GetDeadLetterQueue(), next.GetDeadLetterQueue(), needOfQueue)
 	if next.GetRetentionS() != before.GetRetentionS() {
 		s.retentionChanged(q)
@@ -222,9 +240,21 @@ func (s *state) applyDeleteQueue(by *caller, c *fsmpb.DeleteQueue) *fsmpb.Result
 	if (c.IfEmpty || c.IfUnused) && q.length() > 0 {
 		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty, Count: q.length()}}
 	}
+	if n := s.needs.of(q.rec).GetSubscribers(); n > 0 {
+		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeHasSubscribers, Count: uint64(n)}}
+	}
 	if c.IfUnused && s.needs.of(q.rec) != nil {
 		return rejected(CodeQueueInUse)
 	}
+	s.deleteQueue(q)
+	return &fsmpb.Result{}
+}
+
+func (s *state) deleteQueue(q *queue) {
+	for _, temporary := range s.topics.subscribers[q.rec.Name] {
+		s.unsubscribe(temporary.q, q.rec.Name)
+	}
+	s.unlistQueue(q)
 	s.needs.add(q.rec.Settings.GetDeadLetterQueue(), needOfQueue, -1)
 	s.cancelTaskOf(q)
 	s.deleteMessages(q) // also publishes the deletion. The record itself is not written
@@ -234,7 +264,6 @@ func (s *state) applyDeleteQueue(by *caller, c *fsmpb.DeleteQueue) *fsmpb.Result
 	delete(s.queues, q.rec.Name)
 	delete(s.byID, q.rec.Id)
 	s.batch.Delete(store.QueueKey(q.rec.Name))
-	return &fsmpb.Result{}
 }
 
 // applyPurgeQueue deletes all messages of a queue. Their numbers are never reused, so old receipts
@@ -259,6 +288,7 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 		Ready: rec.Ready, Leased: rec.Leased, Delayed: rec.Delayed, Dead: rec.Dead,
 		CreatedMs: rec.CreatedMs, ModifiedMs: rec.ModifiedMs, Expired: rec.Expired,
 		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(), Waiting: rec.Steps.GetWaiting(),
+		Topics: proto.CloneOf(rec.Topics), // the next send changes it
 	}
 }
 

@@ -9,15 +9,16 @@ import (
 // NeedsLevel is the level of DeleteQueue.if_unused and CheckScheduleName.
 const NeedsLevel = 3
 
-// need is a reason why the cluster itself will send to a queue.
+// need is a reason why a queue is in use, mostly because the cluster itself will send to it.
 type need int
 
 const (
-	needOfQueue    need = iota // another queue has it as its dead-letter queue
-	needOfSchedule             // also of a paused one
-	needOfSet                  // until the set ends
-	needOfTask                 // until the task that moves messages to it ends
-	needOfSources              // a task in this queue returns messages to the queues that they came from
+	needOfQueue      need = iota // another queue has it as its dead-letter queue
+	needOfSchedule               // also of a paused one
+	needOfSet                    // until the set ends
+	needOfTask                   // until the task that moves messages to it ends
+	needOfSources                // a task in this queue returns messages to the queues that they came from
+	needOfSubscriber             // a permanent queue subscribes to this topic
 	needKinds
 )
 
@@ -80,6 +81,6 @@ func (all *queueNeeds) of(q *fsmpb.Queue) *fsmpb.QueueNeeds {
 	}
 	return &fsmpb.QueueNeeds{
 		Queues: uint32(c[needOfQueue]), Schedules: uint32(c[needOfSchedule]),
-		Sets: uint32(c[needOfSet]), Tasks: uint32(c[needOfTask] + c[needOfSources]),
+		Sets: uint32(c[needOfSet]), Tasks: uint32(c[needOfTask] + c[needOfSources]), Subscribers: uint32(c[needOfSubscriber]),
 	}
 }

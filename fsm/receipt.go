@@ -155,6 +155,9 @@ func SentMessages(sent *fsmpb.SendResult, count int) iter.Seq2[int, SentMessage]
 				others = others[1:]
 			case plain >= int(sent.GetStored()):
 				one = SentMessage{Error: sent.GetError()}
+			case len(sent.Numbers) > plain:
+				one.Number = sent.Numbers[plain]
+				plain++
 			default:
 				plain++
 			}

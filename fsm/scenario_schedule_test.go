@@ -86,7 +86,7 @@ func (s *scenario) fired(r *fsmpb.Result) string {
 		return errorLine(r.Error)
 	case r.GetSend() == nil:
 		return "no effect\n"
-	case hasDuplicate(r.GetSend()):
+	case r.GetSend().GetStored() == 0 && HasChanged(r.GetSend()):
 		return s.exception(r.GetSend().Exceptions[0])
 	}
 	return "sent " + s.nameOf(r.GetSend().First) + "\n"

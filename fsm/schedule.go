@@ -97,8 +97,11 @@ func (s *state) applyFireSchedule(p *fsmpb.Principal, c *fsmpb.FireSchedule) *fs
 	if r == nil || r.Paused || r.NextMs != c.PlannedMs {
 		return &fsmpb.Result{}
 	}
-	r.LastMs, r.NextMs = r.NextMs, c.NextMs
 	result := s.sendScheduled(&caller{}, r)
+	if result.Error.GetCode() == CodeTooManyCopies { // it stays due
+		return &fsmpb.Result{}
+	}
+	r.LastMs, r.NextMs = r.NextMs, c.NextMs
 	r.Error, r.DuplicateOf = result.Error.GetCode(), s.duplicateOf(result)
 	if r.NextMs == 0 { // the leader does not know the time zone
 		r.Error = CodeInvalid

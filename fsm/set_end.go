@@ -63,7 +63,7 @@ func (s *state) sendSetMessage(t *set) *fsmpb.Error {
 		return nil
 	}
 	q := s.queues[t.rec.Queue]
-	if q == nil {
+	if q == nil || q.isTopic() {
 		return setNoQueue(t.rec.Queue)
 	}
 	if q.length() >= q.maxLength() {

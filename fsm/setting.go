@@ -49,6 +49,8 @@ var QueueSettings = []QueueSetting{
 	{Name: "keep_finished", Seconds: true, Max: maxKeepSeconds}, // 0: finished jobs are deleted at once
 	{Name: "max_finished", Implied: true, Min: 1, Max: 100_000_000, Default: defaultMaxFinished},
 	{Name: "fresh_attempts", Switch: true, Max: 1},
+	{Name: "topic", Switch: true, Fixed: true, Max: 1},
+	{Name: "delete_when_idle", Seconds: true, Fixed: true, Max: 7 * 24 * 3_600}, // 0: never; see MinIdle
 }
 
 const (
@@ -128,6 +130,10 @@ func updated(settings *fsmpb.QueueSettings, update *fsmpb.UpdateQueue) *fsmpb.Qu
 	if update.DeadLetterQueue != nil {
 		next.DeadLetterQueue = *update.DeadLetterQueue
 	}
+	if update.Topics != nil {
+		next.Topics = update.Topics.Names
+	}
+	next.Topics = slices.Compact(slices.Sorted(slices.Values(next.Topics)))
 	next.Tags = withTags(next.Tags, update.Tags, update.RemoveTags)
 	var empty []string
 	for _, a := range update.SqsAttributes {
@@ -164,6 +170,9 @@ func contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 	if s.GetFifo() == 0 && (s.GetDeduplicateContent() != 0 || s.GetDeduplicatePerGroup() != 0) {
 		return reject(CodeOnlyFIFO)
 	}
+	if err := unfitForTopic(s); err != nil {
+		return err
+	}
 	if retention := s.GetRetentionS(); retention > 0 && s.GetDelayS() >= retention {
 		return &fsmpb.Error{Code: CodeQueueDelayTooLong, Count: uint64(s.GetDelayS()), Limit: uint64(retention)}
 	}
@@ -171,6 +180,7 @@ func contradiction(s *fsmpb.QueueSettings) *fsmpb.Error {
 		code         string
 		count, limit int
 	}{
+		{CodeTooManyTopics, len(s.GetTopics()), MaxTopics},
 		{CodeTooManyTags, len(s.GetTags()), MaxTags},
 		{CodeTagsTooLong, tagBytes(s.GetTags()), MaxTagBytes},
 		{CodeAttributesTooLong, tagBytes(s.GetSqsAttributes()), MaxSQSAttributeBytes},

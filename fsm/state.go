@@ -21,6 +21,7 @@ type state struct {
 	nextID     uint64
 	nextNumber uint64 // of a message
 	moved      int    // part of maxMovedBytes that the current entry has used
+	copied     int    // the same for MaxCopiesBytes
 	hash       uint64 // hash of all indexes and results
 
 	cluster *fsmpb.Cluster    // nil before InitCluster
@@ -42,6 +43,7 @@ type state struct {
 	sets    sets
 	reports []report // of the current command
 	needs   *queueNeeds
+	topics  *topics
 	changes Changes // of the current batch
 	kept    uint64  // finished jobs of all queues
 
@@ -80,6 +82,7 @@ func load(r scanner, windowMax int) (*state, error) {
 		sessions:   map[sessionName]*scope{},
 		keyIndex:   keyIndex{places: map[keyHash]uint32{}},
 		needs:      &queueNeeds{counts: map[string][needKinds]int32{}},
+		topics:     newTopics(),
 		windowMax:  windowMax,
 		budget:     defaultBudgets,
 		cache:      defaultCaches,

@@ -87,6 +87,9 @@ func (s *state) checkChildren(by *caller, q, to *queue, m *message, w *fsmpb.Wai
 	if to == nil {
 		return targetNotFound(w.Queue)
 	}
+	if to.isTopic() {
+		return isTopic(to)
+	}
 	for i, n := range w.Children {
 		err := s.unsendable(to, n)
 		switch {

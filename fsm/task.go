@@ -29,6 +29,9 @@ func (s *state) applyCreateTask(by *caller, c *fsmpb.CreateTask) *fsmpb.Result {
 		if to == nil {
 			return &fsmpb.Result{Error: targetNotFound(name)}
 		}
+		if to.isTopic() {
+			return &fsmpb.Result{Error: isTopic(to)}
+		}
 		if to.isFIFO() != q.isFIFO() {
 			return &fsmpb.Result{Error: otherOrder(to)}
 		}

@@ -141,6 +141,7 @@ func (v *View) Queue(name string) *fsmpb.QueueInfo {
 func (v *View) details(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 	q := info(rec)
 	q.OldestMs, q.NeededBy = v.oldestMS(rec), v.f.needs.Load().of(rec)
+	q.Subscribers = v.f.topics.Load().subscribersOf(rec.Name)
 	return q
 }
 
@@ -167,6 +168,9 @@ func (v *View) listQueues(by *caller, c *fsmpb.ListQueues) (queues []*fsmpb.Queu
 			v.f.fatal(fmt.Errorf("record under %q: %w", key, err))
 		}
 		if c.DeadLetterQueue != "" && rec.Settings.GetDeadLetterQueue() != c.DeadLetterQueue || !hasTag(rec.Settings, c.Tag) {
+			return true
+		}
+		if rec.Settings.GetDeleteWhenIdleS() > 0 && !c.WithTemporary {
 			return true
 		}
 		if more = len(queues) == int(c.Limit); !more {

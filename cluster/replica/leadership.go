@@ -35,6 +35,7 @@ type Leadership struct {
 	due     chan struct{} // wakes tickWhenDue
 	refused transferWatch
 	tasks   tasks
+	idle    idleQueues
 
 	planned     chan struct{} // wakes fireSchedules
 	nextPlanned atomic.Int64  // that fireSchedules knows
@@ -81,6 +82,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	go l.tickWhenDue()
 	go l.fireSchedules()
 	go l.slewClock()
+	go l.deleteIdleQueues()
 	go l.wakePolls()
 	go l.lookWhenWoken()
 	l.startTasks()

@@ -108,6 +108,7 @@ type Command struct {
 	//	*Command_UpdateQueue
 	//	*Command_DeleteQueue
 	//	*Command_PurgeQueue
+	//	*Command_DeleteIdleQueue
 	//	*Command_CreateTask
 	//	*Command_StepTask
 	//	*Command_UpdateTask
@@ -443,6 +444,15 @@ func (x *Command) GetPurgeQueue() *PurgeQueue {
 	return nil
 }
 
+func (x *Command) GetDeleteIdleQueue() *DeleteIdleQueue {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteIdleQueue); ok {
+			return x.DeleteIdleQueue
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetCreateTask() *CreateTask {
 	if x != nil {
 		if x, ok := x.Op.(*Command_CreateTask); ok {
@@ -739,6 +749,10 @@ type Command_PurgeQueue struct {
 	PurgeQueue *PurgeQueue `protobuf:"bytes,33,opt,name=purge_queue,json=purgeQueue,proto3,oneof"`
 }
 
+type Command_DeleteIdleQueue struct {
+	DeleteIdleQueue *DeleteIdleQueue `protobuf:"bytes,38,opt,name=delete_idle_queue,json=deleteIdleQueue,proto3,oneof"`
+}
+
 type Command_CreateTask struct {
 	CreateTask *CreateTask `protobuf:"bytes,34,opt,name=create_task,json=createTask,proto3,oneof"`
 }
@@ -874,6 +888,8 @@ func (*Command_UpdateQueue) isCommand_Op() {}
 func (*Command_DeleteQueue) isCommand_Op() {}
 
 func (*Command_PurgeQueue) isCommand_Op() {}
+
+func (*Command_DeleteIdleQueue) isCommand_Op() {}
 
 func (*Command_CreateTask) isCommand_Op() {}
 
@@ -1326,7 +1342,7 @@ var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\xeb\x1b\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\xc5\x1c\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1367,7 +1383,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\fupdate_queue\x18\x1f \x01(\v2 .fastqueue.fsm.admin.UpdateQueueH\x00R\vupdateQueue\x12E\n" +
 	"\fdelete_queue\x18  \x01(\v2 .fastqueue.fsm.admin.DeleteQueueH\x00R\vdeleteQueue\x12B\n" +
 	"\vpurge_queue\x18! \x01(\v2\x1f.fastqueue.fsm.admin.PurgeQueueH\x00R\n" +
-	"purgeQueue\x12B\n" +
+	"purgeQueue\x12X\n" +
+	"\x11delete_idle_queue\x18& \x01(\v2$.fastqueue.fsm.admin.DeleteIdleQueueB\x04\x88\xb5\x18\x03H\x00R\x0fdeleteIdleQueue\x12B\n" +
 	"\vcreate_task\x18\" \x01(\v2\x1f.fastqueue.fsm.admin.CreateTaskH\x00R\n" +
 	"createTask\x12<\n" +
 	"\tstep_task\x18# \x01(\v2\x1d.fastqueue.fsm.admin.StepTaskH\x00R\bstepTask\x12B\n" +
@@ -1477,41 +1494,42 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*UpdateQueue)(nil),       // 31: fastqueue.fsm.admin.UpdateQueue
 	(*DeleteQueue)(nil),       // 32: fastqueue.fsm.admin.DeleteQueue
 	(*PurgeQueue)(nil),        // 33: fastqueue.fsm.admin.PurgeQueue
-	(*CreateTask)(nil),        // 34: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 35: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 36: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 37: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 38: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 39: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 40: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 41: fastqueue.fsm.admin.FireSchedule
-	(*CreateSet)(nil),         // 42: fastqueue.fsm.admin.CreateSet
-	(*SealSet)(nil),           // 43: fastqueue.fsm.admin.SealSet
-	(*DeleteSet)(nil),         // 44: fastqueue.fsm.admin.DeleteSet
-	(*TrimFinished)(nil),      // 45: fastqueue.fsm.admin.TrimFinished
-	(*SendMessage)(nil),       // 46: fastqueue.fsm.SendMessage
-	(*ReceiveMessage)(nil),    // 47: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),     // 48: fastqueue.fsm.DeleteMessage
-	(*ReturnMessage)(nil),     // 49: fastqueue.fsm.ReturnMessage
-	(*ChangeVisibility)(nil),  // 50: fastqueue.fsm.ChangeVisibility
-	(*Merged)(nil),            // 51: fastqueue.fsm.Merged
-	(*SignalMessage)(nil),     // 52: fastqueue.fsm.SignalMessage
-	(*Error)(nil),             // 53: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 54: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 55: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 56: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 57: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 58: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 59: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 60: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 61: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 62: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 63: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 64: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 65: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 66: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 67: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 68: fastqueue.fsm.admin.Set
+	(*DeleteIdleQueue)(nil),   // 34: fastqueue.fsm.admin.DeleteIdleQueue
+	(*CreateTask)(nil),        // 35: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 36: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 37: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 38: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 39: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 40: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 41: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 42: fastqueue.fsm.admin.FireSchedule
+	(*CreateSet)(nil),         // 43: fastqueue.fsm.admin.CreateSet
+	(*SealSet)(nil),           // 44: fastqueue.fsm.admin.SealSet
+	(*DeleteSet)(nil),         // 45: fastqueue.fsm.admin.DeleteSet
+	(*TrimFinished)(nil),      // 46: fastqueue.fsm.admin.TrimFinished
+	(*SendMessage)(nil),       // 47: fastqueue.fsm.SendMessage
+	(*ReceiveMessage)(nil),    // 48: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),     // 49: fastqueue.fsm.DeleteMessage
+	(*ReturnMessage)(nil),     // 50: fastqueue.fsm.ReturnMessage
+	(*ChangeVisibility)(nil),  // 51: fastqueue.fsm.ChangeVisibility
+	(*Merged)(nil),            // 52: fastqueue.fsm.Merged
+	(*SignalMessage)(nil),     // 53: fastqueue.fsm.SignalMessage
+	(*Error)(nil),             // 54: fastqueue.fsm.Error
+	(*AuditRecord)(nil),       // 55: fastqueue.fsm.admin.AuditRecord
+	(*User)(nil),              // 56: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 57: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 58: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 59: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 60: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 61: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 62: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 63: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 64: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 65: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 66: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 67: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 68: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 69: fastqueue.fsm.admin.Set
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1545,50 +1563,51 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	31, // 28: fastqueue.fsm.Command.update_queue:type_name -> fastqueue.fsm.admin.UpdateQueue
 	32, // 29: fastqueue.fsm.Command.delete_queue:type_name -> fastqueue.fsm.admin.DeleteQueue
 	33, // 30: fastqueue.fsm.Command.purge_queue:type_name -> fastqueue.fsm.admin.PurgeQueue
-	34, // 31: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
-	35, // 32: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
-	36, // 33: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
-	37, // 34: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
-	38, // 35: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
-	39, // 36: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
-	40, // 37: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
-	41, // 38: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
-	42, // 39: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
-	43, // 40: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
-	44, // 41: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
-	45, // 42: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
-	46, // 43: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
-	47, // 44: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
-	48, // 45: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
-	49, // 46: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
-	50, // 47: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
-	51, // 48: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
-	51, // 49: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	52, // 50: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
-	53, // 51: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 52: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	54, // 53: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	55, // 54: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	56, // 55: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	57, // 56: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	58, // 57: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	59, // 58: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	60, // 59: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	60, // 60: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	61, // 61: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	62, // 62: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	63, // 63: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	64, // 64: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	65, // 65: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	66, // 66: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	67, // 67: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	68, // 68: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	28, // 69: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	34, // 31: fastqueue.fsm.Command.delete_idle_queue:type_name -> fastqueue.fsm.admin.DeleteIdleQueue
+	35, // 32: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
+	36, // 33: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
+	37, // 34: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
+	38, // 35: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
+	39, // 36: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
+	40, // 37: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
+	41, // 38: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
+	42, // 39: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
+	43, // 40: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
+	44, // 41: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
+	45, // 42: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
+	46, // 43: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
+	47, // 44: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
+	48, // 45: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
+	49, // 46: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
+	50, // 47: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
+	51, // 48: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
+	52, // 49: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
+	52, // 50: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
+	53, // 51: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
+	54, // 52: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 53: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	55, // 54: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	56, // 55: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	57, // 56: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	58, // 57: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	59, // 58: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	60, // 59: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	61, // 60: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	61, // 61: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	62, // 62: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	63, // 63: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	64, // 64: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	65, // 65: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	66, // 66: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	67, // 67: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	68, // 68: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	69, // 69: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	28, // 70: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1630,6 +1649,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_UpdateQueue)(nil),
 		(*Command_DeleteQueue)(nil),
 		(*Command_PurgeQueue)(nil),
+		(*Command_DeleteIdleQueue)(nil),
 		(*Command_CreateTask)(nil),
 		(*Command_StepTask)(nil),
 		(*Command_UpdateTask)(nil),

@@ -1493,12 +1493,14 @@ func (x *Error) GetHolder() uint64 {
 
 // SendResult has the same size for any number of plain messages, because results are stored for retries.
 type SendResult struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Queue         uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`          // number of the first stored message. The others follow it
-	Stored        uint32                 `protobuf:"varint,3,opt,name=stored,proto3" json:"stored,omitempty"`        // number of stored messages
-	Error         *Error                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`           // why the rest was not stored
-	Exceptions    []*SendException       `protobuf:"bytes,5,rep,name=exceptions,proto3" json:"exceptions,omitempty"` // messages that do not count for the fields above, in the order of the command
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Queue      uint64                 `protobuf:"varint,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	First      uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"`          // number of the first stored message. The others follow it
+	Stored     uint32                 `protobuf:"varint,3,opt,name=stored,proto3" json:"stored,omitempty"`        // number of stored messages
+	Error      *Error                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`           // why the rest was not stored
+	Exceptions []*SendException       `protobuf:"bytes,5,rep,name=exceptions,proto3" json:"exceptions,omitempty"` // messages that do not count for the fields above, in the order of the command
+	// The numbers of the stored messages, instead of first. Only a node sets them, if a batch for a topic took several commands.
+	Numbers       []uint64 `protobuf:"varint,6,rep,packed,name=numbers,proto3" json:"numbers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1564,6 +1566,13 @@ func (x *SendResult) GetError() *Error {
 func (x *SendResult) GetExceptions() []*SendException {
 	if x != nil {
 		return x.Exceptions
+	}
+	return nil
+}
+
+func (x *SendResult) GetNumbers() []uint64 {
+	if x != nil {
+		return x.Numbers
 	}
 	return nil
 }
@@ -2329,6 +2338,9 @@ type QueueSettings struct {
 	MaxPerPeriodPerGroup uint32                 `protobuf:"varint,24,opt,name=max_per_period_per_group,json=maxPerPeriodPerGroup,proto3" json:"max_per_period_per_group,omitempty"` // likewise
 	RatePeriodS          uint32                 `protobuf:"varint,25,opt,name=rate_period_s,json=ratePeriodS,proto3" json:"rate_period_s,omitempty"`                                // 0: the default
 	FreshAttempts        uint32                 `protobuf:"varint,26,opt,name=fresh_attempts,json=freshAttempts,proto3" json:"fresh_attempts,omitempty"`                            // 1: dead letters that arrive here begin with their first attempt
+	Topic                uint32                 `protobuf:"varint,27,opt,name=topic,proto3" json:"topic,omitempty"`                                                                 // 1: it stores nothing, and its subscribers get copies. Never changes
+	Topics               []string               `protobuf:"bytes,28,rep,name=topics,proto3" json:"topics,omitempty"`                                                                // to which it subscribes, sorted. All of them exist
+	DeleteWhenIdleS      uint32                 `protobuf:"varint,29,opt,name=delete_when_idle_s,json=deleteWhenIdleS,proto3" json:"delete_when_idle_s,omitempty"`                  // 0: the queue is permanent. Never changes
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -2545,6 +2557,27 @@ func (x *QueueSettings) GetFreshAttempts() uint32 {
 	return 0
 }
 
+func (x *QueueSettings) GetTopic() uint32 {
+	if x != nil {
+		return x.Topic
+	}
+	return 0
+}
+
+func (x *QueueSettings) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *QueueSettings) GetDeleteWhenIdleS() uint32 {
+	if x != nil {
+		return x.DeleteWhenIdleS
+	}
+	return 0
+}
+
 type Tag struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -2630,6 +2663,7 @@ type Queue struct {
 	GroupRates    *GroupRates            `protobuf:"bytes,30,opt,name=group_rates,json=groupRates,proto3" json:"group_rates,omitempty"`       // absent: no group has ever had a rate
 	KeyIndex      *KeyIndex              `protobuf:"bytes,31,opt,name=key_index,json=keyIndex,proto3" json:"key_index,omitempty"`             // absent: no job has ever been in the index
 	Steps         *QueueSteps            `protobuf:"bytes,32,opt,name=steps,proto3" json:"steps,omitempty"`                                   // absent: it has never had a job with steps, or a child
+	Topics        *QueueTopics           `protobuf:"bytes,33,opt,name=topics,proto3" json:"topics,omitempty"`                                 // absent: it has never subscribed or published
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2881,6 +2915,82 @@ func (x *Queue) GetSteps() *QueueSteps {
 	return nil
 }
 
+func (x *Queue) GetTopics() *QueueTopics {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+// QueueTopics is the part of a queue record that belongs to topics.
+type QueueTopics struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Blocking      []string               `protobuf:"bytes,1,rep,name=blocking,proto3" json:"blocking,omitempty"`    // topics whose sends fail if this queue cannot take them, sorted
+	Missed        uint64                 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`       // messages of its other topics that it could not take
+	Published     uint64                 `protobuf:"varint,3,opt,name=published,proto3" json:"published,omitempty"` // messages that this topic has accepted
+	Unheard       uint64                 `protobuf:"varint,4,opt,name=unheard,proto3" json:"unheard,omitempty"`     // those of them that found no subscriber
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QueueTopics) Reset() {
+	*x = QueueTopics{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QueueTopics) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QueueTopics) ProtoMessage() {}
+
+func (x *QueueTopics) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
+func (*QueueTopics) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *QueueTopics) GetBlocking() []string {
+	if x != nil {
+		return x.Blocking
+	}
+	return nil
+}
+
+func (x *QueueTopics) GetMissed() uint64 {
+	if x != nil {
+		return x.Missed
+	}
+	return 0
+}
+
+func (x *QueueTopics) GetPublished() uint64 {
+	if x != nil {
+		return x.Published
+	}
+	return 0
+}
+
+func (x *QueueTopics) GetUnheard() uint64 {
+	if x != nil {
+		return x.Unheard
+	}
+	return 0
+}
+
 // KeyIndex has the counters of the jobs that are found by their key, although they have not taken it. See fsm/key_index.go.
 type KeyIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2893,7 +3003,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +3015,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +3028,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -2954,7 +3064,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2966,7 +3076,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2979,7 +3089,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -3015,7 +3125,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3137,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3150,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -3080,7 +3190,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3202,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3215,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -3168,7 +3278,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3180,7 +3290,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3193,7 +3303,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -3231,7 +3341,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3243,7 +3353,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3256,7 +3366,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Group) GetName() string {
@@ -3344,13 +3454,14 @@ type Message struct {
 	Set           string  `protobuf:"bytes,9,opt,name=set,proto3" json:"set,omitempty"`                         // Set.name of the set that it has joined
 	SetId         uint64  `protobuf:"varint,10,opt,name=set_id,json=setId,proto3" json:"set_id,omitempty"`
 	Parent        *Parent `protobuf:"bytes,11,opt,name=parent,proto3" json:"parent,omitempty"` // absent: it is no child
+	Topic         string  `protobuf:"bytes,12,opt,name=topic,proto3" json:"topic,omitempty"`   // from which it is a copy
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3362,7 +3473,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3375,7 +3486,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -3455,6 +3566,13 @@ func (x *Message) GetParent() *Parent {
 	return nil
 }
 
+func (x *Message) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
 // Failures are the last failed attempts of a message, from oldest to newest.
 type Failures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3465,7 +3583,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3477,7 +3595,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3490,7 +3608,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -3514,7 +3632,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3644,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3657,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -3598,7 +3716,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3610,7 +3728,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3623,7 +3741,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Content) GetBody() string {
@@ -3662,7 +3780,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3674,7 +3792,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3687,7 +3805,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Attribute) GetName() string {
@@ -3860,7 +3978,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\amissing\x18\x04 \x01(\v2\x14.fastqueue.fsm.RightR\amissing\x12\x14\n" +
 	"\x05queue\x18\x05 \x01(\tR\x05queue\x12\x1b\n" +
 	"\tfollow_up\x18\x06 \x01(\rR\bfollowUp\x12\x1c\n" +
-	"\x06holder\x18\a \x01(\x04B\x04\x88\xb5\x18\x02R\x06holder\"\xba\x01\n" +
+	"\x06holder\x18\a \x01(\x04B\x04\x88\xb5\x18\x02R\x06holder\"\xda\x01\n" +
 	"\n" +
 	"SendResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x14\n" +
@@ -3869,7 +3987,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05error\x18\x04 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x12<\n" +
 	"\n" +
 	"exceptions\x18\x05 \x03(\v2\x1c.fastqueue.fsm.SendExceptionR\n" +
-	"exceptions\"o\n" +
+	"exceptions\x12\x1e\n" +
+	"\anumbers\x18\x06 \x03(\x04B\x04\x88\xb5\x18\x03R\anumbers\"o\n" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
@@ -3938,7 +4057,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\x12!\n" +
 	"\frequest_hash\x18\x03 \x01(\fR\vrequestHash\x12\x16\n" +
-	"\x06result\x18\x04 \x01(\fR\x06result\"\xbc\b\n" +
+	"\x06result\x18\x04 \x01(\fR\x06result\"\xa9\t\n" +
 	"\rQueueSettings\x12\x1d\n" +
 	"\n" +
 	"max_length\x18\x01 \x01(\x04R\tmaxLength\x120\n" +
@@ -3969,10 +4088,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0emax_per_period\x18\x17 \x01(\rB\x04\x88\xb5\x18\x03R\fmaxPerPeriod\x12<\n" +
 	"\x18max_per_period_per_group\x18\x18 \x01(\rB\x04\x88\xb5\x18\x03R\x14maxPerPeriodPerGroup\x12(\n" +
 	"\rrate_period_s\x18\x19 \x01(\rB\x04\x88\xb5\x18\x03R\vratePeriodS\x12+\n" +
-	"\x0efresh_attempts\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03R\rfreshAttempts\"/\n" +
+	"\x0efresh_attempts\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03R\rfreshAttempts\x12\x1a\n" +
+	"\x05topic\x18\x1b \x01(\rB\x04\x88\xb5\x18\x03R\x05topic\x12\x1c\n" +
+	"\x06topics\x18\x1c \x03(\tB\x04\x88\xb5\x18\x03R\x06topics\x121\n" +
+	"\x12delete_when_idle_s\x18\x1d \x01(\rB\x04\x88\xb5\x18\x03R\x0fdeleteWhenIdleS\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xbe\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xf8\b\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -4012,7 +4134,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\vgroup_rates\x18\x1e \x01(\v2\x19.fastqueue.fsm.GroupRatesB\x04\x88\xb5\x18\x03R\n" +
 	"groupRates\x12:\n" +
 	"\tkey_index\x18\x1f \x01(\v2\x17.fastqueue.fsm.KeyIndexB\x04\x88\xb5\x18\x03R\bkeyIndex\x125\n" +
-	"\x05steps\x18  \x01(\v2\x19.fastqueue.fsm.QueueStepsB\x04\x88\xb5\x18\x03R\x05steps\"N\n" +
+	"\x05steps\x18  \x01(\v2\x19.fastqueue.fsm.QueueStepsB\x04\x88\xb5\x18\x03R\x05steps\x128\n" +
+	"\x06topics\x18! \x01(\v2\x1a.fastqueue.fsm.QueueTopicsB\x04\x88\xb5\x18\x03R\x06topics\"y\n" +
+	"\vQueueTopics\x12\x1a\n" +
+	"\bblocking\x18\x01 \x03(\tR\bblocking\x12\x16\n" +
+	"\x06missed\x18\x02 \x01(\x04R\x06missed\x12\x1c\n" +
+	"\tpublished\x18\x03 \x01(\x04R\tpublished\x12\x18\n" +
+	"\aunheard\x18\x04 \x01(\x04R\aunheard\"N\n" +
 	"\bKeyIndex\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\x04R\x04open\x12\x14\n" +
 	"\x05ended\x18\x02 \x01(\x04R\x05ended\x12\x18\n" +
@@ -4049,7 +4177,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05first\x18\a \x03(\x04R\x05first\x12\x18\n" +
 	"\adetails\x18\b \x03(\x04R\adetails\x12\x1e\n" +
 	"\alimited\x18\n" +
-	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xdb\x02\n" +
+	" \x01(\bB\x04\x88\xb5\x18\x03R\alimited\"\xf7\x02\n" +
 	"\aMessage\x12\x17\n" +
 	"\asent_ms\x18\x01 \x01(\x03R\x06sentMs\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x14\n" +
@@ -4062,7 +4190,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x03set\x18\t \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12\x1b\n" +
 	"\x06set_id\x18\n" +
 	" \x01(\x04B\x04\x88\xb5\x18\x02R\x05setId\x123\n" +
-	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentB\x04\x88\xb5\x18\x03R\x06parentB\t\n" +
+	"\x06parent\x18\v \x01(\v2\x15.fastqueue.fsm.ParentB\x04\x88\xb5\x18\x03R\x06parent\x12\x1a\n" +
+	"\x05topic\x18\f \x01(\tB\x04\x88\xb5\x18\x03R\x05topicB\t\n" +
 	"\a_keep_s\">\n" +
 	"\bFailures\x122\n" +
 	"\bfailures\x18\x01 \x03(\v2\x16.fastqueue.fsm.FailureR\bfailures\"\xac\x01\n" +
@@ -4128,7 +4257,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -4163,21 +4292,22 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*QueueSettings)(nil),    // 30: fastqueue.fsm.QueueSettings
 	(*Tag)(nil),              // 31: fastqueue.fsm.Tag
 	(*Queue)(nil),            // 32: fastqueue.fsm.Queue
-	(*KeyIndex)(nil),         // 33: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 34: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 35: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 36: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 37: fastqueue.fsm.Burst
-	(*Group)(nil),            // 38: fastqueue.fsm.Group
-	(*Message)(nil),          // 39: fastqueue.fsm.Message
-	(*Failures)(nil),         // 40: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 41: fastqueue.fsm.Failure
-	(*Content)(nil),          // 42: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 43: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 44: fastqueue.fsm.Step
-	(StepKind)(0),            // 45: fastqueue.fsm.StepKind
-	(*QueueSteps)(nil),       // 46: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 47: fastqueue.fsm.Parent
+	(*QueueTopics)(nil),      // 33: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 34: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 35: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 36: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 37: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 38: fastqueue.fsm.Burst
+	(*Group)(nil),            // 39: fastqueue.fsm.Group
+	(*Message)(nil),          // 40: fastqueue.fsm.Message
+	(*Failures)(nil),         // 41: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 42: fastqueue.fsm.Failure
+	(*Content)(nil),          // 43: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 44: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 45: fastqueue.fsm.Step
+	(StepKind)(0),            // 46: fastqueue.fsm.StepKind
+	(*QueueSteps)(nil),       // 47: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 48: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -4192,11 +4322,11 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	7,  // 9: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	13, // 10: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
 	18, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	44, // 12: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	45, // 12: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
 	15, // 13: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
 	18, // 14: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
 	16, // 15: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	45, // 16: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	46, // 16: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
 	8,  // 17: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
 	18, // 18: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
 	7,  // 19: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
@@ -4206,9 +4336,9 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	19, // 23: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
 	23, // 24: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
 	19, // 25: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	39, // 26: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	41, // 27: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	44, // 28: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	40, // 26: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	42, // 27: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	45, // 28: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
 	19, // 29: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
 	20, // 30: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
 	26, // 31: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
@@ -4218,22 +4348,23 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	31, // 35: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
 	31, // 36: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	30, // 37: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	38, // 38: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	37, // 39: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	36, // 40: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	37, // 41: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	34, // 42: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	33, // 43: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	46, // 44: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	37, // 45: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	47, // 46: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	41, // 47: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	43, // 48: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	49, // [49:49] is the sub-list for method output_type
-	49, // [49:49] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	39, // 38: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	38, // 39: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	37, // 40: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	38, // 41: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	35, // 42: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	34, // 43: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	47, // 44: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	33, // 45: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	38, // 46: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	48, // 47: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	42, // 48: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	44, // 49: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	50, // [50:50] is the sub-list for method output_type
+	50, // [50:50] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -4248,8 +4379,8 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[10].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[12].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[19].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[36].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[40].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[37].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[41].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -4259,7 +4390,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,134 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A queue subscribes with its setting topics. A subscription is blocking if a caller with the right manage on the topic has made it
+// for a permanent queue, so the right to listen is no right to stop the publishers. It keeps its kind until it ends.
+
+// subscriber is a queue in the list of a topic.
+type subscriber struct {
+	*fsmpb.Subscriber // never changed
+	q                 *queue
+}
+
+// topics has the subscribers of all topics, and the temporary queues. They are not stored, because load finds them again. The
+// goroutine of the state needs the mutex only to write.
+type topics struct {
+	mu          sync.Mutex
+	subscribers map[string][]subscriber // by the name of the topic, sorted. A list is never changed, only replaced
+	temporary   map[string]TemporaryQueue
+}
+
+func newTopics() *topics {
+	return &topics{subscribers: map[string][]subscriber{}, temporary: map[string]TemporaryQueue{}}
+}
+
+// subscribersOf is for views.
+func (t *topics) subscribersOf(topic string) (all []*fsmpb.Subscriber) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, one := range t.subscribers[topic] {
+		all = append(all, one.Subscriber)
+	}
+	return all
+}
+
+// listQueue adds a new or loaded queue to the lists of topics.
+func (s *state) listQueue(q *queue) {
+	s.relist(q, nil, q.rec.Settings.GetTopics())
+	s.listTemporary(q)
+}
+
+// unlistQueue undoes listQueue.
+func (s *state) unlistQueue(q *queue) {
+	s.relist(q, q.rec.Settings.GetTopics(), nil)
+	s.unlistTemporary(q)
+}
+
+// relist moves a queue from the subscribers of some topics to those of others.
+func (s *state) relist(q *queue, before, after []string) {
+	t := s.topics
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, topic := range slices.Concat(without(before, after), without(after, before)) {
+		all, change := slices.Clone(t.subscribers[topic]), int32(1)
+		i, found := slices.BinarySearchFunc(all, q.rec.Name, func(one subscriber, name string) int { return strings.Compare(one.Queue, name) })
+		if found {
+			all, change = slices.Delete(all, i, i+1), -1
+		} else {
+			blocking := slices.Contains(q.rec.Topics.GetBlocking(), topic)
+			all = slices.Insert(all, i, subscriber{&fsmpb.Subscriber{Queue: q.rec.Name, Blocking: blocking, Temporary: q.isTemporary()}, q})
+		}
+		if t.subscribers[topic] = all; len(all) == 0 {
+			delete(t.subscribers, topic)
+		}
+		if !q.isTemporary() {
+			s.needs.add(topic, needOfSubscriber, change)
+		}
+	}
+}
+
+// without returns the names that are not among the others.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}
+
+// checkTopics checks the subscriptions that new settings add. before is nil for a new queue.
+func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmpb.Error {
+	for _, name := range without(next.GetTopics(), before.GetTopics()) {
+		topic, err := s.queueFor(by, fsmpb.Verb_RECEIVE, name)
+		switch count := len(s.topics.subscribers[name]); {
+		case err.GetCode() == CodeQueueNotFound:
+			return &fsmpb.Error{Code: CodeTopicNotFound, Queue: name}
+		case err != nil:
+			return err
+		case !topic.isTopic():
+			return &fsmpb.Error{Code: CodeNotATopic, Queue: name}
+		case topic.rec.Settings.Fifo != next.Fifo:
+			return &fsmpb.Error{Code: CodeTopicOrder, Queue: name}
+		case count >= s.budget.subscribers:
+			return &fsmpb.Error{Code: CodeTooManySubscribers, Count: uint64(count), Limit: uint64(s.budget.subscribers), Queue: name}
+		}
+	}
+	return nil
+}
+
+// withBlocking returns the part of a queue record for new settings. It changes old, which can be nil.
+func withBlocking(by *caller, old *fsmpb.QueueTopics, before, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
+	var blocking []string
+	for _, name := range next.GetTopics() {
+		isNew := !slices.Contains(before.GetTopics(), name)
+		if slices.Contains(old.GetBlocking(), name) || isNew && next.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, name) {
+			blocking = append(blocking, name)
+		}
+	}
+	if old == nil && len(blocking) == 0 {
+		return nil
+	} else if old == nil {
+		old = &fsmpb.QueueTopics{}
+	}
+	old.Blocking = blocking
+	return old
+}
+
+// putSettings gives a queue other settings, which have been checked.
+func (s *state) putSettings(by *caller, q *queue, next *fsmpb.QueueSettings) {
+	s.touch(q)
+	before := q.rec.Settings
+	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, before, next)
+	s.relist(q, before.GetTopics(), next.GetTopics())
+}
+
+// unsubscribe ends a subscription if it exists. q can be nil.
+func (s *state) unsubscribe(q *queue, topic string) {
+	if q != nil && slices.Contains(q.rec.Settings.GetTopics(), topic) {
+		others := &fsmpb.TopicList{Names: without(q.rec.Settings.Topics, []string{topic})}
+		s.putSettings(&caller{}, q, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
+	}
+}
