@@ -58,8 +58,9 @@ func (d queueDetails) object() object {
 		{"waiting", q.GetWaiting()}, {"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
 	})
 	if n := q.GetNeededBy(); n != nil {
-		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}}})
+		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
 	}
+	o = append(o, viewOfTopics(q)...)
 	if q.LongPolls != nil { // only the leader knows it
 		o = append(o, member{"long_polls", q.GetLongPolls()})
 	}
@@ -110,7 +111,7 @@ type queueList struct {
 }
 
 func (s *Server) listQueues(ctx context.Context, r *request) (any, error) {
-	p, at, read, err := s.list(r, "prefix", "tag", "dead_letter_queue", "details")
+	p, at, read, err := s.list(r, "prefix", "tag", "dead_letter_queue", "details", "temporary")
 	if err != nil {
 		return nil, err
 	}
@@ -147,6 +148,9 @@ func queueFilter(p parameters) (*fsmpb.ListQueues, error) {
 	}
 	if p.Has("details") && !q.Details && p.Get("details") != "false" {
 		return nil, invalid("details", "be true or false")
+	}
+	if q.WithTemporary = p.Get("temporary") == "true"; p.Has("temporary") && !q.WithTemporary && p.Get("temporary") != "false" {
+		return nil, invalid("temporary", "be true or false")
 	}
 	if p.Has("tag") {
 		name, value, _ := strings.Cut(p.Get("tag"), "=")

@@ -17,11 +17,12 @@ type queueSettings struct {
 	deadLetterQueue *string
 	tags            tags
 	sqsAttributes   tags
+	topics          *boundedList[string]
 }
 
 // object returns the JSON of the settings, whose members point into q.
 func (q *queueSettings) object() object {
-	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}}
+	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}, {"topics", &q.topics}}
 	q.numbers, q.switches = map[string]*integer{}, map[string]**bool{}
 	for _, s := range fsm.QueueSettings {
 		if s.Switch {
@@ -58,6 +59,9 @@ func (q *queueSettings) put(command proto.Message, isNew bool) error {
 		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && !q.given(setting).quoted && (err != nil || value > 0 && value < least) {
 			return invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
 		}
+		if least := int64(fsm.MinIdle.Seconds()); setting.Name == "delete_when_idle" && !q.given(setting).quoted && (err != nil || value > 0 && value < least) {
+			return invalid("delete_when_idle", "be 0, so that the queue is permanent, or a whole number of seconds from %d to %d", least, setting.Max)
+		}
 		if err != nil {
 			return err
 		}
@@ -67,6 +71,9 @@ func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	}
 	if q.deadLetterQueue != nil && *q.deadLetterQueue != "" && !isQueueName(*q.deadLetterQueue) {
 		return invalid("dead_letter_queue", "be empty, or the name of a queue, %s", queueNameRule)
+	}
+	if err := checkQueueNames("topics", q.topicList().GetNames()); err != nil {
+		return err
 	}
 	if err := checkTags(q.tags); err != nil {
 		return err
@@ -89,7 +96,7 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 	if err := checkNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).value == 1); err != nil {
 		return nil, err
 	}
-	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues()}
+	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
 	replace(&s.DeadLetterQueue, q.deadLetterQueue)
 	return s, q.put(s, true)
 }
@@ -97,11 +104,11 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 // queueChange is a request to change the settings.
 type queueChange struct {
 	queueSettings
-	removeTags boundedList[string]
+	removeTags, removeSubscribers boundedList[string]
 }
 
 func (q *queueChange) object() object {
-	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags})
+	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags}, member{"remove_subscribers", &q.removeSubscribers})
 }
 
 // update returns the command for a change, without the name of the queue.
@@ -117,6 +124,10 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 		}
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
+	u.Topics, u.RemoveSubscribers = q.topicList(), q.removeSubscribers
+	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
+		return nil, err
+	}
 	return u, q.put(u, false)
 }
 
@@ -137,7 +148,8 @@ func viewOfSettings(settings *fsmpb.QueueSettings) (o object) {
 			o = append(o, member{"dead_letter_queue", settings.GetDeadLetterQueue()})
 		}
 	}
-	return append(o, member{"tags", tags(settings.GetTags())}, member{"sqs_attributes", tags(settings.GetSqsAttributes())})
+	return append(o, member{"tags", tags(settings.GetTags())}, member{"sqs_attributes", tags(settings.GetSqsAttributes())},
+		member{"topics", append([]string{}, settings.GetTopics()...)})
 }
 
 // sqsAttributeNames are the names that sqs_attributes can have.

@@ -156,7 +156,7 @@ func translate(e *fsm.Error, c *call) *Error {
 		return &Error{Type: "ReceiptHandleIsInvalid", Status: http.StatusNotFound, Message: "The receipt handle is not valid for this queue."}
 	case fsm.CodeTooManyTags:
 		return invalidParameter("Too many tags added for queue %s.", c.queue)
-	case fsm.CodeQueueFull, fsm.CodeTargetFull:
+	case fsm.CodeQueueFull, fsm.CodeTargetFull, fsm.CodeSubscriberFull:
 		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: fmt.Sprintf("The queue has %d messages, and its max_length is %d.", e.Count, e.Limit)}
 	}
 	switch e.PublicCode() {

@@ -1,0 +1,49 @@
+package httpd
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// topicList returns the topics of a request, or nil if it leaves them as they are.
+func (q *queueSettings) topicList() *fsmpb.TopicList {
+	if q.topics == nil {
+		return nil
+	}
+	return &fsmpb.TopicList{Names: *q.topics}
+}
+
+func checkQueueNames(field string, names []string) error {
+	if slices.ContainsFunc(names, func(name string) bool { return !isQueueName(name) }) {
+		return invalid(field, "be a list of the names of queues, each %s", queueNameRule)
+	}
+	return nil
+}
+
+// subscriberView is the JSON of a subscriber of a topic.
+type subscriberView struct {
+	Queue     string `json:"queue"`
+	Blocking  bool   `json:"blocking"`
+	Temporary bool   `json:"temporary"`
+}
+
+// viewOfTopics returns the details that only topics and their subscribers have.
+func viewOfTopics(q *fsmpb.QueueInfo) object {
+	counts := q.GetTopics()
+	if q.GetSettings().GetTopic() != 0 {
+		o := object{{"published", counts.GetPublished()}, {"unheard", counts.GetUnheard()}}
+		var all []subscriberView
+		for _, one := range q.GetSubscribers() {
+			all = append(all, subscriberView{one.Queue, one.Blocking, one.Temporary})
+		}
+		if all != nil {
+			o = append(o, member{"subscribers", all})
+		}
+		return o
+	}
+	if counts == nil && len(q.GetSettings().GetTopics()) == 0 {
+		return nil
+	}
+	return object{{"blocks_topics", append([]string{}, counts.GetBlocking()...)}, {"missed", counts.GetMissed()}}
+}
