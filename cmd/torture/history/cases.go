@@ -5,12 +5,17 @@ import (
 	"strings"
 )
 
-// Cases counts the situations in which I25 to I27 could have been violated. A check without any has proved nothing.
+// Cases counts the situations in which I25 to I31 could have been violated. A check without any has proved nothing.
 type Cases struct {
 	Named    int // a key has named a job after its window
 	Replaced int // a job was replaced during its lease
 	AtRate   int // a group has used up its rate
 	Passed   int // the only message of a group was delivered while those of another group had to wait
+	Killed   int // a worker was killed in the middle of a run
+	Resumed  int // a job with a saved step has run after a failed attempt
+	Signals  int // a wait has taken a signal
+	Timeouts int // a wait has ended without one
+	Woken    int // a parent has run after its children
 }
 
 // Cases returns what the last call of Findings has counted.
@@ -31,6 +36,11 @@ func (c Cases) counts() []caseCount {
 		{"jobs replaced during their lease (I26)", c.Replaced},
 		{"groups at their rate (I27)", c.AtRate},
 		{"messages that passed such a group (I27)", c.Passed},
+		{"workers killed in a run (I28)", c.Killed},
+		{"retries after a saved step (I28)", c.Resumed},
+		{"signals that a wait took (I29)", c.Signals},
+		{"waits that timed out (I30)", c.Timeouts},
+		{"parents that woke (I31)", c.Woken},
 	}
 }
 

@@ -54,6 +54,15 @@ const (
 	RanBeside       Kind = "I26 delivered during the lease of another version"
 	GroupRate       Kind = "I27 group above its rate"
 	HeldUp          Kind = "I27 held up by another group"
+	StepRanAgain    Kind = "I28 saved step ran again"
+	StepLost        Kind = "I28 saved step lost"
+	SignalLost      Kind = "I29 signal lost"
+	SignalTwice     Kind = "I29 signal taken twice"
+	WaitTwice       Kind = "I30 wait with two outcomes"
+	NoOutcome       Kind = "I30 wait without an outcome"
+	WokeEarly       Kind = "I31 parent woke early"
+	WokeTwice       Kind = "I31 child sent or reported twice"
+	NeverWoke       Kind = "I31 parent never woke"
 )
 
 // Finding is one violation of a guarantee.
@@ -102,6 +111,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkBegins()
 	c.checkReplacements()
 	c.checkGroupRates()
+	c.checkWorkflows()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

@@ -38,6 +38,9 @@ type History struct {
 
 	handled map[string]*handled // by message ID
 
+	workflows            map[string]*workflow // by message ID
+	kills, workflowMoves int
+
 	sendsOK, deletesOK, begins int
 	cases                      Cases // of the last call of Findings
 }
@@ -46,7 +49,7 @@ type History struct {
 func New() *History {
 	return &History{
 		sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}, sets: map[string]*Set{}, memberEnds: map[string]time.Time{},
-		handled: map[string]*handled{},
+		handled: map[string]*handled{}, workflows: map[string]*workflow{},
 	}
 }
 

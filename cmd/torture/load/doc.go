@@ -27,6 +27,8 @@
 //	kept        send jobs and wait for them, report their progress, finish them with results and read these later
 //	members     send members of sets and finish, cancel or give up on them, as in mortal-members; set-messages gets the ends
 //	handled     send jobs and run them with client.Work, over connections that sometimes stall
+//	flows       run jobs with steps and get killed; others signal, move (moved-flows), retry (dead-flows) and cancel them
+//	parts       finish, fail, move or cancel the children of these jobs; those in *-parts can also be purged or expire
 //	handoff-*   send through one node and immediately receive through another; one worker for each queue
 //	register-*  create, change, read and delete queues and users
 //
@@ -39,7 +41,7 @@
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
 //
-// The queues named, replaced, rated-*, died-* and full-* are used only when the cluster has level 3.
+// The queues named, replaced, rated-*, died-*, full-*, flows and parts are used only when the cluster has level 3.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

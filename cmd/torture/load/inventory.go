@@ -12,10 +12,16 @@ import (
 // TakeInventory records all messages of the shared queues, and returns their number. api uses a
 // cluster without other clients: the cluster of the load after the workers have stopped, or one that
 // was restored from a backup. at is the time of that state. TakeInventory waits until all leases and
-// delays have expired, because messages that change their state can be missing in a list. It also reads results.
+// delays have expired, because messages that change their state can be missing in a list. It also reads results,
+// and the jobs with steps of a backup.
 func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history.Span) (messages int, err error) {
 	if err := nodes.Until(ctx, nodes.Timeout, "all tasks have ended", func() error { return l.endTasks(ctx, api) }); err != nil {
 		return 0, err
+	}
+	if api != l.allNodes {
+		if err := l.readRestoredFlows(ctx, api, at); err != nil {
+			return 0, err
+		}
 	}
 	inventory := &history.Inventory{Span: at, Messages: map[string][]history.Listed{}}
 	for _, queue := range l.sharedQueues() {

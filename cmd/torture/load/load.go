@@ -1,9 +1,7 @@
 package load
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -85,12 +83,14 @@ type Load struct {
 	lastStreamWrite atomic.Int64 // the same for the clients that use only streams
 
 	schedules []*history.Schedule
+	owners    []*owner
 
 	mu       sync.Mutex
 	queues   []string                     // all queues to empty at the end
 	nonEmpty []string                     // queues that still contain messages at the end
 	expired  map[string]*history.Delivery // deliveries by message ID whose lease was left to expire
 	apiKeys  []string
+	flows    []*flow // all confirmed jobs with steps
 }
 
 // Start creates users and queues and starts the workers. The end of ctx cancels their requests.
@@ -155,6 +155,11 @@ func (l *Load) prepare(ctx context.Context) error {
 			return err
 		}
 	}
+	if l.o.Steps > 0 {
+		if err := l.createStepQueues(ctx); err != nil {
+			return err
+		}
+	}
 	return l.createSchedules(ctx)
 }
 
@@ -210,6 +215,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Rates, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.exceedRates) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.dieTwice) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runSteps) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.newOwner().step) }},
 	}
 	for _, r := range roles {
 		for range r.n {
@@ -310,64 +317,4 @@ func (l *Load) Stop() {
 func (l *Load) Abort() {
 	l.abort()
 	l.Stop()
-}
-
-// Finish stops the workers, lists all messages and empties all queues. All nodes must be ready.
-func (l *Load) Finish(ctx context.Context) error {
-	l.Stop()
-	if l.aborted.Err() != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("the last requests of the clients did not end within %s", stopLimit))
-	}
-	now := time.Now()
-	if _, err := l.TakeInventory(ctx, l.allNodes, history.Span{Start: now, End: now}); err != nil {
-		return err
-	}
-	if err := l.listSchedules(ctx); err != nil {
-		return err
-	}
-	if err := l.liftLimits(ctx); err != nil {
-		return err
-	}
-	if l.o.Sets > 0 {
-		if err := l.finishSets(ctx); err != nil {
-			return err
-		}
-	}
-	draining, stop := context.WithCancel(ctx)
-	defer l.Stop()
-	defer stop()
-	for i := range drainers {
-		api, err := l.client(i, client.OnlyHTTP)
-		if err != nil {
-			return err
-		}
-		w := &worker{Load: l, number: i, api: api, random: rand.New(rand.NewPCG(l.o.Seed, uint64(i)))}
-		l.running.Go(func() { w.drain(draining) })
-	}
-	return nodes.Until(ctx, drainLimit, "all queues are empty", func() error { return l.isEmpty(ctx) })
-}
-
-func (l *Load) isEmpty(ctx context.Context) error {
-	queues, err := l.allNodes.Queues(ctx)
-	if err != nil {
-		return err
-	}
-	counts := map[string]int64{}
-	for _, q := range queues {
-		counts[q.Name] = q.MessageCount
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.nonEmpty = l.nonEmpty[:0]
-	for _, name := range l.queues {
-		n, there := counts[name]
-		switch {
-		case !there:
-			return nodes.Permanent(errors.New("the queue " + name + " is missing"))
-		case n > 0:
-			l.nonEmpty = append(l.nonEmpty, name)
-			err = fmt.Errorf("%s contains %d messages", name, n)
-		}
-	}
-	return err
 }

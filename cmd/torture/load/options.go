@@ -29,6 +29,8 @@ type Options struct {
 	// Named is the number of workers that find jobs by their keys, Replacers that of workers that replace jobs, and
 	// Rates that of workers with a rate for each group. They wait until the cluster has level 3.
 	Named, Replacers, Rates int
+	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for level 3, too.
+	Steps int
 	// Backlogs is the number of workers that keep many messages waiting. They need Mixed workers.
 	Backlogs int
 	// Scenarios is the number of workers for each fixed sequence of requests.
@@ -51,7 +53,7 @@ type Options struct {
 func Everything() Options {
 	return Options{
 		Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4, Streams: true, Subscribers: 7,
-		Backlogs: 1, Handlers: 8, Named: 6, Replacers: 5, Rates: 3,
+		Backlogs: 1, Handlers: 8, Named: 6, Replacers: 5, Rates: 3, Steps: 3,
 		Results: 5, Sets: 5, // one for each value of protocolOf
 	}
 }

@@ -1,0 +1,205 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/history"
+)
+
+const (
+	signalName = "approval"
+	callName   = "parts"
+
+	killEvery = 60 // one of so many moments in a run kills its worker
+	stepSlots = 4
+)
+
+// More ways in which a child ends, besides endsDone, endsDead and endsCancelled.
+const (
+	endsLate  = "late"  // its first attempt fails
+	endsMoved = "moved" // it is done in another queue
+)
+
+var errPlanned = errors.New("torture: failure")
+
+// stepWorker runs jobs with steps and their children, until its shift ends or it is killed.
+type stepWorker struct {
+	*Load
+	api  *client.Client
+	line *lifeline
+	stop context.CancelFunc
+}
+
+// runSteps runs one stepWorker. A killed one ends in the background, so that the next one begins at once.
+func (w *worker) runSteps(ctx context.Context) {
+	line, u := newLifeline(w.base), w.users[0]
+	config := client.Config{
+		URLs: w.cluster.URLs(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
+		Token: u.token, Username: u.name, Password: u.password,
+	}
+	if w.o.Streams && w.random.IntN(3) > 0 {
+		config.Protocol = client.OnlyStream
+	}
+	api, err := client.New(config)
+	if err != nil {
+		w.history.AddFinding(history.Unexpected, "create a worker for steps: "+err.Error())
+		return
+	}
+	ctx, stop := context.WithTimeout(ctx, shift+w.upTo(shift))
+	defer stop()
+	s := &stepWorker{w.Load, api, line, stop}
+	w.running.Go(func() {
+		defer s.kill()
+		defer api.Close()
+		o := client.WorkerOptions{
+			Concurrency: stepSlots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second,
+		}
+		err := api.WorkQueues(ctx, o,
+			client.Handler{Queue: flowsQueue, Job: s.runJob}, client.Handler{Queue: movedFlowsQueue, Job: s.runJob},
+			client.Handler{Queue: partsQueue, Job: s.childIn(partsQueue)},
+			client.Handler{Queue: movedPartsQueue, Job: s.childIn(movedPartsQueue)})
+		if err != nil && line.alive.Err() == nil {
+			w.history.AddFinding(history.Unexpected, "a worker for steps has ended: "+err.Error())
+		}
+	})
+	<-ctx.Done()
+}
+
+func (s *stepWorker) kill() {
+	s.line.cut()
+	s.stop()
+}
+
+// mayDie sometimes kills the worker. The handler goes on, but nothing that it does reaches a node.
+func (s *stepWorker) mayDie() {
+	if rand.IntN(killEvery) == 0 && s.line.alive.Err() == nil {
+		s.history.AddKill()
+		s.kill()
+	}
+}
+
+// token returns a text that no other step, signal or child has.
+func (l *Load) token() string { return fmt.Sprint(l.secret, "-", l.bodies.Add(1)) }
+
+// runJob is the handler of all jobs with steps. A body has the queue of the children, and how each of them ends.
+func (s *stepWorker) runJob(ctx context.Context, d client.Delivery) error {
+	s.history.AddRun(d.MessageID, &history.Run{At: time.Now(), Attempt: d.ReceiveCount(), Entries: d.Steps})
+	if err := s.step(ctx, d, "begin"); err != nil {
+		return err
+	}
+	for i := range history.TimedWaits + 1 {
+		if err := s.awaitSignal(ctx, d, i); err != nil {
+			return err
+		}
+	}
+	if err := s.step(ctx, d, "prepare"); err != nil {
+		return err
+	}
+	if err := s.call(ctx, d); err != nil {
+		return err
+	}
+	for i := range history.TimedWaits {
+		if err := d.Wait(ctx, "pause", history.WaitTime); err != nil {
+			return err
+		}
+		if err := s.step(ctx, d, fmt.Sprint("finish-", i)); err != nil {
+			return err
+		}
+	}
+	s.history.AddWorkflowEnd(d.MessageID)
+	return nil
+}
+
+// step runs a step that sometimes fails. After two failures its job is dead, until its owner retries it.
+func (s *stepWorker) step(ctx context.Context, d client.Delivery, name string) error {
+	ran := false
+	value, err := client.Step(ctx, d, name, func(context.Context) (string, error) {
+		ran = true
+		time.Sleep(rand.N(resultPause)) // signals and moves meet a running job
+		if s.mayDie(); rand.IntN(5) == 0 {
+			return "", client.RetryAfter(0, errPlanned)
+		}
+		return s.token(), nil
+	}, client.Attempts(2))
+	if err == nil && ran {
+		o := &history.StepOutcome{At: time.Now(), Kind: client.KindStep, Name: name, Value: strconv.Quote(value)}
+		s.history.AddStepOutcome(d.MessageID, o)
+		s.mayDie()
+	}
+	return err
+}
+
+// awaitSignal is one of several waits with the same name. The last one has no timeout.
+func (s *stepWorker) awaitSignal(ctx context.Context, d client.Delivery, index int) error {
+	timeout := history.WaitTime
+	if index == history.TimedWaits {
+		timeout = client.Forever
+	}
+	value, err := client.WaitFor[string](ctx, d, signalName, timeout)
+	o := &history.StepOutcome{At: time.Now(), Kind: client.KindSignal, Name: signalName, Index: index}
+	if o.Value = strconv.Quote(value); client.IsFailure(err) {
+		o.Value = history.TimedOut
+	} else if err != nil {
+		return err
+	}
+	s.history.AddStepOutcome(d.MessageID, o)
+	return nil
+}
+
+// call sends the children. A dead child makes the job dead once, so that a retry sends the failed ones again.
+func (s *stepWorker) call(ctx context.Context, d client.Delivery) error {
+	words := strings.Fields(d.Body)
+	queue, ends := words[1], words[2:]
+	var children []client.Message
+	for i, end := range ends {
+		children = append(children, client.Message{Body: fmt.Sprint(s.secret, " ", d.MessageID, " ", i, " ", end)})
+		if queue != partsQueue { // no worker gets it
+			s.history.AddChildEnd(d.MessageID, i, string(client.Cancelled), time.Now())
+		}
+		if queue == expiringPartsQueue {
+			s.history.AddChildEnd(d.MessageID, i, string(client.Expired), time.Now().Add(retention/2))
+		}
+	}
+	_, err := client.CallMany[string](ctx, d, callName, queue, children)
+	retried := slices.ContainsFunc(d.Steps, func(e client.StepEntry) bool { return e.Name == callName && e.Voided != nil })
+	if client.IsFailure(err) && (retried || !slices.Contains(ends, endsDead)) {
+		return nil
+	}
+	return err
+}
+
+// childIn returns the handler of the children in a queue. A body has the parent, the index and the way to end.
+func (s *stepWorker) childIn(queue string) func(context.Context, client.Delivery) error {
+	return func(ctx context.Context, d client.Delivery) error {
+		words := strings.Fields(d.Body)
+		parent, end, token := words[1], words[3], s.token()
+		index, _ := strconv.Atoi(words[2]) // the check reports an outcome with a wrong index
+		s.history.AddChild(parent, d.MessageID)
+		time.Sleep(rand.N(resultPause))
+		s.mayDie()
+		var err error
+		switch {
+		case end == endsDead:
+			s.history.AddChildEnd(parent, index, "dead: "+token, time.Now())
+			return client.GiveUp(errors.New(token))
+		case end == endsCancelled:
+			s.history.AddChildEnd(parent, index, string(client.Cancelled), time.Now())
+			err = s.api.Cancel(ctx, queue, client.ByID(d.MessageID))
+		case end == endsMoved && queue == partsQueue:
+			_, err = s.api.Return(ctx, queue, client.ByID(d.MessageID), client.ReturnOptions{Queue: movedPartsQueue})
+		case end != endsLate || d.ReceiveCount() > 1:
+			s.history.AddChildEnd(parent, index, strconv.Quote(token), time.Now())
+			d.SetResult(strconv.Quote(token))
+			return nil
+		}
+		return client.RetryAfter(0, errors.Join(errPlanned, err)) // without effect after a cancel or a move
+	}
+}
