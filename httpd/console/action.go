@@ -33,6 +33,9 @@ var actionKinds = map[string]actionKind{
 	"retry":           {"manage", changeMessages},
 	"move":            {"manage", changeMessages},
 	"delete":          {"manage", changeMessages},
+	"signal":          {"send", signalJob},
+	"end-wait":        {"manage", endWait},
+	"cancel-job":      {"manage", cancelJob},
 	"change-task":     {"manage", changeTask},
 	"create-schedule": {"manage", createSchedule},
 	"edit-schedule":   {"manage", editSchedule},
@@ -173,7 +176,7 @@ func (a *action) carryOut() bool {
 	isRetry, attempt := a.Attempt() != "", cmp.Or(a.Attempt(), rand.Text())
 	a.in.Del("attempt")
 	for i, c := range a.calls {
-		if a.Kind == "send" {
+		if a.Kind == "send" || a.Kind == "signal" {
 			c.idempotencyKey = attempt
 		}
 		got := a.page.call(c)

@@ -17,7 +17,7 @@ import (
 // A filter is a list of conditions in the parameter q. For messages, a condition is NAME:VALUE, a state, ATTRIBUTE=VALUE or a part
 // of the body. For other lists, it is a part of a row.
 
-var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set"}
+var conditionNames = []string{"state", "group", "worker", "error", "text", "attribute", "attempts", "age", "after", "before", "queue", "set", "waits-for"}
 
 // stateOf reads a state that a filter can name.
 func stateOf(text string) (state fsmpb.MessageState, ok bool) {
@@ -117,6 +117,8 @@ func filterOf(conditions []string, now time.Time) (*filter, error) {
 			f.query.Group, f.json["MessageGroupId"] = value, value
 		case "set":
 			f.query.Set, f.json["Set"] = value, value
+		case "waits-for":
+			f.query.WaitName, f.json["WaitName"] = value, value
 		case "worker":
 			f.query.Worker, f.json["Worker"] = value, value
 		case "error":

@@ -118,3 +118,12 @@ func (p *page) When(ms int64) string {
 		return t.Format("15:04:05 MST")
 	}
 }
+
+// Moment is When for the steps of a job, which can be milliseconds or days apart.
+func (p *page) Moment(ms int64) string {
+	t := p.Time(ms)
+	if t.Format(time.DateOnly) != p.Now.Format(time.DateOnly) {
+		return t.Format("2 Jan 15:04:05 MST")
+	}
+	return t.Format("15:04:05.000 MST")
+}

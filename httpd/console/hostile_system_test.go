@@ -85,6 +85,7 @@ func hostilePages(b *browser) {
 		"/login", "", "/queues", "/queue" + of, "/queue/metrics" + of, "/queue/groups" + of, "/queue/workers" + of, "/queue/settings" + of,
 		"/queue/message" + of, "/send" + of, "/schedules", "/cluster", "/access", "/missing", "/search?q=" + url.QueryEscape(evil),
 		"/workers", "/sets", "/set?name=" + queue, "/queue?q=finished&" + finished, "/queue/message?" + finished, "/queue?" + running, "/dead-letters?q=queue:" + queue,
+		"/queue/message?" + b.hostileRun(queue, evil),
 	} {
 		b.open(page)
 		b.examine(axe, page)

@@ -18,6 +18,9 @@ type step struct {
 	Error, Text, Who   string
 	IsUntimed          bool // the cluster does not record when it happened
 
+	Entry    *entry   // of a job with durable steps; nil: another step
+	Children children // of a call
+
 	state, attempt string // from this step on
 }
 
@@ -97,7 +100,7 @@ func (m *message) death(note *message, maxAttempts int) *death {
 	return found
 }
 
-// steps returns what is known about the past of a message: its last failures and its current state. d can be nil.
+// steps returns what is known about the past of a message: its last failures, its entries and its current state. d can be nil.
 func (m *message) steps(sender string, d *death) []step {
 	steps := []step{{Ms: m.Message.SentMs, Class: "sent", Icon: "sent", Title: "Sent", Text: "by", Who: sender, state: "ready"}}
 	untimed := func(class, icon, title, text string) {
@@ -109,7 +112,7 @@ func (m *message) steps(sender string, d *death) []step {
 		steps = append(steps, m.attemptStep(i, f.ReceivedMs, f.Worker))
 		diesHere := d != nil && d.failure == i
 		steps = append(steps, m.failureSteps(i, diesHere, i+1 == earlier)...)
-		if i+1 == earlier && !diesHere {
+		if i+1 == earlier && !diesHere && !m.HasSteps() {
 			untimed("sent", "retry", "Restarted", "a retry or a move has set its attempts to 0")
 		}
 	}
@@ -127,15 +130,17 @@ func (m *message) steps(sender string, d *death) []step {
 	case last.state != state || last.Ms != m.SinceMs:
 		steps = append(steps, m.lastStep())
 	}
-	return steps
+	return m.withEntries(steps)
 }
 
 // attemptStep is the start of the attempt with the failure i, or of the one after the last failure.
 func (m *message) attemptStep(i int, ms int64, worker string) step {
 	s := step{Ms: ms, Class: "leased", Icon: "leased", Title: "Attempt", Text: "received by", Who: worker, state: "leased"}
-	if earlier := m.earlier(); i >= earlier {
+	switch earlier := m.earlier(); {
+	case m.HasSteps(): // each step and wait restarts the count, and an attempt that ends with a wait leaves no record
+	case i >= earlier:
 		s.attempt = fmt.Sprint(i + 1 - earlier)
-	} else if len(m.Failures) < keptFailures {
+	case len(m.Failures) < keptFailures:
 		s.attempt = fmt.Sprint(i + 1)
 	}
 	if s.attempt != "" {
@@ -164,6 +169,9 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 		return []step{s, moved}
 	case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
+		if limit := m.Queue.Settings.GetMaxAttempts(); limit == 0 || m.Attempts < limit {
+			s.Text = "the worker gave up"
+		}
 	case f.Error == fsm.LeaseExpired:
 		s.Class, s.Icon, s.Error, s.Text = "warn", "silent", "", "the lease expired"
 	case f.UntilMs != 0:
@@ -184,6 +192,8 @@ func (m *message) lastStep() step {
 		s.Title, s.Text, s.Who = "Replaced", "by the newer job", shortID(m.ReplacedBy)
 	case m.WaitsFor != 0:
 		s.Title, s.Text, s.Who = "Waits", "for the running job", shortID(m.WaitsFor)
+	case m.Waiting != nil:
+		s.Title, s.Text, s.Who = "Waits", "for", m.Awaited()
 	case m.Source != "":
 		s.Text, s.Who = "as a dead letter in", m.Queue.Name
 	}

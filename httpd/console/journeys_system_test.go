@@ -355,6 +355,7 @@ var journeys = []struct {
 	{"a job moves to its dead-letter queue", movedJob},
 	{"find the failed shipment of an order", failedShipment},
 	{"replace a running job", replacedJob},
+	{"follow a job with steps, and end its waits", runWithSteps},
 	{"a schedule with IfExists", uniqueSchedule},
 	{"delete the messages of a time range", deleteInATimeRange},
 	{"a queue waits for a rate", queuesAtTheirRate},

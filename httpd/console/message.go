@@ -50,7 +50,7 @@ func (q *queue) peek(f *fsmpb.MessageFilter, after *fsmpb.PeekPosition, limit in
 			return nil, nil, err
 		}
 	}
-	if f.GetSentAfterMs() != 0 {
+	if f.GetSentAfterMs() != 0 || f.GetWaitName() != "" {
 		if err := q.page.needLevel(fsm.JobsLevel); err != nil {
 			return nil, nil, err
 		}
@@ -103,6 +103,8 @@ func (m *message) IsReplaced() bool {
 // Remark says in a few words what the state alone would hide. It is empty for most messages.
 func (m *message) Remark() string {
 	switch {
+	case m.Waiting != nil:
+		return "waits for " + m.Awaited()
 	case m.Source != "":
 		return "died in " + m.Source
 	case m.WaitsFor != 0:
@@ -260,9 +262,14 @@ func downloadBody(p *page) (any, error) {
 	} else if m == nil {
 		return nil, &fsm.Error{Code: fsm.CodeMessageNotFound}
 	}
-	if p.Query.Get("part") == "result" {
+	switch position := whole(p.Query.Get("entry")); {
+	case p.Query.Has("entry") && position >= uint64(len(m.Steps)):
+		return nil, invalid("The job has no such entry.")
+	case p.Query.Has("entry"):
+		p.download(fmt.Sprintf("%s-entry-%d.txt", m.ID(), position), []byte(m.Steps[position].Value))
+	case p.Query.Get("part") == "result":
 		p.download(m.ID()+"-result.txt", []byte(m.Result))
-	} else {
+	default:
 		p.download(m.ID()+".txt", []byte(m.Content.Body))
 	}
 	return nil, nil

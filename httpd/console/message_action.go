@@ -46,7 +46,11 @@ func changeMessages(a *action) error {
 		c = change{"DeleteMessage", object{}, []string{"delete", q.Name}, "from " + q.Name, "deleted from " + q.Name}
 		a.Text, a.Cancel, a.Danger = "Nobody can bring a deleted message back.", "Keep them", true
 	}
-	if a.in.Has("all") && !a.in.Has("only") { // the button of a single message ignores the selection
+	isTask := a.in.Has("all") && !a.in.Has("only") // the button of a single message ignores the selection
+	if !a.in.Has("only") {
+		a.Text += a.aboutWaits(q, isTask)
+	}
+	if isTask {
 		err = c.ofFilter(a, q)
 	} else {
 		err = c.ofSelection(a, q)
@@ -148,6 +152,8 @@ func inWords(conditions []string) string {
 			words[name+attribute] = "the attribute " + clip(80, value)
 		case name == "error" && !strings.HasSuffix(value, ":"):
 			words[name] = "any error that begins with " + clip(80, value)
+		case name == "waits-for":
+			words[name] = "a wait for " + clip(80, value)
 		case name == "attempts" || name == "age":
 			words[name] = "at least the " + name + " " + value
 		case (name == "after" || name == "before") && strings.ContainsAny(value, "-:"):

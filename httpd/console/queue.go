@@ -109,6 +109,7 @@ func (q *queue) add(other *queue) {
 	q.names = append(q.names, other.Name)
 	q.Delayed, q.Ready, q.Leased, q.Dead = q.Delayed+other.Delayed, q.Ready+other.Ready, q.Leased+other.Leased, q.Dead+other.Dead
 	q.In, q.Out, q.Failed, q.Died = q.In+other.In, q.Out+other.Out, q.Failed+other.Failed, q.Died+other.Died
+	q.Waiting += other.Waiting
 	q.Idle, q.Wait, q.IsLate = q.Idle+other.Idle, max(q.Wait, other.Wait), q.IsLate || other.IsLate
 }
 
@@ -209,6 +210,9 @@ func (q *queue) Life() []stage {
 	}
 	if q.workers != nil {
 		life[3].Note = q.workers.note(q.Idle)
+	}
+	if q.Waiting > 0 {
+		life[1].Note = plural(q.Waiting, "waits", "wait") + " between steps"
 	}
 	if q.Ready > 0 {
 		life[2].Note = "oldest waits " + span(q.Wait)

@@ -1,0 +1,84 @@
+//go:build system
+
+package console
+
+import (
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+)
+
+// run receives the only ready job of a queue, saves steps, and then lets the job wait. It returns the job as it was delivered.
+func (b *browser) run(queue string, wait client.JobWait, steps ...client.StepOutcome) client.Delivery {
+	b.Helper()
+	b.has(queue, 1, 0)
+	job := b.lease(queue, 1, "shop-1")[0]
+	for _, s := range steps {
+		b.must(b.api.SaveStep(b.Context(), queue, job.ReceiptHandle, time.Hour, s))
+	}
+	options := client.ReturnOptions{Wait: &wait}
+	if wait.Kind != client.KindCall {
+		options.Delay = new(3 * day)
+	}
+	_, err := b.api.Return(b.Context(), queue, client.ByReceipt(job.ReceiptHandle), options)
+	b.must(err)
+	return job
+}
+
+func runWithSteps(b *browser) {
+	b.queue("checkout", 0)
+	b.queue("labels", 0)
+	b.send("checkout", 1, client.Message{Body: "order 17", Keep: time.Hour})
+	id := b.run("checkout", client.JobWait{Kind: client.KindSignal, Name: "approval"}, client.StepOutcome{Name: "charge", Value: `"PAY-1"`}).MessageID
+	b.send("checkout", 1, client.Message{Body: "later", Delay: time.Hour})
+	b.open("/queue?name=checkout")
+	b.filter("waits-for:approval")
+	b.sees("1 waits between steps", "1 of 2", "Delayed waits for approval")
+	b.press("j", "\r")
+	b.click("Open journey")
+	b.sees("Waits for approval until", `Step charge by shop-1 "PAY-1"`)
+	b.click("Send signal")
+	b.fill("value", "{by: ada}")
+	b.click("Send the signal")
+	b.sees("The value is not valid JSON.")
+	b.fill("value", "yes")
+	b.click("Send the signal")
+	b.sees(`Signal approval by admin "yes"`)
+
+	job := b.run("checkout", client.JobWait{Kind: client.KindCall, Name: "print", Queue: "labels", Children: []client.Message{{Body: "a"}, {Body: "b"}}})
+	b.check(len(job.Steps) == 2 && job.Steps[1].Value == `"yes"`, job.Steps)
+	b.finish("labels", 1, `"label-a"`)
+	b.sees("Waits for 1 of 2 children.", "1 done and 1 open", `"label-a"`)
+	b.eval("$('.children .open a').click()")
+	b.sees("It is a child of job")
+	b.eval("$('.title p + p a').click()")
+	b.sees("Waits for 1 of 2 children.")
+	b.kill("labels", 1, "no_paper")
+	b.sees("1 done and 1 failed", "dead: no_paper")
+
+	b.run("checkout", client.JobWait{Kind: client.KindSleep, Name: "delivery"})
+	b.click("Continue now", "Continue now")
+	b.sees("Waited delivery for")
+	b.run("checkout", client.JobWait{Kind: client.KindSignal, Name: "review"})
+	b.click("Time out now", "Time out now")
+	b.sees("Timed out review after")
+	b.click("Cancel", "Cancel the job")
+	b.sees("Cancelled after 1 step.")
+	_, value := b.request(b.plainClient("admin"), "/console/body?name=checkout&entry=0&id="+id, "")
+	b.check(value == `"PAY-1"`, value)
+}
+
+// hostileRun adds a job with every kind of entry to another queue. It returns the parameters of its page.
+func (b *browser) hostileRun(name, evil string) string {
+	queue := "y" + name[1:]
+	b.queue(queue, 1)
+	job := b.run(queue, client.JobWait{Kind: client.KindCall, Name: evil, Queue: queue, Children: []client.Message{{Body: "a"}}},
+		client.StepOutcome{Name: "a" + evil, Value: evil[:maxInlineBytes]}, client.StepOutcome{Name: "b" + evil, Value: strings.Repeat(evil, 30)},
+		client.StepOutcome{Name: "c" + evil, Error: evil})
+	b.finish(queue, 1, evil)
+	_, err := b.api.Signal(b.Context(), queue, client.ByID(job.MessageID), evil, evil)
+	b.must(err)
+	b.run(queue, client.JobWait{Kind: client.KindSignal, Name: evil})
+	return "name=" + queue + "&id=" + job.MessageID
+}
