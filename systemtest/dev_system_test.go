@@ -56,5 +56,13 @@ func TestSystemDevDemoHasFailedJobs(t *testing.T) {
 		}
 		return nil
 	})
+	eventually(t, "a charged order that waits for its approval", func() error {
+		for job, err := range api.Peek(t.Context(), "orders.checkout", client.Filter{State: client.Delayed, WaitName: "approval"}) {
+			if err != nil || job.StepCount == 1 {
+				return err
+			}
+		}
+		return errors.New("there is none")
+	})
 	stopDev(t, dev)
 }

@@ -46,7 +46,7 @@ var (
 		{name: "emails.send", perSecond: 4, workers: 4, takes: 150 * time.Millisecond},
 		{name: "carts.remind", settings: client.QueueSettings{Delay: 300}, perSecond: 2, workers: 2, takes: 50 * time.Millisecond},
 		{name: "search.index", perSecond: 10, workers: 4, takes: 40 * time.Millisecond},
-		demoInvoices,
+		demoInvoices, demoOrders, demoParcels,
 		{name: "prices.import", perSecond: 0.5, flood: 120}, // nobody receives
 	}
 	demoSchedules = map[string]client.ScheduleSettings{
@@ -78,7 +78,9 @@ func (d *devCluster) runDemo(ctx context.Context) error {
 	}
 	var running sync.WaitGroup
 	for _, q := range demoQueues {
-		running.Go(func() { s.report(ctx, q, s.produce(ctx, q)) })
+		if q.name != demoParcels.name { // orders send them
+			running.Go(func() { s.report(ctx, q, s.produce(ctx, q)) })
+		}
 		if q.workers > 0 {
 			running.Go(func() { s.report(ctx, q, s.work(ctx, q)) })
 		}
@@ -112,9 +114,11 @@ func (s *demoShop) report(ctx context.Context, q demoQueue, err error) {
 	}
 }
 
+func (s *demoShop) newOrderID() string { return fmt.Sprint("ORD-", 8_860_000+s.orders.Add(1)) }
+
 func (s *demoShop) newJob(q demoQueue, customer string) client.Message {
 	m := client.Message{Group: customer, Attributes: map[string]client.Attribute{"version": client.StringAttribute("v1")},
-		Body: fmt.Sprintf(`{"order":"ORD-%d","amount":%d,"currency":"EUR","shop":%q}`, 8_860_000+s.orders.Add(1), 490+100*rand.IntN(200), customer)}
+		Body: fmt.Sprintf(`{"order":%q,"amount":%d,"currency":"EUR","shop":%q}`, s.newOrderID(), 490+100*rand.IntN(200), customer)}
 	if rand.Float64() < q.failing {
 		m.Attributes["version"] = client.StringAttribute("v2")
 		s.doomed.Store(m.Body, demoAttempts)
@@ -123,8 +127,11 @@ func (s *demoShop) newJob(q demoQueue, customer string) client.Message {
 }
 
 func (s *demoShop) produce(ctx context.Context, q demoQueue) error {
-	if q.name == demoInvoices.name {
+	switch q.name {
+	case demoInvoices.name:
 		return s.produceSets(ctx, q)
+	case demoOrders.name:
+		return s.produceOrders(ctx, q)
 	}
 	for left := q.flood; left > 0; left -= client.MaxBatch {
 		batch := make([]client.Message, min(left, client.MaxBatch))
@@ -178,6 +185,9 @@ func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
 
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
 	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond}
+	if q.name == demoOrders.name {
+		return s.api.Work(ctx, q.name, options, s.checkOut)
+	}
 	return s.api.Work(ctx, q.name, options, func(ctx context.Context, job client.Delivery) error {
 		steps, takes := max(q.pages, 1), q.takes/2+rand.N(q.takes)
 		for step := range steps {
