@@ -35,6 +35,7 @@ type kind struct {
 	needsStream  bool   // it does not fall back to HTTP
 	sharesLoop   bool   // all jobs run in one event loop, so one that blocks holds up the others
 	posts        bool   // its jobs run in a web application, which can report no progress
+	isSlow       bool   // the quick checks leave it out
 }
 
 var kinds = []kind{
@@ -48,14 +49,20 @@ var kinds = []kind{
 	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
 	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, sharesLoop: true},
 	{name: "python-processes", command: python("process"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, hasChildren: true},
-	{name: "typescript", panicked: "contract-worker.mjs", isLibrary: true, needsStream: true, sharesLoop: true, command: func() []string {
-		return []string{"node", "../../sdk/typescript/test/contract-worker.mjs"}
-	}},
+	{name: "typescript", command: typescript(), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true, sharesLoop: true},
+	{name: "typescript-processes", command: typescript("--processes"), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true,
+		hasChildren: true, isSlow: true},
 }
 
 func python(style string) func() []string {
 	return func() []string {
 		return []string{"../../sdk/python/.venv/bin/python", "../../sdk/python/tests/contract_worker.py", style}
+	}
+}
+
+func typescript(flags ...string) func() []string {
+	return func() []string {
+		return append([]string{"node", "../../sdk/typescript/test/contract-worker.mjs"}, flags...)
 	}
 }
 
@@ -154,6 +161,9 @@ func runChecks(t *testing.T, checks ...check) {
 		t.Run(check.name, func(t *testing.T) {
 			var running sync.WaitGroup
 			for _, v := range variants() {
+				if v.isSlow && strings.HasPrefix(t.Name(), "TestSystemQuick") {
+					continue
+				}
 				if v.works() != check.refused && (check.applies == nil || check.applies(v)) {
 					running.Go(func() { t.Run(v.String(), func(t *testing.T) { check.run(newScene(t, c, v)) }) })
 				}

@@ -1,22 +1,21 @@
 import { AsyncResource } from "node:async_hooks";
-import { checkName } from "./check.js";
 import type { Codec } from "./codec.js";
 import { FastQueueError, InvalidError, invalid } from "./errors.js";
+import { type End, Flow } from "./flow.js";
 import { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
 import { noteFollowUp, type SetCounts } from "./job-set.js";
-import { type Entry, maxMessageBytes, type SendOptions, sizeOf, toEntry } from "./message.js";
-import type { Call, Cause, Ending, Pushed } from "./protocol.js";
+import type { SendOptions } from "./message.js";
+import { type Destination, destinationOf, fitTogether, maxOutgoing, type Outgoing, toOutgoing } from "./outgoing.js";
+import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
 import { reasonOf } from "./reason.js";
+import { failedEntry } from "./step-errors.js";
 import { Trace } from "./trace.js";
 import { verdictOf } from "./verdict.js";
 
 const maxResultBytes = 256 << 10;
-const maxFollowUps = 500;
-/** Covers the type names that a node counts for the attributes of a follow-up job. */
-const spareBytes = 128;
 
 const explanations: Record<Cause, string> = {
-  lease_lost: "The job was cancelled, or another worker can get it.",
+  lease_lost: leaseLost.detail,
   time_limit: "The job has reached its time limit.",
   worker_stopping: "The worker is stopping, and the drain time is over.",
 };
@@ -39,10 +38,7 @@ export type Running = Pick<Attempt, "hasReturned" | "tell" | "run">;
 
 const copyContext = () => new AsyncResource("fastqueue.job");
 
-/** Only testing.run reads this field, which no message or frame contains. */
-export const origin = Symbol("origin");
-
-export type FollowUp = Entry & { Queue: string; [origin]: { codec: Codec; options: SendOptions } };
+export type FollowUp = Outgoing & { Queue: string };
 
 /** Runs a handler once, and decides what happens to the message. Most fields are computed on demand, because most jobs read few. */
 export class Attempt implements Job {
@@ -60,6 +56,7 @@ export class Attempt implements Job {
   #thrown: unknown;
   #followUps: Promise<FollowUp>[] | undefined;
   #trace: Trace | undefined;
+  #flow: Flow | undefined;
   #hasReturned = false;
 
   constructor(task: Task, message: Pushed, channel: Channel) {
@@ -82,11 +79,11 @@ export class Attempt implements Job {
   }
 
   get attempt(): number {
-    return Number(this.#message.SystemAttributes.ApproximateReceiveCount);
+    return this.#flow?.hasSaved ? 1 : Number(this.#message.SystemAttributes.ApproximateReceiveCount);
   }
 
   get lastAttempt(): boolean {
-    return this.#message.Confirm === true;
+    return this.#flow?.hasSaved ? this.#message.MaxAttempts === 1 : this.#message.Confirm === true;
   }
 
   get failures(): JobFailure[] {
@@ -126,7 +123,7 @@ export class Attempt implements Job {
     return this.#controller.signal;
   }
 
-  // These two work after destructuring. As fields, they would make structuredClone(job) fail.
+  // The methods work after destructuring. As fields, they would make structuredClone(job) fail.
   get progress(): Job["progress"] {
     return this.#report.bind(this);
   }
@@ -143,26 +140,68 @@ export class Attempt implements Job {
     Object.defineProperty(this, "send", { value, writable: true, configurable: true });
   }
 
+  get step(): Job["step"] {
+    return this.#steps().step as Job["step"];
+  }
+
+  get wait(): Job["wait"] {
+    return this.#steps().wait;
+  }
+
+  get waitFor(): Job["waitFor"] {
+    return this.#steps().waitFor as Job["waitFor"];
+  }
+
+  get call(): Job["call"] {
+    return this.#steps().call as Job["call"];
+  }
+
+  get callMany(): Job["callMany"] {
+    return this.#steps().callMany as Job["callMany"];
+  }
+
+  get has(): Job["has"] {
+    return this.#steps().has;
+  }
+
+  /** Undefined until the handler uses steps. */
+  get flow(): Flow | undefined {
+    return this.#flow;
+  }
+
+  #steps(): Flow {
+    this.#flow ??= new Flow({
+      job: this,
+      message: this.#message,
+      payload: this.#task.payload,
+      trace: this.#trace,
+      channel: this.#channel,
+      told: () => this.#told,
+      decide: (end) => this.#channel({ type: "decided", ending: { action: "ReturnMessage", fields: this.#fieldsOf(end) } }),
+    });
+    return this.#flow;
+  }
+
   #report(text: string): void {
     this.#channel({ type: "progress", text: String(text) });
   }
 
-  #addFollowUp(queue: string | { name: string; payload?: Codec }, data: unknown, options: SendOptions = {}): void {
+  #addFollowUp(queue: string | { name: string }, data: unknown, options: SendOptions = {}): void {
+    this.#flow?.checkSend();
     if (this.#hasReturned) throw invalid("job.send works only until the handler returns. Await the code that calls it.");
     this.#followUps ??= [];
-    const { name, payload } = typeof queue === "string" ? { name: queue, payload: undefined } : queue;
+    let target: Destination;
     try {
-      if (this.#followUps.length === maxFollowUps) {
-        throw invalid(`A job can have ${maxFollowUps} follow-up jobs. Use queue.sendMany for more.`);
+      if (this.#followUps.length === maxOutgoing) {
+        throw invalid(`A job can have ${maxOutgoing} follow-up jobs. Use queue.sendMany for more.`);
       }
-      checkName("The name of a queue", name);
+      target = destinationOf(queue, this.#task.payload);
     } catch (error) {
       throw Object.assign(error as Error, { cause: final(error) });
     }
     const set = typeof options?.set === "object" ? options.set?.name : options?.set;
     if (set && set !== this.set) noteFollowUp(this, set);
-    const codec = payload ?? this.#task.payload.withoutSchema();
-    const followUp = toEntry(codec, data, options).then((entry) => ({ ...entry, Queue: name, [origin]: { codec, options } }));
+    const followUp = toOutgoing(target, data, options).then((entry) => ({ ...entry, Queue: target.name }));
     followUp.catch(() => {}); // its error fails the attempt when the handler has returned
     this.#followUps.push(followUp);
   }
@@ -199,21 +238,41 @@ export class Attempt implements Job {
       }
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       this.#hasReturned = true;
+      if (this.#flow && (await this.#flow.outcome())) return await this.#endSteps(this.#flow, undefined);
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       if (!hasResult && !this.#followUps) return undefined;
       const Result = hasResult ? await this.#encodeResult(value) : undefined;
       return { action: "DeleteMessage", fields: { Result, Send: await this.#encodeFollowUps() } };
     } catch (thrown) {
       this.#hasReturned = true;
-      this.#thrown = thrown;
-      const error = verdictOf(thrown) ?? thrown;
-      const fields = this.#returnFields(error);
-      if (fields.Error) trace?.fail(thrown);
-      const isUnexpected = !(this.#told || error instanceof GiveUp || error instanceof RetryAfter);
-      return { action: "ReturnMessage", fields, isUnexpected };
+      return this.#flow ? await this.#endSteps(this.#flow, thrown) : this.#return({ error: thrown });
     } finally {
       trace?.end();
     }
+  }
+
+  /** What the steps have decided comes before the handler's error. */
+  async #endSteps(flow: Flow, thrown: unknown): Promise<Ending> {
+    const end = await flow.outcome();
+    if (end) return this.#return(end);
+    const FailedStep = failedEntry(thrown);
+    if (FailedStep === undefined || !flow.has(FailedStep)) return this.#return({ error: thrown });
+    const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
+    return { action: "ReturnMessage", fields: { Error: reason, Dead: true, FailedStep } };
+  }
+
+  #return(end: End): Ending & { action: "ReturnMessage" } {
+    const fields = this.#fieldsOf(end);
+    if ("fields" in end) return { action: "ReturnMessage", fields };
+    this.#thrown = end.error;
+    if (fields.Error) this.#trace?.fail(end.error);
+    return { action: "ReturnMessage", fields, isUnexpected: !(this.#told || verdictOf(end.error)) };
+  }
+
+  #fieldsOf(end: End): ReturnFields {
+    if ("fields" in end) return end.fields;
+    const fields = this.#returnFields(verdictOf(end.error) ?? end.error);
+    return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 
   async #encodeResult(value: unknown): Promise<string> {
@@ -230,30 +289,19 @@ export class Attempt implements Job {
   async #encodeFollowUps(): Promise<FollowUp[] | undefined> {
     if (!this.#followUps) return undefined;
     try {
-      const followUps = await Promise.all(this.#followUps);
-      const size = totalSize(followUps);
-      if (size > maxMessageBytes)
-        throw invalid(`The follow-up jobs have ${size} bytes, and the limit is ${maxMessageBytes}.`, "message_too_long");
-      if (!this.#trace) return followUps;
-      const traced = followUps.map((entry) => ({ ...entry }));
-      for (const entry of traced) this.#trace.inject(entry);
-      return totalSize(traced) + spareBytes * traced.length > maxMessageBytes ? followUps : traced;
+      return fitTogether("follow-up jobs", await Promise.all(this.#followUps), this.#trace);
     } catch (error) {
       throw final(error);
     }
   }
 
-  #returnFields(error: unknown): { Error?: string; DelaySeconds?: number; Dead?: boolean } {
+  #returnFields(error: unknown): ReturnFields {
     if (error instanceof GiveUp) return { Error: reasonOf(error.reason), Dead: true };
     if (this.#told?.code === "worker_stopping") return {};
     if (error instanceof RetryAfter) return { Error: error.reason ? reasonOf(error.reason) : undefined, DelaySeconds: error.seconds };
     if (this.#told?.code !== "time_limit") return { Error: reasonOf(error) };
     return { Error: error === this.#told ? this.#told.message : reasonOf(`${this.#told.message}\n${reasonOf(error)}`) };
   }
-}
-
-function totalSize(entries: Entry[]): number {
-  return entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
 }
 
 /** Returns the end of an attempt whose child process was killed. */

@@ -33,5 +33,11 @@ export function checkKey(key: string): string {
   return checkName("key", key, " It must have 1 to 128 bytes.");
 }
 
+export function checkStepName(name: string): string {
+  const size = Buffer.byteLength(checkText("The name", name));
+  if (size < 1 || size > 128) throw invalid(`The name must have 1 to 128 bytes, but has ${size}.`);
+  return name;
+}
+
 /** The longest time in seconds that fits into a timer. */
 export const longestTimer = 2_000_000;

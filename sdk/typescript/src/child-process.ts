@@ -32,6 +32,8 @@ interface Current {
   channel: Channel;
   finish(ending: Ending | undefined): void;
   told?: Cause;
+  /** The end that its steps have decided, which holds even if the handler hangs. */
+  decided?: Ending;
   /** What the handler has reported, while its process is being killed. */
   reported?: { ending: Ending | undefined };
 }
@@ -152,6 +154,7 @@ export class Child {
   async #serve(call: Call): Promise<unknown> {
     const { payload, result } = this.#codecs;
     if (call.type === "decode") return checkCopy(await payload.decode(call.text));
+    if (call.type === "decided" && this.#current) this.#current.decided = call.ending;
     if (call.type !== "checkResult") return this.#current?.channel(call);
     await (call.text === undefined ? result.encode(undefined) : result.decode(call.text));
   }
@@ -192,7 +195,7 @@ export class Child {
     const cause = takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined);
     const reason = reasonOf(`child_crashed: The child process ${how}`);
     if (current.reported) current.finish(current.reported.ending);
-    else if (cause) current.finish(stoppedEnding(cause));
+    else if (cause) current.finish(current.decided ?? stoppedEnding(cause));
     else current.finish({ action: "ReturnMessage", fields: { Error: reason }, isUnexpected: true });
   }
 }

@@ -18,15 +18,17 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** Converts payloads or results to text and back. Only a schema can make its methods return promises. */
+type What = "payload" | "result" | "value";
+
+/** Converts payloads, results or the values of steps and signals to text and back. Only a schema can make its methods return promises. */
 export class Codec {
-  readonly #what: "payload" | "result";
+  readonly #what: What;
   readonly #isText: boolean;
   readonly #schema: Schema | undefined;
 
-  constructor(what: "payload" | "result", isText: boolean, schema?: Schema) {
+  constructor(what: What, isText: boolean, schema?: Schema) {
     if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function") {
-      throw invalid(`The option ${what} must be a Standard Schema, such as one of Zod or Valibot.`);
+      throw invalid(`The option ${what === "value" ? "result" : what} must be a Standard Schema, such as one of Zod or Valibot.`);
     }
     this.#what = what;
     this.#isText = isText;
@@ -47,7 +49,7 @@ export class Codec {
 
   /** The schema checks what the reader will get, so a Date that JSON turns into a string fails here and not there. */
   encode(value: unknown): string | Promise<string> {
-    const isMissing = value === undefined && this.#what === "result";
+    const isMissing = value === undefined && this.#what !== "payload";
     const text = isMissing ? "" : this.#stringify(value);
     const checked = this.#schema && (isMissing ? this.#validate(undefined) : this.decode(text));
     return checked instanceof Promise ? checked.then(() => text) : text;
@@ -94,8 +96,8 @@ export class Codec {
     try {
       value = JSON.parse(text);
     } catch (error) {
-      const advice = "For plain text, open the queue with the option { text: true }.";
-      throw this.#invalid(`The ${this.#what} is not JSON: ${(error as Error).message}. ${advice}`);
+      const advice = this.#what === "value" ? "" : " For plain text, open the queue with the option { text: true }.";
+      throw this.#invalid(`The ${this.#what} is not JSON: ${(error as Error).message}.${advice}`);
     }
     const changed = changedNumbers(text);
     return changed ? guardNumbers(value, changed, (number) => this.#rejectNumber(number)) : value;
@@ -103,9 +105,9 @@ export class Codec {
 
   /** A handler that reads the number gives up, because each attempt would fail. */
   #rejectNumber(text: string): never {
-    const advice = "Send it as a string, or open the queue with the option { text: true }.";
+    const advice = `Send it as a string${this.#what === "value" ? "" : ", or open the queue with the option { text: true }"}.`;
     const error = this.#invalid(`The ${this.#what} contains the number ${text.slice(0, 40)}, which JavaScript would change. ${advice}`);
-    if (this.#what === "payload") error.cause = new GiveUp(error.message);
+    if (this.#what !== "result") error.cause = new GiveUp(error.message);
     throw error;
   }
 

@@ -4,17 +4,20 @@ import { clearTimeout, nextTurn, performance, setTimeout } from "./clock.js";
 import { Gate } from "./gate.js";
 import { Progress } from "./progress.js";
 import {
+  type Call,
   type Cause,
   type Cell,
   type Command,
   changeState,
   type Ending,
   fromWall,
+  leaseLost,
   type Notice,
   type Plan,
   type Pushed,
   type Sharing,
   State,
+  type Unsaved,
 } from "./protocol.js";
 
 /** Jobs that never wait give the event loop a turn after this time, for the application's timers, sockets and signals. */
@@ -72,7 +75,7 @@ interface Offer extends Cell {
   isActive: boolean;
   /** Only while it runs. */
   attempt: Running | undefined;
-  /** It has finished, and waits until its follow-up jobs fit. */
+  /** It has finished, and waits until its follow-up jobs or children fit. */
   isParked?: boolean;
   timer: NodeJS.Timeout | undefined;
 }
@@ -83,6 +86,8 @@ export class Dispatcher {
   readonly #runners: Runner[] = [];
   readonly #withSlot = new Map<number, Offer>();
   readonly #confirmed: Offer[] = [];
+  /** The steps that wait for the other thread, by number. */
+  readonly #saves = new Map<number, { runner: Runner; resolve(unsaved: Unsaved | undefined): void }>();
   readonly #gate = new Gate<Offer>({
     oldest: () => {
       let oldest = Infinity;
@@ -105,6 +110,7 @@ export class Dispatcher {
       this.wake();
     },
   });
+  #lastSave = 0;
   #turn = 0;
   #yielded = 0;
   #isDispatching = false;
@@ -125,13 +131,16 @@ export class Dispatcher {
       offer.attempt?.tell("lease_lost");
       this.#release(offer);
     }
+    for (const [number, save] of this.#saves) if (save.runner === runner) this.saved(number, leaseLost);
   }
 
   offer(runner: Runner, { frame, firstId, states, leased }: Notice & { type: "jobs" }): void {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    (JSON.parse(frame).Messages as Pushed[]).forEach((message, index) => {
+    const { Messages, MaxAttempts }: { Messages: Pushed[]; MaxAttempts?: number } = JSON.parse(frame);
+    Messages.forEach((message, index) => {
+      message.MaxAttempts = MaxAttempts;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined };
       if (!message.Alone) runner.waiting.push(offer);
@@ -149,6 +158,11 @@ export class Dispatcher {
     offer.beginBy = fromWall(leased) + offer.runner.plan.leaseMs / 2;
     this.#confirmed.push(offer);
     void this.#dispatch();
+  }
+
+  saved(number: number, unsaved: Unsaved | undefined): void {
+    this.#saves.get(number)?.resolve(unsaved);
+    this.#saves.delete(number);
   }
 
   tell(id: number, cause: Cause): void {
@@ -277,12 +291,15 @@ export class Dispatcher {
     const { id, runner, message } = offer;
     let progress: Progress | undefined;
     const channel: Channel = (call) => {
-      if (call.type !== "progress") return;
+      if (call.type === "isStopping") return runner.isStopping;
+      if (call.type === "save") return this.#save(offer, call);
+      if (call.type === "decided") return this.#post({ ...call, worker: runner.id, id });
+      if (call.type !== "progress") return undefined;
       if (!progress) {
         progress = new Progress();
         this.#post({ type: "progress", worker: runner.id, id, memory: progress.memory });
       }
-      progress.write(call.text);
+      return progress.write(call.text);
     };
     const attempt = runner.children ? runner.children.take().attempt(message, offer, channel) : new Attempt(runner.task, message, channel);
     runner.begun++;
@@ -290,6 +307,13 @@ export class Dispatcher {
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);
     void attempt.run().then((ending) => this.#end(offer, ending, performance.now() - began));
     return attempt;
+  }
+
+  async #save({ id, runner }: Offer, call: Call & { type: "save" }): Promise<Unsaved | undefined> {
+    if (!this.#withSlot.has(id)) return leaseLost;
+    const number = ++this.#lastSave;
+    this.#post({ ...call, worker: runner.id, id, number });
+    return new Promise((resolve) => this.#saves.set(number, { runner, resolve }));
   }
 
   #end(offer: Offer, ending: Ending | undefined, tookMs: number): void {
@@ -305,7 +329,10 @@ export class Dispatcher {
     // Such a job keeps its slot until its write has a result, so that a crash in the next job cannot make it dead.
     const { Alone, Confirm } = offer.message;
     const keepsSlot = Boolean(
-      Alone || (ending?.action === "ReturnMessage" ? Confirm && !ending.isUnexpected : Confirm || ending?.fields.Send),
+      Alone ||
+        (ending?.action === "ReturnMessage"
+          ? (Confirm && !ending.isUnexpected) || ending.fields.Wait?.Children
+          : Confirm || ending?.fields.Send),
     );
     if (ending || keepsSlot) {
       ending ??= { action: "DeleteMessage", fields: {} };

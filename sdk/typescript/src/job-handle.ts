@@ -1,6 +1,8 @@
-import type { Codec } from "./codec.js";
-import { hasCode, invalid, JobFailedError } from "./errors.js";
+import { checkStepName } from "./check.js";
+import { Codec } from "./codec.js";
+import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import type { Http } from "./http.js";
+import { entryOf, type StepEntry, type WireEntry } from "./step-entry.js";
 import { type WaitOptions, waitFor } from "./wait.js";
 
 export type JobState = "delayed" | "ready" | "leased" | "dead" | "done" | "cancelled" | "expired";
@@ -19,6 +21,12 @@ export interface JobStatus {
   waitsFor?: string;
   /** The ID of the newer job that has replaced this one with `ifExists`. */
   replacedBy?: string;
+  /** The entries of a job with steps or signals, oldest first. Lists of several jobs do not have them. */
+  steps?: StepEntry[];
+  /** What a delayed job waits for. A wait can have a deadline, and a call has `children`, of which `open` have not ended. */
+  waiting?: { kind: "sleep" | "signal" | "call"; name: string; until?: Date; children?: number; open?: number };
+  /** The job that has called this one, and the position in that call. */
+  parent?: { queue: string; id: string; index: number };
 }
 
 /** @internal */
@@ -35,6 +43,10 @@ export interface Peeked {
   DeadLetterQueueSource?: string;
   WaitsFor?: string;
   ReplacedBy?: string;
+  Until?: string;
+  Steps?: WireEntry[];
+  Waiting?: { Kind: "sleep" | "signal" | "call"; Name: string; Children?: number; Open?: number };
+  Parent?: { Queue: string; MessageId: string; Index: number };
 }
 
 /** @internal */
@@ -50,6 +62,13 @@ export function statusOf(job: Peeked): JobStatus {
   };
   if (job.WaitsFor) status.waitsFor = job.WaitsFor;
   if (job.ReplacedBy) status.replacedBy = job.ReplacedBy;
+  if (job.Steps) status.steps = job.Steps.map(entryOf);
+  if (job.Parent) status.parent = { queue: job.Parent.Queue, id: job.Parent.MessageId, index: job.Parent.Index };
+  if (job.Waiting) {
+    const { Kind: kind, Name: name, Children: children, Open: open = 0 } = job.Waiting;
+    status.waiting = children ? { kind, name, children, open } : { kind, name };
+    if (job.Until) status.waiting.until = new Date(job.Until);
+  }
   return status;
 }
 
@@ -105,15 +124,41 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   }
 
   /** Deletes the job and tells its worker, or returns false if it is finished. This needs the right manage, or send while it has its key. */
-  async cancel(): Promise<boolean> {
+  cancel(): Promise<boolean> {
+    return this.#byIdOrKey((name) => this.#delete(name));
+  }
+
+  /**
+   * Gives a value to `job.waitFor(name)`, as JSON of up to 256 KiB. An early signal is kept, and a retried one is stored once.
+   * It throws NotFoundError if the job is finished or was not sent yet. It needs the right send, and for a handle with an ID
+   * also that the job is the caller's own or has its key. The right manage works for all jobs.
+   */
+  async signal(name: string, value?: unknown): Promise<void> {
+    const { http, path } = this.#source;
+    const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: new Codec("value", false).encode(value) || undefined };
     try {
-      return await this.#delete(this.#name);
+      await this.#byIdOrKey((job) => {
+        const body = { ...signal, ...checked(job), Ended: undefined }; // a signal finds a dead job by itself
+        return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true });
+      });
+    } catch (error) {
+      if (!(error instanceof FastQueueError) || error.status !== 400 || error.outcome === "unknown") throw error;
+      // Nodes of version 0.3 only say that the action is not valid.
+      const old = await http.requireLevel3("signals").catch((found) => found);
+      throw old instanceof UpgradeError ? old : error;
+    }
+  }
+
+  /** The right send can be enough for the key where it is not for the ID. */
+  async #byIdOrKey<T>(act: (name: JobName) => Promise<T>): Promise<T> {
+    try {
+      return await act(this.#name);
     } catch (error) {
       if (!this.#key || !hasCode(error, "forbidden")) throw error;
       // The key may belong to a later job by now.
       const holder = await this.#peek(this.#key, 0, Infinity).catch(() => undefined);
       if (holder?.MessageId !== this.id) throw error;
-      return this.#delete(this.#key);
+      return act(this.#key);
     }
   }
 

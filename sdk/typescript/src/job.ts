@@ -1,15 +1,16 @@
 import { checkNumber } from "./check.js";
 import type { SetCounts } from "./job-set.js";
 import type { SendOptions } from "./message.js";
+import type { Steps } from "./step.js";
 
 /** One attempt of a job, as its handler gets it. */
-export interface Job<In = unknown> {
+export interface Job<In = unknown> extends Steps {
   readonly id: string;
   readonly queue: string;
   readonly data: In;
   /** Binary values of other producers are in base64. */
   readonly attributes: Record<string, string>;
-  /** Counts from 1. */
+  /** Counts from 1, and again after each saved step and each wait. */
   readonly attempt: number;
   /** Whether a failure makes the job dead. It is never true in a queue without maxAttempts. */
   readonly lastAttempt: boolean;

@@ -51,3 +51,12 @@ export function guardNumbers(value: unknown, changed: Map<unknown, string>, fail
   }
   return top.value;
 }
+
+/** Parses a text whose queue may not use JSON. */
+export function untyped(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,8 +1,12 @@
+import type { Attempt } from "./attempt.js";
 import type { Job } from "./job.js";
 
 /**
  * Wraps a handler, which `next` runs. The handler's result or error stands, even if the middleware does not pass it on.
  * To change that, throw another error. A job is done without its handler if the middleware never calls `next`.
+ *
+ * If a job with steps waits or yields to a stop, `next` returns undefined. That outcome holds whatever the middleware
+ * does, as does a step that has failed its attempt.
  */
 export type Middleware = (job: Job, next: () => Promise<unknown>) => unknown;
 
@@ -13,7 +17,7 @@ export function wrap(handler: (job: Job) => unknown, middleware: Middleware | un
     let outcome: Promise<unknown> | undefined;
     try {
       const own = await middleware(job, () => {
-        outcome = (async () => handler(job))();
+        outcome = runHandler(handler, job as Attempt);
         outcome.catch(() => {}); // the middleware may not await it
         return outcome;
       });
@@ -23,4 +27,17 @@ export function wrap(handler: (job: Job) => unknown, middleware: Middleware | un
       throw error;
     }
   };
+}
+
+/** Middleware gets the error of a step instead of RunEnded. */
+async function runHandler(handler: (job: Job) => unknown, job: Attempt): Promise<unknown> {
+  let result: { value: unknown } | { error: unknown };
+  try {
+    result = { value: await handler(job) };
+  } catch (error) {
+    result = { error };
+  }
+  const last = (job.flow && (await job.flow.outcome())) ?? result;
+  if ("error" in last) throw last.error;
+  return "value" in last ? last.value : undefined;
 }

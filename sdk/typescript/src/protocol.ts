@@ -3,7 +3,9 @@
 
 import { performance } from "./clock.js";
 import type { Failure } from "./errors.js";
+import type { Entry } from "./message.js";
 import type { Settings } from "./settings.js";
+import type { WireEntry } from "./step-entry.js";
 
 /**
  * Each job has one of these states in shared memory. Both threads change it with compare-and-swap, so a job either begins or returns.
@@ -74,7 +76,22 @@ export interface Pushed {
   Confirm?: boolean;
   Alone?: boolean;
   Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];
+  Steps?: WireEntry[];
+  /** Of its frame. It is 0 without a limit, and undefined if the cluster has no steps. */
+  MaxAttempts?: number;
 }
+
+/** The value or the last failure of a step. */
+export interface StepOutcome {
+  Name: string;
+  Value?: string;
+  Error?: string;
+}
+
+/** Why a step was not saved. With "stopping", the job returns without using an attempt. */
+export type Unsaved = Failure | "stopping";
+
+export const leaseLost: Failure = { code: "lease_lost", detail: "The job was cancelled, or another worker can get it." };
 
 /** One queue of a worker. Times are milliseconds. */
 export interface Plan {
@@ -103,12 +120,25 @@ export interface Sharing {
 
 /** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
 export type Call =
-  { type: "progress"; text: string } | { type: "decode"; text: string } | { type: "checkResult"; text: string | undefined };
+  | { type: "progress"; text: string }
+  | { type: "isStopping" }
+  | { type: "decided"; ending: Ending }
+  | { type: "save"; step: StepOutcome; isUnexpected: boolean }
+  | { type: "decode"; text: string }
+  | { type: "checkResult"; text: string | undefined };
+
+export interface ReturnFields {
+  Error?: string;
+  DelaySeconds?: number;
+  Dead?: boolean;
+  FailedStep?: string;
+  Wait?: { Kind: "sleep" | "signal" | "call"; Name: string; Queue?: string; Children?: Entry[] };
+}
 
 /** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */
 export type Ending =
   | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[]; Overflow?: true } }
-  | { action: "ReturnMessage"; fields: { Error?: string; DelaySeconds?: number; Dead?: boolean }; isUnexpected?: boolean };
+  | { action: "ReturnMessage"; fields: ReturnFields; isUnexpected?: boolean };
 
 /** Why a job is told to end. It is the code of the error in job.signal.reason. */
 export type Cause = "lease_lost" | "time_limit" | "worker_stopping";
@@ -121,6 +151,8 @@ export type Command =
   | { type: "end"; worker: number; id: number; ending: Ending; keepsSlot: boolean; jobMs: number }
   | { type: "late"; worker: number; id: number; ending: Ending | undefined }
   | { type: "confirm"; worker: number; id: number }
+  | { type: "save"; worker: number; id: number; number: number; step: StepOutcome; isUnexpected: boolean }
+  | { type: "decided"; worker: number; id: number; ending: Ending }
   | { type: "postpone"; worker: number; id: number; seconds: number }
   | { type: "log"; worker: number; text: string }
   | { type: "progress"; worker: number; id: number; memory: SharedArrayBuffer }
@@ -132,6 +164,7 @@ export type Command =
 export type Notice =
   | { type: "jobs"; worker: number; firstId: number; frame: string; states: Int32Array; leased: number }
   | { type: "confirmed"; id: number; leased: number }
+  | { type: "saved"; number: number; unsaved: Unsaved | undefined }
   | { type: "tell"; id: number; cause: Cause }
   | { type: "release"; id: number }
   | { type: "parked"; id: number }

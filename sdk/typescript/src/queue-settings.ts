@@ -106,6 +106,8 @@ export interface QueueDetails extends Required<Omit<QueueSettings, Level3Setting
   ready: number;
   leased: number;
   delayed: number;
+  /** The delayed jobs that wait for a time, a signal or children. Nodes of version 0.3 do not report it. */
+  waiting?: number;
   dead: number;
   finished: number;
   oldestMessageAge: number;

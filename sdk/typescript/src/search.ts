@@ -5,6 +5,7 @@ import type { Codec } from "./codec.js";
 import { hasCode, tooOld } from "./errors.js";
 import { type Http, pathOf } from "./http.js";
 import { type JobStatus, type Peeked, statusOf } from "./job-handle.js";
+import { untyped } from "./json.js";
 
 /** A job from `client.find` or `set.jobs`, as it was at that moment. */
 export interface FoundJob<Out = unknown> extends JobStatus {
@@ -26,14 +27,6 @@ export interface Reader {
 const idPattern = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const queuesPerPage = 100;
 const endedStates = ["finished", "dead"] as const;
-
-function untyped(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
-}
 
 async function foundJob(job: Peeked, queue: string, reader?: Reader): Promise<FoundJob> {
   let result = job.Result ? untyped(job.Result) : undefined;

@@ -1,14 +1,16 @@
 import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
-import { Attempt, type FollowUp, origin } from "./attempt.js";
+import { Attempt, type Channel, type FollowUp, type Task } from "./attempt.js";
 import { checkOptions } from "./check.js";
 import { Codec } from "./codec.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
 import { type SendOptions, toEntry } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
-import type { Pushed } from "./protocol.js";
+import type { Ending, Pushed } from "./protocol.js";
 import type { Queue } from "./queue.js";
+import { entryOf, type StepEntry } from "./step-entry.js";
+import { describeSent, testId, World } from "./test-world.js";
 
 /** Describes the job that `run` gives to the handler. */
 export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
@@ -20,7 +22,7 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   signal?: AbortSignal | undefined;
   /** The number of the attempt. Default: one more than there are failures. */
   attempt?: number | undefined;
-  /** The value of `job.lastAttempt`. Default: false. */
+  /** The value of `job.lastAttempt`. With it, a step that throws has failed for good. Default: false. */
   lastAttempt?: boolean | undefined;
   /** The errors of `job.failures`, oldest first. Default: none. */
   failures?: readonly string[] | undefined;
@@ -34,6 +36,10 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   key?: string | undefined;
   /** The value of `job.set`. Default: none. */
   set?: string | undefined;
+  /** For each name, the values that `job.waitFor` gets one after the other. Default: none, so it times out. */
+  signals?: Record<string, readonly unknown[]> | undefined;
+  /** For the name of each call, the results of its children. An Error makes its child dead. Default: none, so a call throws. */
+  children?: Record<string, readonly unknown[]> | undefined;
 }
 
 /** What one attempt has done. */
@@ -44,17 +50,24 @@ export interface TestRun<Out = unknown> {
   result: Out | undefined;
   /** What the handler has thrown, or a GiveUp for an invalid payload, result or follow-up job. */
   error: unknown;
-  /** Each text of `job.progress`. */
+  /** Each text of `job.progress`, also in replays. */
   progress: string[];
   /** The jobs of `job.send` with their options. A failed attempt has none. */
   followUps: ({ queue: string; data: unknown } & SendOptions)[];
+  /** The entries of the job. The time of a sleep or a timeout is when it would end. */
+  steps: StepEntry[];
+  /** The jobs that its calls have sent, with their options. */
+  children: ({ queue: string; data: unknown } & SendOptions)[];
 }
 
 const optionNames = ["queue", "middleware", "signal", "attempt", "lastAttempt", "failures", "diedIn", "attributes", "group", "key", "set"];
 
 /**
  * Runs a handler once, without a node. Values pass through JSON, as in production.
- * It throws only if a send would reject the data. An error of the handler is in the field `error`.
+ * It throws only if a send would reject the data, or an option does not fit. An error of the handler is in the field `error`.
+ *
+ * It skips waits, and runs the handler again from its first line after each step and wait. So an effect outside a step
+ * happens several times. A step that throws ends the attempt.
  */
 export async function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
   handler: (job: Job<In>) => Returned | PromiseLike<Returned>,
@@ -62,40 +75,60 @@ export async function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
   options: TestRunOptions<In, Out, Sent, Returned> = {},
 ): Promise<TestRun<Out>> {
   if (typeof handler !== "function") throw invalid("The first argument of run must be the function that runs a job.");
-  checkOptions(options, optionNames);
+  checkOptions(options, [...optionNames, "signals", "children"]);
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = options.queue?.parts ?? plain;
-  const { attributes, group, key, set, signal } = options;
+  const { attributes, group, key, set } = options;
   const { MessageBody } = await toEntry(payload, data, { attributes, group, key, set });
   const wrapped = wrap(handler as (job: Job) => unknown, options.middleware);
   const task = { queue, payload, result, handler: wrapped, context: new AsyncResource("fastqueue.work") };
-  const progress: string[] = [];
-  const attempt = new Attempt(task, messageOf(MessageBody, options), (call) => call.type === "progress" && progress.push(call.text));
-  const ignoreAbort = signal && onAbort(signal, () => attempt.tell("lease_lost"));
-  if (signal?.aborted) attempt.tell("lease_lost");
-  const ending = await attempt.run();
-  ignoreAbort?.();
+  const world = new World(options.signals, options.children);
+  const { ending, error, progress } = await replay(task, messageOf(MessageBody, options), world, options.signal);
+  const done = { error, progress, steps: world.entries.map(entryOf), children: world.sent };
   if (ending?.action === "ReturnMessage") {
     const isDead = ending.fields.Dead || (options.lastAttempt && ending.fields.Error);
-    return { state: isDead ? "dead" : "retry", result: undefined, error: attempt.thrown, progress, followUps: [] };
+    return { state: isDead ? "dead" : "retry", result: undefined, followUps: [], ...done };
   }
   const text = ending?.fields.Result;
-  const followUps = ((ending?.fields.Send ?? []) as FollowUp[]).map(({ Queue, MessageBody, [origin]: { codec, options } }) => {
-    return { queue: Queue, data: codec.withoutSchema().decode(MessageBody), ...options };
-  });
+  const followUps = ((ending?.fields.Send ?? []) as FollowUp[]).map(describeSent);
   const value = await (text ? result.decode(text) : result.decodeMissing());
-  return { state: "done", result: value as Out, error: undefined, progress, followUps };
+  return { state: "done", result: value as Out, followUps, ...done };
+}
+
+type Replayed = Pick<TestRun, "error" | "progress"> & { ending: Ending | undefined };
+
+/** Each save ends its run like a stop of the worker, and the next run finds the entry. */
+async function replay(task: Task, message: Pushed, world: World, signal: AbortSignal | undefined): Promise<Replayed> {
+  const progress: string[] = [];
+  const channel: Channel = (call) => {
+    if (call.type === "progress") progress.push(call.text);
+    if (call.type !== "save") return undefined;
+    world.save(call.step);
+    return "stopping";
+  };
+  for (;;) {
+    const attempt = new Attempt(task, { ...message, Steps: world.entries.slice() }, channel);
+    const ignoreAbort = signal && onAbort(signal, () => attempt.tell("lease_lost"));
+    if (signal?.aborted) attempt.tell("lease_lost");
+    const ending = await attempt.run();
+    ignoreAbort?.();
+    const end = await attempt.flow?.outcome();
+    if (!end || "error" in end) return { ending, error: attempt.thrown, progress };
+    await world.endWait(end.fields);
+    message.SystemAttributes.ApproximateReceiveCount = "1";
+  }
 }
 
 function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed {
   const { failures = [], attempt = failures.length + 1 } = options;
   const now = new Date();
   return {
-    MessageId: "00000000-0000-0000-0000-000000000001",
+    MessageId: testId(1),
     ReceiptHandle: "",
     Body,
     Attributes: options.attributes,
     Confirm: options.lastAttempt,
+    MaxAttempts: options.lastAttempt ? 1 : 0,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),
     SystemAttributes: {
       ApproximateReceiveCount: String(attempt),

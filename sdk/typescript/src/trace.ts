@@ -13,7 +13,8 @@ interface Registered {
 
 const apiKey = Symbol.for("opentelemetry.js.api.1");
 const spanKey = Symbol.for("OpenTelemetry Context Key SPAN");
-const spanKinds = { send: 3, process: 4 }; // PRODUCER and CONSUMER
+const spanKinds = { send: 3, process: 4, step: 0 }; // PRODUCER, CONSUMER and INTERNAL
+const stepAttribute = "fastqueue.step.name";
 const statusError = 2;
 /** Covers the type names that a node counts for attributes. */
 const spareBytes = 256;
@@ -33,7 +34,7 @@ function registered(): Registered | undefined {
   return api?.trace && api;
 }
 
-/** The span of a send or a job. */
+/** The span of a send, a job or a step. */
 export class Trace {
   readonly #api: Registered;
   readonly #span: Span;
@@ -60,18 +61,24 @@ export class Trace {
     provider?.forceFlush?.().catch(() => {});
   }
 
-  private constructor(api: Registered, operation: "send" | "process", queue: string, parent: Context, more?: Attributes) {
+  private constructor(api: Registered, operation: keyof typeof spanKinds, queue: string, parent: Context, more?: Attributes) {
+    const step = more?.[stepAttribute];
     const attributes = {
       "messaging.system": "fastqueue",
-      "messaging.operation.name": operation,
-      "messaging.operation.type": operation,
+      ...(step ? {} : { "messaging.operation.name": operation, "messaging.operation.type": operation }),
       "messaging.destination.name": queue,
       ...more,
     };
     const tracer = (api.trace as TracerProvider).getTracer("fastqueue");
     this.#api = api;
-    this.#span = tracer.startSpan(`${operation} ${queue}`, { kind: spanKinds[operation], attributes }, parent);
+    this.#span = tracer.startSpan(`${operation} ${step ?? queue}`, { kind: spanKinds[operation], attributes }, parent);
     this.#context = parent.setValue(spanKey, this.#span);
+  }
+
+  /** Begins the span of a step of this job, below the active one. */
+  ofStep(job: { queue: string; id: string }, name: string): Trace {
+    const parent = this.#api.context?.active() ?? this.#context;
+    return new Trace(this.#api, "step", job.queue, parent, { "messaging.message.id": job.id, [stepAttribute]: name });
   }
 
   /** Calls a function while the span is active. */

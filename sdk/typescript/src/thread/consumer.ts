@@ -81,6 +81,12 @@ export class Consumer implements Member, Subscriber, Sharer {
       case "confirm":
         this.#leases.confirm(command.id);
         break;
+      case "save":
+        this.#leases.save(command, (unsaved) => this.#notify({ type: "saved", number: command.number, unsaved }));
+        break;
+      case "decided":
+        this.#leases.decide(command.id, command.ending);
+        break;
       case "postpone":
         this.#leases.end(command.id, { action: "ReturnMessage", fields: { DelaySeconds: command.seconds } });
         break;
@@ -149,7 +155,8 @@ export class Consumer implements Member, Subscriber, Sharer {
     const { queue, concurrency, leaseMs } = this.#plan;
     const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
     const slots = { Slots: concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
-    this.#subscription = link.subscribe({ QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 }, this);
+    const fields = { QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 };
+    this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true } : fields, this);
     this.#pool?.changed();
   }
 

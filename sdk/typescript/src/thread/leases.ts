@@ -1,21 +1,24 @@
-import { describe, type Failure, isTemporary } from "../errors.js";
+import { describe, type Failure } from "../errors.js";
 import { killTree } from "../process-tree.js";
 import { Progress } from "../progress.js";
 import {
   type Cause,
   type Cell,
+  type Command,
   changeState,
   claimProcess,
   type Ending,
+  leaseLost,
   type Notice,
   type Plan,
   State,
   stateOf,
   toWall,
+  type Unsaved,
 } from "../protocol.js";
-import { reasonOf } from "../reason.js";
 import { sameStopMs } from "../signals.js";
 import type { Receipt } from "./frame.js";
+import { deathAfter, isGone, isRejected, lacksRoom, queuesOf, withOverflow } from "./rejection.js";
 import type { Writes } from "./writes.js";
 
 /** How long a job waits for its start, before it returns to the queue for other workers. */
@@ -61,9 +64,11 @@ export interface Lease extends Cell {
   unsent: string | undefined;
   isLost: boolean;
   lostAt?: number;
+  /** The end that its steps have decided, which holds even if the handler hangs. */
+  decided?: Ending;
   /** The cluster has rejected the field Overflow. */
   lacksOverflow?: boolean;
-  /** The job has finished, and its delete is repeated until its follow-up jobs fit. */
+  /** The job has finished, and its last write is repeated until its follow-up jobs or children fit. */
   full?: { ending: Ending; pauseMs: number; retryAt: number };
 }
 
@@ -159,6 +164,29 @@ export class Leases {
     if (job) job.progress = new Progress(memory);
   }
 
+  decide(id: number, ending: Ending): void {
+    const job = this.#jobs.get(id);
+    if (job) job.decided = ending;
+  }
+
+  /** Saves a step, which also renews the lease. A failure that comes with the stop signal is not saved. */
+  save(command: Command & { type: "save" }, done: (unsaved: Unsaved | undefined) => void): void {
+    const job = this.#jobs.get(command.id);
+    const { leaseMs } = this.#plan;
+    if (!job) done(leaseLost);
+    else if (command.isUnexpected) {
+      this.#awaitSignal((isSpared) => (isSpared ? done("stopping") : this.save({ ...command, isUnexpected: false }, done)));
+    } else {
+      const asked = performance.now();
+      const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Step: command.step });
+      this.#writes.add("RenewLease", fields, asked + Math.max(leaseMs, shortestRetryMs), (failure) => {
+        if (!failure) [job.leased, job.renewAt] = [Math.max(job.leased, asked), Math.max(job.renewAt, asked + leaseMs / 2)];
+        else if (isGone(failure)) this.lose(job, describe(failure));
+        done(failure && isGone(failure) ? leaseLost : failure);
+      });
+    }
+  }
+
   /** Deletes or returns a job. With keepsSlot, the application's thread waits for "release". */
   end(id: number, ending = plainDelete, keepsSlot = false): void {
     const job = this.#jobs.get(id) ?? this.#abandoned.get(id);
@@ -232,7 +260,7 @@ export class Leases {
       if (!isOverTime) this.#owner.log(`job ${job.messageId} returns to the queue, but still runs. Let its handler use job.signal`);
       this.#owner.notify({ type: "tell", id: job.id, cause: isOverTime ? "time_limit" : "worker_stopping" });
       this.#owner.notify({ type: "release", id: job.id });
-      this.end(job.id, isOverTime ? overTime : unused);
+      this.end(job.id, job.decided ?? (isOverTime ? overTime : unused));
     } else if (now + leaseMarginMs >= job.leased + this.#plan.leaseMs) {
       this.lose(job, "no node has confirmed the renewal in time");
     } else {
@@ -258,10 +286,11 @@ export class Leases {
     if (pid) killTree(pid);
   }
 
-  /** Keeps a finished job whose follow-up jobs do not fit. Only its own queue loses a slot. */
+  /** Keeps a job whose follow-up jobs or children do not fit. Only its own queue loses a slot. */
   #park(job: Lease, ending: Ending, failure: Failure): void {
     if (!job.full) {
-      const text = `finished, and waits for room for its follow-up jobs in ${queuesOf(ending)}`;
+      const [state, jobs] = ending.action === "DeleteMessage" ? ["finished", "follow-up jobs"] : ["made a call", "children"];
+      const text = `${state}, and waits for room for its ${jobs} in ${queuesOf(ending)}`;
       this.#owner.log(`job ${job.messageId} has ${text}: ${failure.detail}`);
       this.#owner.notify({ type: "parked", id: job.id });
       [job.progress, job.unsent, job.reported] = [undefined, [...text].slice(0, 250).join(""), -Infinity];
@@ -308,13 +337,16 @@ export class Leases {
   }
 
   /** A signal for all processes can end a child before this process notices it, so the error waits. */
-  #settleFailed(job: Lease, ending: Ending, keepsSlot: boolean): void {
+  #awaitSignal(then: (isSpared: boolean) => void): void {
     const failed = performance.now();
-    setTimeout(() => {
-      const isSpared = Math.abs(failed - this.#signalled) <= nearSignalMs;
+    setTimeout(() => then(Math.abs(failed - this.#signalled) <= nearSignalMs), sameStopMs);
+  }
+
+  #settleFailed(job: Lease, ending: Ending, keepsSlot: boolean): void {
+    this.#awaitSignal((isSpared) => {
       if (isSpared) this.#owner.log(`job ${job.messageId} uses no attempt, because it has failed with the stop signal`);
       this.#settle(job, isSpared ? unused : ending, keepsSlot);
-    }, sameStopMs);
+    });
   }
 
   #settle(job: Lease, ending: Ending, keepsSlot: boolean): void {
@@ -333,7 +365,7 @@ export class Leases {
     }
     const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);
     this.#writes.add(ending.action, fields, performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs), (failure) => {
-      if (failure && ending.action === "DeleteMessage" && ending.fields.Send && rejectsFollowUps(failure)) {
+      if (failure && isRejected(ending, failure)) {
         const next = this.#afterRejection(job, ending, failure, keepsSlot);
         return next ? this.#settle(job, next, keepsSlot) : this.#park(job, ending, failure);
       }
@@ -344,20 +376,20 @@ export class Leases {
     });
   }
 
-  /** Returns the next write of a job whose follow-up jobs were rejected, or undefined if it must wait. */
-  #afterRejection(job: Lease, ending: Ending & { action: "DeleteMessage" }, failure: Failure, canWait: boolean): Ending | undefined {
-    const { Overflow } = ending.fields;
+  /** Returns the next write of a job whose follow-up jobs or wait were rejected, or undefined if it must wait. */
+  #afterRejection(job: Lease, ending: Ending, failure: Failure, canWait: boolean): Ending | undefined {
+    const isDelete = ending.action === "DeleteMessage";
+    const Overflow = isDelete && ending.fields.Overflow;
     if (Overflow && (failure.code === "upgrade_unfinished" || failure.detail.includes("Overflow is not a field"))) {
       job.lacksOverflow = true;
       return withOverflow(ending, false);
     }
-    if (!lacksRoom(failure)) {
-      const reason = reasonOf(`follow_up_rejected: A follow-up job for ${queuesOf(ending)} was rejected: ${describe(failure)}`);
-      return { action: "ReturnMessage", fields: { Error: reason, Dead: true } };
-    }
-    if (!Overflow && !job.lacksOverflow) return withOverflow(ending, true);
+    if (!lacksRoom(failure)) return deathAfter(ending, failure);
+    if (isDelete && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
-    this.#owner.log(`job ${job.messageId} has finished, but will run again, because ${queuesOf(ending)} still has no room`);
+    this.#owner.log(
+      `job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queuesOf(ending)} still has no room`,
+    );
     return unused;
   }
 
@@ -366,26 +398,4 @@ export class Leases {
     const rest = more ? JSON.stringify(more).slice(1, -1) : "";
     return `${this.#queueField},"ReceiptHandle":"${job.handle}"${rest && `,${rest}`}`;
   }
-}
-
-const goneCodes = ["message_not_found", "receipt_superseded", "message_not_leased"];
-
-function isGone({ code }: Failure): boolean {
-  return goneCodes.includes(code) || code === "queue_not_found";
-}
-
-function queuesOf({ action, fields }: Ending): string {
-  return [...new Set(action === "DeleteMessage" ? fields.Send?.map((followUp) => followUp.Queue) : [])].join(" or ");
-}
-
-function withOverflow(ending: Ending, isAsked: boolean): Ending {
-  return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: isAsked || undefined } };
-}
-
-function lacksRoom({ code }: Failure): boolean {
-  return code === "queue_full" || code === "disk_low";
-}
-
-function rejectsFollowUps(failure: Failure): boolean {
-  return !goneCodes.includes(failure.code) && (lacksRoom(failure) || !isTemporary(failure)) && failure.outcome !== "unknown";
 }

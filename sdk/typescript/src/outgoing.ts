@@ -1,0 +1,46 @@
+// The jobs that a job sends with the end of its run: follow-up jobs and children.
+
+import { checkName } from "./check.js";
+import { Codec } from "./codec.js";
+import { invalid } from "./errors.js";
+import { type Entry, maxMessageBytes, type SendOptions, sizeOf, toEntry } from "./message.js";
+import type { Trace } from "./trace.js";
+
+export const maxOutgoing = 500;
+/** Covers the type names that a node counts for the attributes of each job. */
+const spareBytes = 128;
+
+/** Only testing.run reads this field, which no message or frame contains. */
+export const origin = Symbol("origin");
+
+export type Outgoing = Entry & { [origin]: { target: Destination; options: SendOptions } };
+
+/** A Queue, or what stands for one that is given by name. */
+export interface Destination {
+  name: string;
+  payload: Codec;
+  result: Codec;
+}
+
+export function destinationOf(queue: string | { name: string }, own: Pick<Codec, "withoutSchema">): Destination {
+  const { name, payload = own.withoutSchema(), result }: Partial<Destination> = typeof queue === "string" ? { name: queue } : Object(queue);
+  return { name: checkName("The name of a queue", name as string), payload, result: result ?? new Codec("result", payload.isText) };
+}
+
+export async function toOutgoing(target: Destination, data: unknown, options: SendOptions): Promise<Outgoing> {
+  return { ...(await toEntry(target.payload, data, options)), [origin]: { target, options } };
+}
+
+/** Checks the size of all jobs together, and adds the trace context if it fits. */
+export function fitTogether<Job extends Entry>(what: string, jobs: Job[], trace: Trace | undefined): Job[] {
+  const size = totalSize(jobs);
+  if (size > maxMessageBytes) throw invalid(`The ${what} have ${size} bytes, and the limit is ${maxMessageBytes}.`, "message_too_long");
+  if (!trace) return jobs;
+  const traced = jobs.map((job) => ({ ...job }));
+  for (const job of traced) trace.inject(job);
+  return totalSize(traced) + spareBytes * traced.length > maxMessageBytes ? jobs : traced;
+}
+
+function totalSize(jobs: Entry[]): number {
+  return jobs.reduce((sum, job) => sum + sizeOf(job), 0);
+}

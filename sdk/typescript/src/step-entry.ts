@@ -1,0 +1,60 @@
+import { untyped } from "./json.js";
+
+/** An entry of a job with steps. The list of entries only grows, and ends with the job. */
+export interface StepEntry {
+  /** "sleep" and "timeout" are the ends of waits, and "child" is the end of a child. */
+  kind: "step" | "sleep" | "signal" | "timeout" | "call" | "child";
+  /** The name of the step, wait, signal or call. */
+  name: string;
+  /** When the entry was added. */
+  time: Date;
+  /** Parsed if it is JSON. Only a caller with the right receive gets it. */
+  value?: unknown;
+  /** Why a step or a child has failed. */
+  error?: string;
+  /** When a retry of the dead job made workers skip the entry. */
+  voided?: Date;
+  /** When the wait of a sleep or a timeout began. */
+  began?: Date;
+  /** The worker, or the sender of a signal. */
+  by?: string;
+  /** The queue of the children of a call. */
+  queue?: string;
+  /** The IDs of the children of a call. */
+  children?: string[];
+  /** The position of a child in its call, from 0. */
+  index?: number;
+  /** The ID of a child. */
+  id?: string;
+}
+
+/** @internal An entry with the field names of the API. */
+export interface WireEntry {
+  Kind: StepEntry["kind"];
+  Name: string;
+  Time: string;
+  Value?: string;
+  Error?: string;
+  Voided?: string;
+  Began?: string;
+  By?: string;
+  Queue?: string;
+  Children?: string[];
+  Index?: number;
+  MessageId?: string;
+}
+
+/** @internal */
+export function entryOf(wire: WireEntry): StepEntry {
+  const entry: StepEntry = { kind: wire.Kind, name: wire.Name, time: new Date(wire.Time) };
+  if (wire.Value) entry.value = untyped(wire.Value);
+  if (wire.Error) entry.error = wire.Error;
+  if (wire.Voided) entry.voided = new Date(wire.Voided);
+  if (wire.Began) entry.began = new Date(wire.Began);
+  if (wire.By) entry.by = wire.By;
+  if (wire.Queue) entry.queue = wire.Queue;
+  if (wire.Children) entry.children = wire.Children;
+  if (wire.Index !== undefined) entry.index = wire.Index;
+  if (wire.MessageId) entry.id = wire.MessageId;
+  return entry;
+}

@@ -1,0 +1,86 @@
+import { FastQueueError } from "./errors.js";
+import { membersOf } from "./reason.js";
+
+/** A step has failed its last attempt. Every later run gets this error, too, so the step's own error is not kept. */
+export class StepFailedError extends FastQueueError {
+  override name = "StepFailedError";
+
+  constructor(
+    /** The name of the step. */
+    readonly step: string,
+    /** The text of the step's error. */
+    readonly reason: string,
+  ) {
+    super({ code: "step_failed", detail: `Step "${step}" has failed: ${reason}` });
+  }
+}
+
+/** No signal has come within the timeout of `job.waitFor`. */
+export class SignalTimeoutError extends FastQueueError {
+  override name = "SignalTimeoutError";
+
+  constructor(
+    /** The name of the signal. */
+    readonly step: string,
+  ) {
+    super({ code: "signal_timeout", detail: `No signal "${step}" has come in time.` });
+  }
+}
+
+/** A child job has ended without a result. */
+export class ChildFailedError extends FastQueueError {
+  override name = "ChildFailedError";
+
+  constructor(
+    /** The name of the call. */
+    readonly step: string,
+    /** The position of the child in its call, from 0. */
+    readonly index: number,
+    /** The ID of the child. */
+    readonly id: string,
+    /** "cancelled", "expired", "result_too_large", "dead", or "dead: " and its last error. */
+    readonly reason: string,
+  ) {
+    super({ code: "child_failed", detail: `Child ${index} of call "${step}" has failed: ${reason}` });
+  }
+}
+
+/**
+ * Leaves the handler if the job waits, a step has failed its attempt, or the worker is stopping. Let it pass.
+ * Whatever the handler does instead, no later step runs, and the outcome is the same.
+ */
+export class RunEnded extends Error {
+  override name = "RunEnded";
+
+  constructor() {
+    super("This run of the job has ended. Let this error pass, and catch only those for which isFailure is true.");
+  }
+}
+
+const failureCodes: unknown[] = ["step_failed", "signal_timeout", "child_failed"];
+/** Ends the search in errors that never end. */
+const maxErrors = 10_000;
+
+/**
+ * Reports whether a step, wait or call has failed for good. The job can then go on, for example to undo earlier steps.
+ * If such an error leaves the handler, the job is dead at once, and a retry repeats what has failed.
+ */
+export function isFailure(error: unknown): error is StepFailedError | SignalTimeoutError | ChildFailedError {
+  const { code, step } = Object(error); // unlike instanceof, this knows other copies of the package
+  return failureCodes.includes(code) && typeof step === "string";
+}
+
+/** @internal Returns the name of the entry whose failure has left a handler, also as a cause, a reason or in a group. */
+export function failedEntry(thrown: unknown): string | undefined {
+  const errors = new Set([thrown]);
+  try {
+    for (const error of errors) {
+      if (isFailure(error)) return error.step;
+      const { cause, reason } = Object(error);
+      if (errors.size < maxErrors) for (const inner of [...membersOf(error), cause, reason]) errors.add(inner);
+    }
+  } catch {
+    // A getter of the error has thrown.
+  }
+  return undefined;
+}

@@ -1,0 +1,104 @@
+import type { Schema } from "./codec.js";
+import type { Message, SendOptions } from "./message.js";
+import type { ChildFailedError } from "./step-errors.js";
+
+type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [name: string]: Json };
+
+/** The type of a value after JSON, in which a Date is a string. */
+export type Saved<T> = 0 extends 1 & T
+  ? T
+  : T extends Json
+    ? T
+    : T extends { toJSON(): infer Plain }
+      ? Plain
+      : T extends object
+        ? { [Key in keyof T]: Saved<T[Key]> }
+        : T;
+
+/** The options of `job.step`. */
+export interface StepOptions {
+  /**
+   * After this many attempts, the step throws StepFailedError. It cannot raise maxAttempts of the queue.
+   * Default: that setting, so in a queue without a limit the step is retried forever.
+   */
+  attempts?: number | undefined;
+}
+
+/** Checks and converts the value of a step or a signal. */
+export interface ValueOptions<Given, Out> {
+  /** A schema for the value after JSON, which every run applies. A value that does not fit makes the job dead. */
+  result: Schema<Given, Out>;
+}
+
+/** The options of a child job, which cannot have a key. */
+export type ChildOptions = Omit<SendOptions, "key" | "ifExists">;
+
+/** The options of `job.callMany`, for the children that lack their own. */
+export interface CallManyOptions<ReturnsErrors extends boolean = boolean> extends ChildOptions {
+  /** A failed child gives a ChildFailedError in place of its result. Default: false, so the first one is thrown. */
+  returnErrors?: ReturnsErrors | undefined;
+}
+
+/** A Queue that takes Data and returns Out. */
+export interface ChildQueue<Data, Out> {
+  readonly name: string;
+  send(data: Data): Promise<{ result(): Promise<Out> }>;
+}
+
+/**
+ * The durable steps of a job, which need a cluster of version 0.4. After a failure or a wait, the handler runs again
+ * from its first line, so effects, the time and random values belong in steps.
+ *
+ * A wait, and a step that fails its attempt, leave the handler with RunEnded. No later step runs then.
+ * So begin each catch with `if (!isFailure(error)) throw error`.
+ */
+export interface Steps {
+  /** Like the form without a schema, and returns the output of the schema. */
+  step<Out>(name: string, run: () => unknown, options: StepOptions & ValueOptions<unknown, Out>): Promise<Out>;
+  /**
+   * Returns the value that the job has saved under the name. Without one, it calls `run`, and first saves the value as
+   * JSON of up to 256 KiB. A step can still run twice, if the worker dies before the save.
+   *
+   * If `run` throws, the attempt fails. In the last attempt, or with GiveUp, the failure is saved instead, and the step
+   * throws StepFailedError in this and all later runs. Each save gives the job all its attempts again.
+   *
+   * Steps can run at the same time. A repeated name makes the job dead, as does a step, wait or `job.send` inside `run`.
+   */
+  step<T>(name: string, run: () => T, options?: StepOptions): Promise<Saved<Awaited<T>>>;
+
+  /**
+   * Continues after some seconds or at a Date, rounded up to whole seconds. The job frees its worker, and uses no attempt.
+   * Waits can repeat a name, as in a loop. A wait while a step runs makes the job dead.
+   */
+  wait(name: string, until: number | Date): Promise<void>;
+
+  /**
+   * Waits for `handle.signal(name, value)`, and returns the value. It throws SignalTimeoutError after `timeout` seconds,
+   * which can be Infinity. An early signal is kept, and a late one goes to the next wait for its name.
+   * A job has one wait at a time, so Promise.race cannot choose between two.
+   */
+  waitFor<Out = unknown>(name: string, timeout: number, options?: ValueOptions<unknown, Out>): Promise<Out>;
+
+  /**
+   * Sends a child job, waits for it, and returns its result or throws ChildFailedError. The worker needs the right send
+   * for the queue. A queue that is given by name uses the option text of this job's queue.
+   */
+  call<Data, Out = unknown>(name: string, queue: string | ChildQueue<Data, Out>, data: NoInfer<Data>, options?: ChildOptions): Promise<Out>;
+
+  /**
+   * Like `call` for up to 500 children, which are given as in sendMany. It waits for all, and returns their results in order.
+   * Every run must give the same children, because a retry of the job sends only the failed ones again.
+   */
+  callMany<Data, Out = unknown, ReturnsErrors extends boolean = false>(
+    name: string,
+    queue: string | ChildQueue<Data, Out>,
+    children: Iterable<Omit<Message<NoInfer<Data>>, "key" | "ifExists">>,
+    options?: CallManyOptions<ReturnsErrors>,
+  ): Promise<(ReturnsErrors extends true ? Out | ChildFailedError : Out)[]>;
+
+  /**
+   * Reports whether the job has a step, a finished wait, a signal or a call with the name. It keeps a new step away from
+   * jobs that are already past its place. An early signal counts, so ask for the name of a step if you can.
+   */
+  has(name: string): boolean;
+}

@@ -1,0 +1,140 @@
+// The handler of contract-worker.mjs.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, writeSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { GiveUp, isFailure } from "../../dist/index.js";
+
+const print = (line) => writeSync(1, `${line}\n`);
+
+async function until(job, name, isOver, pause = 50) {
+  while (!isOver()) {
+    if (job.signal.aborted) {
+      print(`told ${name}`);
+      throw job.signal.reason;
+    }
+    await sleep(pause);
+  }
+}
+
+const actions = {
+  ok() {},
+  fail(_job, _name, text) {
+    throw new Error(text);
+  },
+  panic: (job) => job.missing.field,
+  crash(job, name) {
+    process.kill(Number(process.env.CONTRACT_WORKER), "SIGKILL");
+    actions.block(job, name, 100); // a child process ends with its worker
+  },
+  "give-up"(_job, _name, text) {
+    throw new GiveUp(text);
+  },
+  async flow(job, name, text) {
+    await runAll(job, name, JSON.parse(text));
+    print(`end ${name}`);
+  },
+  sleep(job, name, seconds) {
+    const end = Date.now() + 1000 * seconds;
+    return until(job, name, () => Date.now() >= end);
+  },
+  async spawn(_job, name, seconds) {
+    const child = spawn("sleep", [seconds]);
+    print(`child ${name} ${child.pid}`);
+    if ((await once(child, "exit"))[0] !== 0) throw new Error("the child has failed");
+  },
+  wait: (job, name, file) => until(job, name, () => existsSync(file)),
+  block(_job, _name, seconds) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000 * seconds);
+  },
+  hang: (_job, _name, seconds) => sleep(1000 * seconds),
+  result: (_job, _name, text) => text,
+  large: (_job, _name, size) => "x".repeat(Number(size)),
+  binary: () => "\ud800",
+  follow(job, name, text) {
+    job.send(process.env.CONTRACT_QUEUE, `${name}-next ok`);
+    return text;
+  },
+  send(job, name, argument) {
+    const [queue, count] = argument.split(" ");
+    for (let i = 1; i <= Number(count); i++) job.send(queue, `${name}-${i} ok`);
+  },
+  history({ lastAttempt, failures, diedIn }, name) {
+    const error = failures.at(-1)?.error.match(/failure-\d+/)?.[0];
+    print(`history ${name} ${lastAttempt} ${failures.length} ${diedIn ?? "-"} ${error ?? "-"}`);
+    throw new Error(`failure-${failures.length + 1}`);
+  },
+  async report(job, name, file) {
+    let count = 0;
+    const reportOnce = () => {
+      job.progress(String(++count));
+      return existsSync(file);
+    };
+    await until(job, name, reportOnce, 1);
+    job.progress("last");
+    print(`reported ${name}`);
+    await until(job, name, () => false);
+  },
+};
+
+const specials = { "not-json": 1n, lossy: new Date() };
+const kinds = { StepFailedError: "step", SignalTimeoutError: "timeout", ChildFailedError: "child" };
+
+const listOf = (results) => `[${results.map((result) => (isFailure(result) ? "failed" : result || "null"))}]`;
+
+/** These return the text for the line "got". */
+const durable = {
+  async step(job, name, op) {
+    const run = async () => {
+      print(`run ${name} ${op.name} ${job.lastAttempt}`);
+      await runAll(job, name, op.do);
+      return op.size ? "x".repeat(op.size) : (specials[op.special] ?? op.value);
+    };
+    const value = await job.step(op.name, run, { attempts: op.attempts });
+    if (op.special) return typeof value === "string";
+    return op.size ? value.length : JSON.stringify(value ?? null);
+  },
+  wait: async (job, _name, op) => (await job.wait(op.name, op.seconds)) ?? null,
+  wait_for: async (job, _name, op) => JSON.stringify((await job.waitFor(op.name, op.seconds ?? Infinity)) ?? null),
+  call: async (job, _name, op) => listOf([await job.call(op.name, op.queue, op.items[0], { group: op.group })]),
+  async call_many(job, _name, op) {
+    const children = op.items.map((data) => ({ data, group: op.group }));
+    return listOf(await job.callMany(op.name, op.queue, children, { returnErrors: op.errors }));
+  },
+};
+
+const others = {
+  has: (job, name, op) => print(`has ${name} ${op.name} ${job.has(op.name)}`),
+  async try(job, name, op) {
+    try {
+      await runAll(job, name, op.do);
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      print(`caught ${name} ${kinds[error.name]} ${error.step}`);
+      await runAll(job, name, op.else);
+    }
+  },
+  swallow: (job, name, op) => runAll(job, name, op.do).catch(() => {}),
+  start(job, name, op) {
+    others.swallow(job, name, op);
+    return sleep(300);
+  },
+  if: (job, name, op) => runAll(job, name, existsSync(op.file) ? op.do : op.else),
+};
+
+async function runAll(job, name, operations = []) {
+  for (const op of operations) {
+    if (typeof op === "string") await act(job, name, op.split(" "));
+    else if (op.op in durable) print(`got ${name} ${op.name} ${await durable[op.op](job, name, op)}`);
+    else await others[op.op](job, name, op);
+  }
+}
+
+const act = (job, name, [action, ...argument]) => actions[action](job, name, argument.join(" "));
+
+export default function (job) {
+  const [name, ...words] = job.data.split("\n", 1)[0].split(" ");
+  print(`begin ${name} ${process.pid}`);
+  return act(job, name, words);
+}
