@@ -142,7 +142,7 @@ type JobWait struct {
 	Kind StepKind
 	// Name is that of the entry, or of the signal. It has 1 to MaxStepNameBytes.
 	Name string
-	// Queue gets the children of a call. They may fill it to twice its MaxLength.
+	// Queue gets the children of a call. They may fill it to twice its MaxLength, or the job's own queue to 1,000 times.
 	Queue string
 	// Children are 1 to MaxChildren messages without a Key. The cluster sends all or none. After a retry of the job,
 	// give all of them again: it sends only those that have failed.

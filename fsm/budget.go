@@ -22,6 +22,7 @@ type budgets struct {
 	recordKeys, recordBytes, indexedKeys  int
 	sessionResults, callerKeys, sets      int
 	steps, stepsBytes, signalsBytes       int
+	stepsAtOnce                           int
 }
 
 var defaultBudgets = budgets{
@@ -31,7 +32,7 @@ var defaultBudgets = budgets{
 	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
 	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
-	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes,
+	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes, stepsAtOnce: maxStepsAtOnce,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

@@ -62,6 +62,7 @@ const (
 	CodeOtherItems        = "invalid_step.items" // after a retry, a call has another number of them
 	CodeChildInOwnGroup   = "invalid_step.group" // it would wait for its parent
 	CodeChildrenNeverFit  = "invalid_step.children"
+	CodeOwnQueueFull      = "invalid_step.own_queue"
 	CodeTooManySignals    = "limit_reached.signals"
 	CodeSignalsTooLarge   = "limit_reached.signal_bytes"
 	CodeJobWaits          = "job_waits" // a task does not end a wait

@@ -180,12 +180,11 @@ func (s *state) countFinished(q *queue, j finishedJob, n int) {
 	}
 }
 
-// removeFinished deletes a finished job or a note with everything that is stored about it. It returns the number of its entries.
-func (s *state) removeFinished(q *queue, j finishedJob) (entries int) {
+// removeFinished deletes a finished job or a note with everything that is stored about it.
+func (s *state) removeFinished(q *queue, j finishedJob) {
 	if j.flags&hasEntries != 0 {
 		m, _ := s.storedOrFinished(q, j.number)
 		s.deleteSteps(q, &m)
-		entries = int(m.entries)
 	}
 	for _, line := range j.lines() {
 		s.batch.Delete(j.key(q.rec.Id, line))
@@ -204,7 +203,6 @@ func (s *state) removeFinished(q *queue, j finishedJob) (entries int) {
 	s.removeFromIndex(q, j.number)
 	s.countFinished(q, j, -1)
 	q.rec.Finished.ToTrim = min(q.rec.Finished.ToTrim, q.rec.Finished.Count)
-	return entries
 }
 
 func (q *queue) maxFinished() uint64 {
@@ -216,11 +214,11 @@ func (q *queue) hasTooManyFinished() bool {
 }
 
 // trimOldest removes the oldest finished job of a queue that has one.
-func (s *state) trimOldest(q *queue) (entries int) {
+func (s *state) trimOldest(q *queue) {
 	all := q.rec.Finished
 	all.ToTrim, all.Trimmed = max(all.ToTrim, 1)-1, all.Trimmed+1
 	oldest, _ := s.firstFinished(q, finishedLine)
-	return s.removeFinished(q, oldest)
+	s.removeFinished(q, oldest)
 }
 
 // firstToExpire returns a finished job that has expired, or else the next one that will.
@@ -243,12 +241,12 @@ func (s *state) finishedDue(q *queue) (handled int, more bool) {
 		case first.until > s.now && !q.hasTooManyFinished():
 			s.schedule(q, store.DueFinished, first.until)
 			return max(1, handled), false
-		case handled >= s.budget.duePerTurn:
+		case handled == s.budget.duePerTurn:
 			return handled, true
 		case first.until > s.now:
-			handled += s.trimOldest(q) / entriesPerTimer
+			s.trimOldest(q)
 		default:
-			handled += s.removeFinished(q, first) / entriesPerTimer
+			s.removeFinished(q, first)
 		}
 	}
 }

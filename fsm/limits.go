@@ -75,7 +75,8 @@ const (
 	MaxSignalsBytes    = 512 << 10
 	MaxStepBytes       = 256 << 10 // value of a step or a signal
 	MaxStepNameBytes   = 128
-	MaxChildren        = 500 // of a call
+	MaxChildren        = 500   // of a call
+	OwnQueueFactor     = 1_000 // children can fill the queue of their parent to this many times its max_length
 	maxChildErrorBytes = 512
 	stepOverhead       = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
 
@@ -130,12 +131,15 @@ const (
 
 	// maxDuePerEntry is the number of timers that one log entry handles (see advance). A queue can use
 	// maxDuePerTurn of them before it is the turn of the next queue.
-	maxDuePerEntry  = 1_000
-	maxDuePerTurn   = 100
-	entriesPerTimer = 10 // the removal of this many entries of a job counts as one more timer
+	maxDuePerEntry = 1_000
+	maxDuePerTurn  = 100
+
+	// A job with more than maxStepsAtOnce entries leaves their removal to a timer, which counts once for each entriesPerTimer.
+	maxStepsAtOnce  = 32
+	entriesPerTimer = 10
 
 	// One log entry moves at most maxMoved messages with maxMovedBytes of contents to other queues, but
-	// always one.
+	// always one. The entries of jobs that returns have to search count, too.
 	maxMoved      = 1_000
 	maxMovedBytes = 1 << 20
 

@@ -16,6 +16,9 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	if c.VisibilityTimeoutS != nil {
 		visibility = int64(*c.VisibilityTimeoutS)
 	}
+	if c.Pushed && s.hasLevel(StepsLevel) { // its long poll may have begun at a lower level
+		c.History = true
+	}
 	all := &struct { // one allocation instead of four
 		result   fsmpb.Result
 		value    fsmpb.Result_Receive
@@ -348,10 +351,15 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	}
 	r.Receipt = id
 	m, err := s.named(q, r.Receipt)
-	to, byID := q, isID(r.Receipt)
+	to, byID, first, searched := q, isID(r.Receipt), s.nextNumber, 0
+	if err == nil && s.searchesSteps(q, &m, r) {
+		searched = m.stepWeight()
+	}
 	switch {
 	case byID && r.Wait != nil:
 		err = reject(CodeInvalid)
+	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
+		err = reject(CodeTooManyMoves)
 	case err == nil && r.Wait != nil && m.received != 0:
 		err = s.beginWait(by, q, &m, r)
 	case err != nil && byID && s.queues[r.Queue] != nil:
@@ -371,10 +379,13 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 			s.settle(q, to, &m, r)
 		}
 	}
+	if err.GetCode() != CodeTooManyMoves {
+		s.moved += searched
+	}
 	if err != nil {
 		return &fsmpb.ReturnedMessage{Error: err}
 	}
-	returned := &fsmpb.ReturnedMessage{State: m.state}
+	returned := &fsmpb.ReturnedMessage{State: m.state, Children: uint32(s.nextNumber - first)}
 	if to != q {
 		returned.Queue = to.rec.Name
 	}

@@ -80,14 +80,10 @@ func (m *model) cannotCall(by *modelCaller, q, to *modelQueue, x *modelMessage, 
 			return err
 		}
 	}
-	least, limit := n, 2*int(to.settings.MaxLength)
-	if to == q {
-		least++ // the parent stays
-	}
-	switch {
-	case least > limit:
+	switch most := int(to.settings.MaxLength); {
+	case to == q && len(to.messages)+n > 1000*most, to != q && n > 2*most:
 		return &fsmpb.Error{Code: invalidStep}
-	case len(to.messages)+n > limit:
+	case to != q && len(to.messages)+n > 2*most:
 		return &fsmpb.Error{Code: CodeQueueFull}
 	}
 	return nil

@@ -64,6 +64,8 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	if seconds := q.keeps(x); seconds > 0 {
 		m.keep(q, *x, how, result)
 		m.promises[x.number] = modelPromise{q, how, result, m.now + int64(seconds)*1000}
+	} else {
+		m.dropEntries(q, x)
 	}
 }
 
@@ -118,6 +120,7 @@ func (q *modelQueue) remove(x *modelMessage) {
 
 // removeEarly deletes a finished job before its time. Only this and a purge withdraw a promise.
 func (m *model) removeEarly(q *modelQueue, x *modelMessage) {
+	m.dropEntries(q, x)
 	if q.remove(x); x.isFinished() {
 		delete(m.promises, x.number)
 	}
@@ -127,13 +130,10 @@ func olderFinished(a, b *modelMessage) int {
 	return cmp.Or(cmp.Compare(a.sinceMS, b.sinceMS), cmp.Compare(a.atMS, b.atMS), cmp.Compare(a.number, b.number))
 }
 
-// trim removes the oldest finished job, and returns it.
-func (m *model) trim(q *modelQueue) *modelMessage {
+func (m *model) trim(q *modelQueue) {
 	q.toTrim = max(0, q.toTrim-1)
 	q.trimmed++
-	oldest := slices.MinFunc(q.finished, olderFinished)
-	m.removeEarly(q, oldest)
-	return oldest
+	m.removeEarly(q, slices.MinFunc(q.finished, olderFinished))
 }
 
 func (m *model) trimFinished(percent int) *fsmpb.Result {
@@ -157,14 +157,14 @@ func (m *model) finishedDue(q *modelQueue) (removed int, more bool) {
 		case first.atMS > m.now && !q.mustTrim():
 			m.wakeBy(q, "finished", first.atMS)
 			return removed, false
-		case removed >= m.budget.duePerTurn:
+		case removed == m.budget.duePerTurn:
 			return removed, true
 		case first.atMS > m.now:
-			first = m.trim(q)
+			m.trim(q)
 		default:
 			q.remove(first)
+			m.dropEntries(q, first)
 		}
-		removed += len(first.entries) / 10
 	}
 	return removed, false
 }

@@ -9,6 +9,10 @@ import (
 )
 
 func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
+	if c.Pushed && m.level >= 3 {
+		c = proto.CloneOf(c)
+		c.History = true
+	}
 	visibility := q.settings.GetVisibilityTimeoutS()
 	if c.VisibilityTimeoutS != nil {
 		visibility = *c.VisibilityTimeoutS

@@ -181,7 +181,7 @@ func (m *model) clear(q *modelQueue) {
 	}
 	m.purgeChildren(q)
 	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.queue == q })
-	q.finished, q.toTrim = nil, 0
+	q.finished, q.toTrim, q.remains = nil, 0, nil
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent
 	for place := range q.timers {
 		if place != "rate" && place != "group rates" {
@@ -305,9 +305,20 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}
 	x, code := m.named(q, r.Receipt)
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
+	first, read := m.sent, 0
+	if x != nil && x.mustRead(r, byID) {
+		read = x.weight() - len(x.content)
+	}
+	defer func() {
+		if code != "busy" {
+			m.moved += read
+		}
+	}()
 	switch other := m.queues[r.Queue]; {
 	case byID && r.Wait != nil:
 		code = CodeInvalid
+	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
+		code = "busy"
 	case x == nil && byID && other != nil: // a retry of a move
 		to = other
 		x, code = m.named(other, r.Receipt)
@@ -324,7 +335,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
-	returned := &fsmpb.ReturnedMessage{State: x.state()}
+	returned := &fsmpb.ReturnedMessage{State: x.state(), Children: uint32(m.sent - first)}
 	if x.place == "delayed" && !x.isEndless() {
 		returned.UntilMs = x.atMS
 	}

@@ -46,6 +46,7 @@ func drawBudgets(t *rapid.T) budgets {
 		sets:           one(t, "sets", []int{b.sets, b.sets, 4, 5}),
 		steps:          one(t, "steps", []int{b.steps, 12, draw(t, "few steps", 1, 8)}),
 		stepsBytes:     one(t, "bytes of steps", []int{b.stepsBytes, 2_500, draw(t, "few bytes of steps", 1, 1_500)}),
+		stepsAtOnce:    draw(t, "steps that are deleted at once", 0, 4),
 		signalsBytes:   size(t, "bytes of signals", 1_000) + one(t, "more bytes of signals", []int{b.signalsBytes, 0}),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // modelFlow is what a job has for durable steps. It has no counters, and looks at its entries each time.
@@ -21,6 +22,7 @@ type modelWait struct {
 	kind    fsmpb.StepKind // SLEEP, SIGNAL or CALL
 	name    string
 	endless bool
+	beganMS int64
 }
 
 const (
@@ -69,6 +71,37 @@ func (m *model) addEntry(x *modelMessage, e *fsmpb.Step) {
 	x.entries = append(x.entries, e)
 }
 
+// dropEntries leaves the entries of a job that is gone to the next full second, if they are many.
+func (m *model) dropEntries(q *modelQueue, x *modelMessage) {
+	if len(x.entries) > m.budget.stepsAtOnce {
+		q.remains, m.remains[x.number] = append(q.remains, x), len(x.entries)
+		m.due[store.Due{At: m.now - m.now%1000 + 1000, Kind: store.DueRemains, Owner: x.number}] = true
+	}
+}
+
+// remainsDue deletes the entries that a job has left. Ten of them count as a timer, also after a purge.
+func (m *model) remainsDue(number uint64) int {
+	for _, q := range m.queues {
+		q.remains = slices.DeleteFunc(q.remains, func(x *modelMessage) bool { return x.number == number })
+	}
+	return m.remains[number] / 10
+}
+
+// mustRead reports whether the state machine has to search the entries of a job for a return.
+func (x *modelMessage) mustRead(r *fsmpb.MessageReturn, byID bool) bool {
+	switch {
+	case byID:
+		return x.cause != nil
+	case x.receivedMS == 0:
+		return false
+	case r.Wait.GetKind() == callEntry:
+		return x.lastNamed(r.Wait.Name) != nil
+	case r.Wait.GetKind() == signalEntry:
+		return slices.ContainsFunc(x.entries[x.delivered:], func(e *fsmpb.Step) bool { return e.Kind == signalEntry })
+	}
+	return r.FailedStep != ""
+}
+
 // lastNamed returns the newest step or call with a name, or nil.
 func (x *modelMessage) lastNamed(name string) (last *fsmpb.Step) {
 	for _, e := range x.entries {
@@ -98,7 +131,7 @@ func (m *model) save(x *modelMessage, step *fsmpb.Step) string {
 
 // beginWait ends a run with a wait, or changes nothing.
 func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) *fsmpb.Error {
-	w, hasDelay := &modelWait{kind: r.Wait.Kind, name: r.Wait.Name, endless: r.DelayS == nil}, r.DelayS != nil
+	w, hasDelay := &modelWait{kind: r.Wait.Kind, name: r.Wait.Name, endless: r.DelayS == nil, beganMS: m.now}, r.DelayS != nil
 	isValid := map[fsmpb.StepKind]bool{sleepEntry: hasDelay, signalEntry: true, callEntry: !hasDelay}[w.kind]
 	if !isValid || (w.kind == callEntry) != (len(r.Wait.Children) > 0) || w.name == "" ||
 		by == nil || r.Error != "" || r.Dead || r.Queue != "" {
@@ -116,7 +149,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	}
 	x.recordFailure(m.now, "")
 	x.progress, x.attempts, x.firstMS, x.receivedMS, x.output, x.unconfirmed = x.deliveries, 0, 0, 0, "", false
-	switch x.wait, x.sinceMS = w, m.now; {
+	switch x.wait = w; {
 	case hasCome:
 		m.wakeJob(q, x, m.now)
 	case w.endless:
@@ -138,7 +171,7 @@ func (m *model) wakeJob(q *modelQueue, x *modelMessage, at int64) {
 
 func (m *model) timeOut(x *modelMessage) {
 	kind := map[fsmpb.StepKind]fsmpb.StepKind{sleepEntry: sleepEntry, signalEntry: timeoutEntry}[x.wait.kind]
-	m.addEntry(x, &fsmpb.Step{Kind: kind, Name: x.wait.name, BeganMs: x.sinceMS})
+	m.addEntry(x, &fsmpb.Step{Kind: kind, Name: x.wait.name, BeganMs: x.wait.beganMS})
 	x.wait = nil
 }
 
@@ -270,7 +303,7 @@ const (
 
 // flowLines formats entries and waits as storedState does.
 func (q *modelQueue) flowLines() (lines []string) {
-	for _, x := range slices.Concat(q.messages, q.finished) {
+	for _, x := range slices.Concat(q.messages, q.finished, q.remains) {
 		for i, e := range x.entries {
 			lines = append(lines, fmt.Sprintf(entryOfJob, q.id, x.number, i, encode(e)))
 		}

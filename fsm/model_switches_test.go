@@ -138,28 +138,22 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 	m.unplan(q, "retention")
 	contents := slices.DeleteFunc(slices.Concat(q.messages, q.finished), func(x *modelMessage) bool { return x.place == "moved" })
 	slices.SortFunc(contents, func(a, b *modelMessage) int { return cmp.Compare(a.number, b.number) })
-	removed, stopped := 0, false // ten entries of a job count as one message
 	for _, x := range contents {
 		if x.number <= q.switches.looked {
 			continue
 		}
 		if work >= m.budget.duePerTurn {
-			return work + removed, true
+			return work, true
 		}
 		if end := x.sentMS + int64(q.settings.RetentionS)*1000; end > m.now {
 			m.wakeBy(q, "retention", end)
 			break
 		}
 		work += 1 + len(x.content)*m.budget.duePerEntry/m.budget.expiredBytes
-		if stopped = stopped || x.diedMS == 0 && removed >= m.budget.duePerTurn; stopped {
-			continue
+		q.switches.looked = x.number
+		if x.diedMS == 0 {
+			m.outlive(q, x)
 		}
-		if q.switches.looked = x.number; x.diedMS == 0 {
-			removed += m.outlive(q, x) / 10
-		}
-	}
-	if work += removed; stopped {
-		return work, true
 	}
 	letters := slices.DeleteFunc(slices.Clone(q.messages), func(x *modelMessage) bool { return x.diedMS == 0 || x.outlived })
 	slices.SortStableFunc(letters, func(a, b *modelMessage) int { return cmp.Compare(a.diedMS, b.diedMS) })
@@ -173,19 +167,17 @@ func (m *model) expire(q *modelQueue) (work int, more bool) {
 		}
 		work += 1 + len(x.content)*m.budget.duePerEntry/m.budget.expiredBytes
 		x.outlived = true
-		work += m.outlive(q, x) / 10
+		m.outlive(q, x)
 	}
 	return work, false
 }
 
-// outlive deletes a message at the end of its retention, unless it never expires. It returns how many entries that ends.
-func (m *model) outlive(q *modelQueue, x *modelMessage) int {
-	if x.place == "dead" || x.kept || x.isFinished() || x.progress != 0 {
-		return 0
+// outlive deletes a message at the end of its retention, unless it never expires.
+func (m *model) outlive(q *modelQueue, x *modelMessage) {
+	if x.place != "dead" && !x.kept && !x.isFinished() && x.progress == 0 {
+		q.switches.expired++
+		m.finish(q, x, "expired", "")
 	}
-	q.switches.expired++
-	m.finish(q, x, "expired", "")
-	return len(x.entries)
 }
 
 // contradicts returns an error code if settings do not fit together.

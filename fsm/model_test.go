@@ -35,6 +35,7 @@ type model struct {
 
 	reports []modelReport              // of the current command
 	purged  map[uint64][]*modelMessage // children whose parents do not know it yet, by the ID of their timer
+	remains map[uint64]int             // job that has ended -> the entries that it has left to a timer
 
 	clients  map[clientName]*modelClient
 	decided  map[modelOperation]bool // operations that have ever had a result in a session
@@ -68,7 +69,8 @@ type modelQueue struct {
 	toTrim   int
 	trimmed  uint64
 
-	purgeID uint64 // of the timer for its children after a purge; 0: it has had none since the last such timer
+	purgeID uint64          // of the timer for its children after a purge; 0: it has had none since the last such timer
+	remains []*modelMessage // jobs that have ended, and whose entries are still stored
 }
 
 type modelMessage struct {
@@ -119,6 +121,7 @@ func newModel(b budgets) *model {
 		queues: map[string]*modelQueue{}, member: map[string]bool{}, due: map[store.Due]bool{}, schedules: map[string]*fsmpb.Schedule{},
 		clients: map[clientName]*modelClient{}, decided: map[modelOperation]bool{},
 		promises: map[uint64]modelPromise{}, sets: map[string]*modelSet{}, purged: map[uint64][]*modelMessage{},
+		remains: map[uint64]int{},
 	}
 }
 
@@ -163,6 +166,8 @@ func (m *model) advance(now int64) {
 			handled, more = m.finishedDue(m.queueOf(d))
 		case store.DueOrphans:
 			handled = m.purgedDue(d.Owner)
+		case store.DueRemains:
+			handled = m.remainsDue(d.Owner)
 		case store.DueSet:
 			m.setDue(d.Owner)
 		case store.DueRate:

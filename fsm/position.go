@@ -104,7 +104,8 @@ func (s *state) deleteMessages(q *queue) {
 	s.cancelMembers(q)
 	s.orphanChildren(q)
 	s.changes.All = true
-	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount()+q.rec.Steps.GetRecords() <= uint64(s.budget.singleDeletes)
+	few := q.length()+q.rec.Keys+q.rec.Finished.GetCount() <= uint64(s.budget.singleDeletes) &&
+		q.rec.Steps.GetRecords() <= uint64(s.budget.stepsAtOnce)
 	if s.deleteFinished(q, few); few {
 		for _, m := range s.messages(q) {
 			s.leave(q, &m)

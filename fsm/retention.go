@@ -44,15 +44,10 @@ func (s *state) messagesExpired(q *queue) (handled int, more bool) {
 			old[i] = known
 		}
 	}
-	removed := 0 // entries, in timers
 	for _, m := range old {
-		if removed >= s.budget.duePerTurn {
-			q.rec.ExpireLow, more = m.number, true
-			break
-		}
-		removed += s.expireMessage(q, m) / entriesPerTimer
+		s.expireMessage(q, m)
 	}
-	if handled += removed; next != 0 {
+	if next != 0 {
 		s.schedule(q, store.DueRetention, next)
 	}
 	if q.isFIFO() && !more {
@@ -73,24 +68,21 @@ func (s *state) restartedExpired(q *queue, retention int64, handled int) (int, b
 		}
 		m := s.listed(q, first.number)
 		s.batch.Delete(store.TimelineKey(q.rec.Id, byte(restarted), first.at, first.number))
-		handled += s.expireMessage(q, m) / entriesPerTimer
+		s.expireMessage(q, m)
 		handled += 1 + int(m.size)*s.budget.duePerEntry/s.budget.expiredBytes
 	}
 	return handled, false
 }
 
-// expireMessage deletes a message at the end of its retention, unless it never expires. It returns how many entries
-// have ended with it.
-func (s *state) expireMessage(q *queue, m message) (entries int) {
+// expireMessage deletes a message at the end of its retention, unless it never expires.
+func (s *state) expireMessage(q *queue, m message) {
 	if m.waitsFor != 0 { // the job for which it waits may have just expired
 		m = s.listed(q, m.number)
 	}
-	if m.state >= dead || m.kept || m.began {
-		return 0
+	if m.state < dead && !m.kept && !m.began {
+		s.finish(q, &m, expired, "")
+		q.rec.Expired++
 	}
-	s.finish(q, &m, expired, "")
-	q.rec.Expired++
-	return int(m.entries)
 }
 
 // expect makes sure that a message expires in time. It was just sent, or it has moved here.

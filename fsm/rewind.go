@@ -177,7 +177,7 @@ func (r *rewind) messages(q *queue) {
 		} else {
 			m.readyMS = r.time(m.readyMS)
 		}
-		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
+		m.first, m.received, m.since, m.waitMS = r.time(m.first), r.time(m.received), r.time(m.since), r.time(m.waitMS)
 		r.set(key, m.encode())
 		if m.state > dead {
 			r.finished(id, before, m.finishedJob())

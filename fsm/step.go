@@ -83,6 +83,22 @@ func (s *state) stepsBackward(q *queue, m *message) iter.Seq2[uint16, *fsmpb.Ste
 	}
 }
 
+// searchesSteps reports whether a return may read all entries of its job. That counts for maxMovedBytes, so nodes repeat the
+// returns that do not fit into a log entry.
+func (s *state) searchesSteps(q *queue, m *message, r *fsmpb.MessageReturn) bool {
+	switch {
+	case isID(r.Receipt):
+		return m.cause != 0
+	case m.received == 0:
+		return false
+	case r.Wait.GetKind() == fsmpb.StepKind_CALL:
+		return s.stepNamed(q, m, r.Wait.Name) != nil
+	case r.Wait.GetKind() == fsmpb.StepKind_SIGNAL:
+		return m.signals > m.seen
+	}
+	return r.FailedStep != ""
+}
+
 func hashOfStep(name string) (hash uint32, bucket int) {
 	h := fnv.New32a()
 	h.Write([]byte(name))
@@ -156,16 +172,6 @@ func (w *workflow) slots(yield func(uint16) bool) {
 	}
 }
 
-func (s *state) deleteSteps(q *queue, m *message) {
-	if m.entries == 0 {
-		return
-	}
-	for slot := range m.slots {
-		s.batch.Delete(store.StepKey(q.rec.Id, m.number, slot))
-	}
-	s.stepsOf(q).Records -= m.records()
-}
-
 func (s *state) moveSteps(from, to *queue, m *message) {
 	if m.entries == 0 {
 		return
@@ -175,16 +181,6 @@ func (s *state) moveSteps(from, to *queue, m *message) {
 	}
 	s.stepsOf(from).Records -= m.records()
 	s.stepsOf(to).Records += m.records()
-}
-
-// deleteAllSteps deletes the entries of all jobs of a queue without reading them.
-func (s *state) deleteAllSteps(q *queue) {
-	if all := q.rec.Steps; all != nil {
-		if all.Records > 0 {
-			s.batch.DeleteRange(store.Steps(q.rec.Id))
-		}
-		all.Records, all.Waiting = 0, 0
-	}
 }
 
 // steps reads the first entries of a job. It returns false if the job has ended or moved since it had that many.

@@ -83,6 +83,7 @@ func (s *state) succeeded(q *queue, m *message, w *fsmpb.Wait) ([]uint64, *fsmpb
 }
 
 // checkChildren returns why the queue to cannot take the children of a wait. Like follow-up jobs, they can fill it to twice its max_length.
+// In their parent's queue, they never wait for room: parents come first there, and would hold the workers that have to make it.
 func (s *state) checkChildren(by *caller, q, to *queue, m *message, w *fsmpb.Wait, count uint64) *fsmpb.Error {
 	if to == nil {
 		return targetNotFound(w.Queue)
@@ -103,8 +104,11 @@ func (s *state) checkChildren(by *caller, q, to *queue, m *message, w *fsmpb.Wai
 			return err
 		}
 	}
-	switch limit := 2 * to.maxLength(); {
-	case count > limit || to == q && count == limit:
+	switch limit, own := 2*to.maxLength(), OwnQueueFactor*to.maxLength(); {
+	case to == q && to.length()+count > own:
+		return &fsmpb.Error{Code: CodeOwnQueueFull, Count: to.length() + count, Limit: own, Queue: to.rec.Name}
+	case to == q:
+	case count > limit:
 		return &fsmpb.Error{Code: CodeChildrenNeverFit, Count: count, Limit: limit, Queue: to.rec.Name}
 	case to.length()+count > limit:
 		return &fsmpb.Error{Code: CodeTargetFull, Count: to.length(), Limit: limit, Queue: to.rec.Name}

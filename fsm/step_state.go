@@ -11,6 +11,7 @@ import (
 type workflow struct {
 	waitName string
 	waitsOn  waitKind
+	waitMS   int64 // when the wait began; 0: at message.since
 
 	began bool // it has saved a step or has waited, so it never expires
 	child childState
@@ -78,7 +79,7 @@ func (w *workflow) waiting() *fsmpb.Waiting {
 }
 
 // dropWait ends the wait of a job that has left its state.
-func (w *workflow) dropWait() { w.waitsOn, w.waitName, w.items, w.open = noWait, "", 0, 0 }
+func (w *workflow) dropWait() { w.waitsOn, w.waitName, w.waitMS, w.items, w.open = noWait, "", 0, 0, 0 }
 
 func (w *workflow) appendWorkflow(b []byte) []byte {
 	flags := uint64(w.waitsOn)<<3 | uint64(w.child)<<1
@@ -87,7 +88,7 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 	}
 	for _, v := range [...]uint64{
 		flags, uint64(w.entries), uint64(w.signals), uint64(w.seen), uint64(w.buckets), uint64(w.cause), uint64(w.items), uint64(w.open),
-		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn),
+		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn), uint64(w.waitMS),
 	} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -96,7 +97,7 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 
 // cutWorkflow reads what appendWorkflow wrote, and returns the rest.
 func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
-	var v [11]uint64
+	var v [12]uint64
 	if b, ok = cutNumbers(b, v[:]); !ok {
 		return nil, false
 	}
@@ -104,6 +105,7 @@ func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
 		began: v[0]&1 != 0, child: childState(v[0] >> 1 & 3), waitsOn: waitKind(v[0] >> 3),
 		entries: uint16(v[1]), signals: uint16(v[2]), seen: uint16(v[3]), buckets: uint16(v[4]), cause: uint16(v[5]),
 		items: uint16(v[6]), open: uint16(v[7]), stepBytes: uint32(v[8]), signalBytes: uint32(v[9]), progressIn: uint32(v[10]),
+		waitMS: int64(v[11]),
 	}
 	w.waitName, rest, ok = cutText(b)
 	return rest, ok && w.waitsOn <= onChildren && w.child <= reportedChild

@@ -5,7 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 func signalJob(queue string, job *fsmpb.Receipt, name, value string) *fsmpb.Command {
@@ -42,23 +45,88 @@ func TestStepsAndSignalsHaveLimitsOfTheirOwn(t *testing.T) {
 	checkState(t, d.fsm)
 }
 
-func TestSignalsCountAsWorkOfTheRetention(t *testing.T) {
+const longJobs = 13
+
+// leaseLongJobs creates the queue q with leased jobs, each of which then gets as many signals as it can have.
+func leaseLongJobs(d *driver, create *fsmpb.Command) (received *fsmpb.Result) {
+	received = d.apply(create, send("q", longJobs), receive("q", longJobs))[2]
+	for _, r := range receiptsOf(received.GetReceive()) {
+		d.apply(slices.Repeat([]*fsmpb.Command{signalJob("q", &fsmpb.Receipt{Number: r.Number}, "s", "")}, MaxSteps)...)
+	}
+	return received
+}
+
+func TestAnEntryDeletesALimitedNumberOfSteps(t *testing.T) {
+	for _, end := range []string{"delete", "retention", "trim", "purge"} {
+		t.Run(end, func(t *testing.T) {
+			d := newDriver(t, t.TempDir())
+			defer d.close()
+			create := createQueue("q")
+			settings := create.GetCreateQueue().Settings
+			if settings.RetentionS = 60; end == "trim" {
+				settings.KeepFinishedS, settings.MaxFinished = 30, 1
+			}
+			commands := []*fsmpb.Command{deleteReceived("q", leaseLongJobs(d, create))}
+			switch end {
+			case "retention":
+				d.now, commands = d.now+60_000, nil
+			case "purge": // it needs no limit, and the timers of the deletes find nothing
+				d.apply(append(commands, deleteQueue("q"))...)
+				checkState(t, d.fsm)
+				commands = nil
+			}
+			left := func() int {
+				v := d.fsm.View()
+				defer v.Close()
+				return int(v.count(tableOf(store.StepKey(0, 0, 0)).lower, tableOf(store.StepKey(0, 0, 0)).upper))
+			}
+			for range 4 {
+				before := left()
+				d.apply(commands...)
+				if n := before - left(); n > maxDuePerEntry*entriesPerTimer {
+					t.Errorf("one log entry has deleted %d entries of jobs", n)
+				}
+				checkState(t, d.fsm)
+				d.now, commands = d.now+20_000, nil
+			}
+			if n := left(); n > 0 {
+				t.Errorf("%d entries of jobs are left", n)
+			}
+		})
+	}
+}
+
+func TestAnEntryReadsALimitedNumberOfSteps(t *testing.T) {
 	d := newDriver(t, t.TempDir())
 	defer d.close()
-	const jobs = 15
-	create := createQueue("q")
-	create.GetCreateQueue().Settings.RetentionS = 60
-	first := d.apply(create, send("q", jobs))[1].GetSend().First
-	for i := range uint64(jobs) {
-		d.apply(slices.Repeat([]*fsmpb.Command{signalJob("q", &fsmpb.Receipt{Number: first + i}, "s", "")}, MaxSteps)...)
-	}
-	d.now += 60_000
-	for _, want := range []int64{jobs - maxDuePerEntry*entriesPerTimer/MaxSteps, 0} {
-		d.apply()
-		if left, _ := d.fsm.ReadyMessages("q"); left < want || want == 0 && left > 0 {
-			t.Errorf("%d jobs are left, want %d", left, want)
+	receipts := receiptsOf(leaseLongJobs(d, createQueue("q")).GetReceive())
+	returnAll := func(what string, r *fsmpb.MessageReturn, byID bool) {
+		var left []*fsmpb.MessageReturn
+		for _, receipt := range receipts {
+			one := proto.CloneOf(r)
+			if one.Receipt = receipt; byID {
+				one.Receipt = &fsmpb.Receipt{Number: receipt.Number}
+			}
+			left = append(left, one)
+		}
+		for len(left) > 0 {
+			results := d.apply(returnJobs("q", left...))[0].GetReturn().Messages
+			n := len(slices.DeleteFunc(results, func(m *fsmpb.ReturnedMessage) bool { return m.Error.GetCode() == CodeTooManyMoves }))
+			if n == 0 || n > maxMovedBytes/(MaxSteps*stepOverhead) || results[0].Error != nil {
+				t.Fatalf("one log entry has read the entries of %d jobs for %s: %v", n, what, results[0])
+			}
+			left = left[n:]
 		}
 	}
+	receiveAll := func() {
+		for receipts = nil; len(receipts) < longJobs; {
+			receipts = append(receipts, receiptsOf(d.apply(receive("q", longJobs))[0].GetReceive())...)
+		}
+	}
+	returnAll("a wait", &fsmpb.MessageReturn{Wait: &fsmpb.Wait{Kind: signalEntry, Name: "other"}, DelayS: new(uint32)}, false)
+	receiveAll()
+	returnAll("a death", &fsmpb.MessageReturn{Dead: true, FailedStep: "other"}, false)
+	returnAll("a retry", &fsmpb.MessageReturn{}, true)
 	checkState(t, d.fsm)
 }
 
@@ -72,6 +140,7 @@ receive q max=2
 save q r1 charge
 sleep q r1 pause delay=20s
 wait-for q r2 approval
+return q m1 delay=20s
 ----`)
 	s.fsm.Rewind(right, nil)
 	d := &driver{tb: t, fsm: s.fsm, index: s.fsm.Applied()}

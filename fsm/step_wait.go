@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -73,7 +75,7 @@ func (s *state) wake(q *queue, m *message, at int64) {
 
 // timeOut ends the wait of a job that has left its state, and appends that its time is over.
 func (s *state) timeOut(q *queue, m *message) {
-	e := &fsmpb.Step{Kind: fsmpb.StepKind_TIMEOUT, Name: m.waitName, BeganMs: m.since}
+	e := &fsmpb.Step{Kind: fsmpb.StepKind_TIMEOUT, Name: m.waitName, BeganMs: cmp.Or(m.waitMS, m.since)}
 	if m.waitsOn == onTime {
 		e.Kind = fsmpb.StepKind_SLEEP
 	}
@@ -84,6 +86,7 @@ func (s *state) timeOut(q *queue, m *message) {
 // waitDue handles the end of the delay of a job that waits and has left its state.
 func (s *state) waitDue(q *queue, m *message) {
 	if m.isEndless() { // the clock has jumped by years
+		m.waitMS = cmp.Or(m.waitMS, m.since)
 		s.enter(q, m, delayed, s.now+untilLeaseEnds)
 		return
 	}
@@ -104,6 +107,7 @@ func (s *state) mayEndWait(m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
 
 // returnWaiting is the part of restart for a job that waits. It returns the delay in ms. A move keeps the deadline, and a delay replaces it.
 func (s *state) returnWaiting(q *queue, m *message, r *fsmpb.MessageReturn) (delay int64) {
+	m.waitMS = cmp.Or(m.waitMS, m.since)
 	switch delay = int64(r.GetDelayS()) * 1000; {
 	case r.Queue != "":
 		return max(1, m.at-s.now)

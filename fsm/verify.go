@@ -27,7 +27,7 @@ const maxProblems = 100
 // or of its blocks goes to Options.Fatal.
 func (f *FSM) Verify() []Problem {
 	v := &verifier{view: f.View(), timers: map[store.Due]int64{}, open: map[setInQueue]uint64{}, ids: map[uint64]bool{}}
-	v.childLists = map[uint64]bool{}
+	v.childLists, v.remaining = map[uint64]bool{}, map[uint64]uint64{}
 	defer v.view.Close()
 	if v.view.closed {
 		return []Problem{{Text: "the state is closed"}}
@@ -46,8 +46,9 @@ type verifier struct {
 	open   map[setInQueue]uint64 // members that were found
 	ids    map[uint64]bool       // that are in use
 
-	childLists map[uint64]bool // that belong to a queue or a timer
-	awaited    uint64          // sum of the weights of parents, for each open child
+	childLists map[uint64]bool   // that belong to a queue or a timer
+	awaited    uint64            // sum of the weights of parents, for each open child
+	remaining  map[uint64]uint64 // queue ID -> records that jobs have left to timers
 
 	problems, harmless []Problem
 }
@@ -63,6 +64,7 @@ func (v *verifier) all() {
 	}
 	v.tables()
 	v.ownersOfTimers()
+	v.remains()
 	v.queues()
 	v.parents()
 	v.sets()
@@ -199,7 +201,7 @@ var (
 	otherTables    = [][]byte{
 		store.QueueKey(""), store.SetKey(""), store.SetMessageKey(0), store.TaskKey(0), store.ScheduleKey(""), store.UserKey(""),
 		store.APIKey(nil), store.MemberKey(""), store.ScopeKey(0), store.ClientKey(0), store.AuditKey(0), store.Due{}.Key(),
-		store.OrphansKey(0),
+		store.OrphansKey(0), store.RemainsKey(0),
 	}
 )
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -56,9 +57,28 @@ func (v *queueVerifier) wait(m *message, content *fsmpb.Message) {
 	}
 }
 
+// remains counts the records that jobs have left to timers. It runs before queues.
+func (v *verifier) remains() {
+	v.each(tableOf(store.RemainsKey(0)), func(key, value []byte) {
+		number := store.Number(key)
+		r, ok := decodeRemains(value)
+		if !ok || !bytes.Equal(key, store.RemainsKey(number)) {
+			v.damaged(key)
+			return
+		}
+		v.needsTimer("the job "+MessageID(number), store.Due{At: math.MaxInt64, Kind: store.DueRemains, Owner: number})
+		for slot := range r.slots {
+			if _, ok := v.Get(store.StepKey(r.queue, number, slot)); ok {
+				v.remaining[r.queue]++
+			}
+		}
+	})
+}
+
 // stepCounters runs after all calls of steps and wait.
 func (v *queueVerifier) stepCounters() {
 	all := v.q.rec.Steps
+	v.reached.steps += v.remaining[v.id]
 	v.counts(v.name, "records of steps", all.GetRecords(), v.reached.steps)
 	v.counts(v.name, "jobs that wait", all.GetWaiting(), v.waiting)
 	v.counts(v.name, "children", all.GetChildren(), v.children)

@@ -78,6 +78,10 @@ save flows r6 charge value=paid
 signal flows name:order approval
 call flows r6 labels to=parts children=2
 call flows r7 labels to=purged children=1
+create-queue gone
+send gone long name=long
+repeat 0..33 signal gone name:long tick
+delete gone name:long
 purge-queue purged
 ----`)
 	if _, results, _ := strings.Cut(out, "----"); strings.Contains(results, "error") {
@@ -144,7 +148,8 @@ func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
 		if !strings.Contains("Iabjly", key[:1]) && key != string(store.QueueKey("ordered")) && key != string(store.QueueKey("purged")) {
 			s.finds("", records{key: nil})
 		}
-		if !strings.Contains("de", key[:1]) { // these can have any value
+		isLeft := strings.HasPrefix(key, string(store.StepKey(s.fsm.state.queues["gone"].rec.Id, 0, 0)[:9]))
+		if !strings.Contains("de", key[:1]) && !isLeft { // these can have any value
 			s.finds("", records{key: {0xff}})
 		}
 		s.finds("", records{key + "x": value})

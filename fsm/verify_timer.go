@@ -13,7 +13,7 @@ var timerPurposes = map[store.DueKind]string{
 	store.DueRate: "the rate", store.DueFinished: "finished jobs", store.DueClock: "the expiry of an API key",
 	store.DueResult: "stored results", store.DueTask: "the removal of a task", store.DueAudit: "old audit records",
 	store.DueClient: "the end of a session", store.DueSet: "the next step of a set", store.DueGroupRate: "the rates of groups",
-	store.DueOrphans: "purged children",
+	store.DueOrphans: "purged children", store.DueRemains: "the entries of a job that is gone",
 }
 
 // ownersOfTimers reads all timers. One without an owner is harmless, because advance drops it.

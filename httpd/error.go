@@ -169,6 +169,8 @@ var explanations = map[string]explanation{
 		"Use another group or queue."},
 	fsm.CodeChildrenNeverFit: {http.StatusBadRequest, "The queue {name} can never take these {count} children, because it holds at most {limit} jobs, " +
 		"which is twice its max_length. Raise max_length."},
+	fsm.CodeOwnQueueFull: {http.StatusBadRequest, "With these children, the job's own queue {name} would have {count} messages, and the limit is " +
+		"{limit}, which is 1,000 times its max_length. Check that the recursion ends, or raise max_length."},
 	codeChildrenNoQueue: {http.StatusNotFound, "No child was sent, because there is no queue {name}. Create it, or choose another one."},
 	codeChildrenBlocked: {http.StatusTooManyRequests, "No child was sent, because the queue {name} has {count} messages, and children can fill it " +
 		"to {limit}, which is twice its max_length. Receive and delete messages there, or raise max_length."},

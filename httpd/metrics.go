@@ -225,7 +225,7 @@ func (m *Metrics) applied(operations []*fsmpb.Operation, results []*fsmpb.Operat
 		case o.Change != nil:
 			m.saved(o.Change.Step)
 		default:
-			m.returned(o.Return)
+			m.returned(o.Return, r.Returned)
 		}
 		for _, one := range r.Sent {
 			if !r.Replayed && (!r.Repeated || retried) {
@@ -252,19 +252,19 @@ func (m *Metrics) deletedMessages(rejected []*fsmpb.Error) {
 func (m *Metrics) returnedMessages(returns []*fsmpb.MessageReturn, returned []*fsmpb.ReturnedMessage) {
 	for i, r := range returns {
 		if returned[i].GetError().GetCode() == "" && r.GetReceipt().GetDelivery() != 0 {
-			m.returned(r)
+			m.returned(r, returned[i])
 		}
 	}
 }
 
 // returned counts the end of an attempt.
-func (m *Metrics) returned(r *fsmpb.MessageReturn) {
+func (m *Metrics) returned(r *fsmpb.MessageReturn, result *fsmpb.ReturnedMessage) {
 	switch {
 	case r.GetError() != "" || r.GetDead():
 		m.failed.Inc()
 	case r.GetWait() != nil:
 		m.waits.Inc()
-		m.sent.Add(float64(len(r.Wait.Children)))
+		m.sent.Add(float64(result.GetChildren()))
 	}
 }
 

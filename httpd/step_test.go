@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,11 @@ func TestJobWithEveryKindOfEntry(t *testing.T) {
 	}
 	m := a.server.metrics
 	expectCounts(t, map[prometheus.Counter]float64{m.stepsSaved: 1, m.stepsFailed: 1, m.waits: 4, m.signals: 1, m.failed: 1, m.sent: 3})
+
+	for _, h := range slices.Repeat([]string{next()}, 2) { // only the failed child is sent again, and only once
+		a.shows(a.beginWait(h, callOf("kids", `{"MessageBody":"x"},{"MessageBody":"y"}`), ""), `{"State":"delayed"}`)
+	}
+	expectCounts(t, map[prometheus.Counter]float64{m.sent: 4})
 }
 
 func TestJobWithoutStepsHasNoNewFields(t *testing.T) {

@@ -292,7 +292,6 @@ func (u *subscription) receive(ctx context.Context, most uint32, wait time.Durat
 	defer cancel()
 	result, err := u.st.caller.Receive(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
 		Queue: u.queue, Max: most, Worker: u.worker, VisibilityTimeoutS: &u.visibility, Pushed: true,
-		History: u.st.server.node.Level() >= fsm.JobsLevel,
 	}}}, wait)
 	return withoutPurged(result.GetReceive()), err
 }

@@ -1991,6 +1991,7 @@ type ReturnedMessage struct {
 	State         MessageState           `protobuf:"varint,2,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
 	UntilMs       int64                  `protobuf:"varint,3,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // when the delay expires; 0: the message is not delayed, or waits without a deadline
 	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`                     // where the message is now. Empty: it has not moved
+	Children      uint32                 `protobuf:"varint,5,opt,name=children,proto3" json:"children,omitempty"`              // that this return has sent
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2051,6 +2052,13 @@ func (x *ReturnedMessage) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *ReturnedMessage) GetChildren() uint32 {
+	if x != nil {
+		return x.Children
+	}
+	return 0
 }
 
 // Scope is a list of stored results. It belongs to a session, or to the idempotency keys of a user or an API key.
@@ -3911,12 +3919,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\"J\n" +
 	"\fReturnResult\x12:\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\xa1\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\xc3\x01\n" +
 	"\x0fReturnedMessage\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x19\n" +
 	"\buntil_ms\x18\x03 \x01(\x03R\auntilMs\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\x86\x02\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12 \n" +
+	"\bchildren\x18\x05 \x01(\rB\x04\x88\xb5\x18\x03R\bchildren\"\x86\x02\n" +
 	"\x05Scope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +

@@ -9,6 +9,7 @@ import "encoding/binary"
 //	table  key                              value                  written by
 //	'E'    queue ID, number, position       fsmpb.Step             a step, a wait that ends, a signal, a call, the end of a child
 //	'E'    queue ID, number, bucket         hashes, positions      a step or a call (see fsm/step.go)
+//	'G'    number                           queue ID, counts       the end of a job with many entries (see fsm/step_delete.go)
 //	'I'    -                                fsmpb.IssuerList       every command on a trusted issuer
 //	'K'    queue ID, deduplication key,     empty                  a job that has not taken its key (see fsm/key_index.go)
 //	       ended, inverted number
@@ -63,6 +64,7 @@ const (
 	tableHead      = 'B'
 	tableValues    = 'C'
 	tableStep      = 'E'
+	tableRemains   = 'G'
 	tableIssuers   = 'I'
 	tableIndex     = 'K'
 	tableSetSend   = 'M'

@@ -2,7 +2,7 @@ package store
 
 import "encoding/binary"
 
-// The keys of the tables 'E' and 'O' in schema.go.
+// The keys of the tables 'E', 'G' and 'O' in schema.go.
 //
 // Keys of 'O' begin with the ID of a list instead of a queue, because purged children must outlast their queue.
 
@@ -24,6 +24,11 @@ func StepKey(queue, number uint64, slot uint16) []byte {
 
 // Steps returns the bounds for a scan over the keys of StepKey of a queue.
 func Steps(queue uint64) (lower, upper []byte) { return owned(tableStep, queue) }
+
+// RemainsKey returns the key that says which entries a job has left to a timer.
+func RemainsKey(number uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{tableRemains}, number)
+}
 
 // ChildKey returns the key of a job whose parent waits for it.
 func ChildKey(list, number uint64) []byte { return pair(tableChild, list, number) }
