@@ -22,6 +22,8 @@ test("run returns what a handler has done, after a trip through JSON", async ({ 
       { queue: "mails", data: { at: epoch }, delay: 5 },
       { queue: "lines", data: "1" },
     ],
+    steps: [],
+    children: [],
   });
 });
 

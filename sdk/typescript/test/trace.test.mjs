@@ -36,6 +36,29 @@ test("a trace leads from the caller to the job and its follow-up job", async (t)
   t.expect([followUp.status.code, followUp.attributes["error.type"]]).toEqual([SpanStatusCode.ERROR, "RangeError"]);
 });
 
+test("a step has a span only when it runs, a wait fails none, and a child has the context", async (t) => {
+  const [parents, children] = [await newQueue(), await newQueue()];
+  startWorker(t, children, () => {});
+  startWorker(t, parents, async (job) => {
+    await job.step("charge", () => tracer.startSpan("bank").end());
+    await job.call("label", children, 1);
+  });
+  const job = await parents.send(1);
+  await job.result();
+  const all = (name) => exporter.getFinishedSpans().filter((span) => span.name === name);
+  const [runs, steps] = [all(`process ${parents.name}`), all("step charge")];
+  t.expect(runs.map((span) => span.status.code)).toEqual([SpanStatusCode.UNSET, SpanStatusCode.UNSET]);
+  const below = [...steps, ...all("bank"), ...all(`process ${children.name}`)].map((span) => span.parentSpanContext.spanId);
+  t.expect(below).toEqual([runs[0], steps[0], runs[0]].map((span) => span.spanContext().spanId));
+  t.expect(steps[0].kind).toBe(SpanKind.INTERNAL);
+  t.expect(steps[0].attributes).toEqual({
+    "messaging.system": "fastqueue",
+    "messaging.destination.name": parents.name,
+    "messaging.message.id": job.id,
+    "fastqueue.step.name": "charge",
+  });
+});
+
 test("a message without room, or with its own context, stays as it is", async (t) => {
   const queue = await newQueue({}, { text: true });
   const full = Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`a${i}`, "x"]));

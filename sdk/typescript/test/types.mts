@@ -1,6 +1,6 @@
 // guide.test.mjs compiles this file, but does not run it.
 
-import { Client, Worker } from "fastqueue";
+import { Client, isFailure, type Job, Worker } from "fastqueue";
 import { run } from "fastqueue/testing";
 import { z } from "zod";
 
@@ -42,3 +42,27 @@ worker.add(typed, (job) => job.data.image.length).add(checked, new URL("./handle
 worker.add(typed, (job) => job.data.image);
 
 export const time: number | undefined = (await run((job) => job.data.when.getTime(), { when: "2030-01-01" }, { queue: checked })).result;
+
+type Tree = { name: string; at: Date; below: Tree[] };
+
+export async function steps(job: Job, tree: Tree, anything: ReturnType<typeof JSON.parse>): Promise<[string, Date, number, number[]]> {
+  const saved = await job.step("tree", async () => tree, { attempts: 3 });
+  // @ts-expect-error: a Date is a string after JSON
+  saved.at.getTime();
+  (await job.step("any", () => anything)).field;
+  const date = await job.step("date", () => new Date(), { result: z.coerce.date() });
+  (await job.waitFor<{ by: string }>("approval", Infinity)).by.toUpperCase();
+  // @ts-expect-error: the timeout is required
+  await job.waitFor("approval");
+  // @ts-expect-error: the child has another type
+  await job.call("wrong", typed, { image: 1 });
+  // @ts-expect-error: a child has no key
+  await job.call("key", typed, { image: "a" }, { key: "k" });
+  for (const one of await job.callMany("mixed", typed, [], { returnErrors: true })) {
+    // @ts-expect-error: it can be an error
+    one.toFixed();
+    if (!isFailure(one)) one.toFixed();
+  }
+  const many = await job.callMany("many", typed, [{ data: { image: "a" }, priority: 1 }]);
+  return [saved.below[0].at, date, await job.call("one", checked, { when: "2030-01-01" }), many];
+}

@@ -23,6 +23,7 @@ if (process.argv[2] === "old") {
     () => queue.job({ key: "k", ended: true }).status(),
     () => queue.job({ key: "k", ended: true }).cancel(),
     () => client.find("k"),
+    () => queue.job({ key: "k" }).signal("approval", 1),
   ];
   for (const setting of [{ maxPerPeriod: 5 }, { maxPerPeriodPerGroup: 5 }, { ratePeriod: 5 }, { freshAttempts: true }]) {
     calls.push(() => client.queue("new").create(setting));

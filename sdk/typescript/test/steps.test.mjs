@@ -1,0 +1,114 @@
+// systemtest/contract checks the rules of steps with a node. These tests have what is special to this library.
+
+import { createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import { test } from "vitest";
+import { z } from "zod";
+import { ChildFailedError, GiveUp, isFailure, NotFoundError, RetryAfter, StepFailedError } from "../dist/index.js";
+import { run } from "../dist/testing.js";
+import { client, failure, forward, listen, newClient, newQueue, startWorker, until } from "./helpers.mjs";
+
+const namesOf = ({ steps }) => steps.map(({ kind, name, error }) => `${kind}:${name}${error ? "!" : ""}`).join(" ");
+const jam = new Error("jam");
+const fail = () => Promise.reject(jam);
+
+test("run skips waits, takes signals and children, and replays after each step", async ({ expect }) => {
+  const printing = client.queue("printing", { text: true });
+  const effects = [];
+  const handler = async ({ step, wait, waitFor, callMany, send }) => {
+    effects.push("outside");
+    send("mails", "once");
+    await step("charge", () => void effects.push("inside"));
+    const votes = [await waitFor("vote", 60), await waitFor("vote", Infinity), await waitFor("vote", 60).catch(isFailure)];
+    const labels = await callMany("labels", printing, [{ data: "a" }, { data: "b", priority: 2 }], { returnErrors: true, priority: 1 });
+    await wait("delivery", new Date(Date.now() + 3_600_000));
+    return [votes, labels[0], labels[1] instanceof ChildFailedError && labels[1].reason];
+  };
+  const done = await run(handler, 0, { signals: { vote: [1, { by: "ada" }] }, children: { labels: ["A", jam] } });
+  expect(done.result).toEqual([[1, { by: "ada" }, true], "A", "dead: jam"]);
+  expect(namesOf(done)).toBe("step:charge signal:vote signal:vote timeout:vote call:labels child:labels child:labels! sleep:delivery");
+  expect(effects).toEqual(["outside", "inside", ...Array(6).fill("outside")]);
+  expect(done.steps.at(-1).time - done.steps.at(-1).began).toBe(3_600_000);
+  expect(done.followUps).toEqual([{ queue: "mails", data: "once" }]);
+  expect(done.children).toEqual([
+    { queue: "printing", data: "a", priority: 1 },
+    { queue: "printing", data: "b", priority: 2 },
+  ]);
+  await expect(run(handler, 0, { signals: { vote: [1, 2] } })).rejects.toThrow('Call "labels" has 2 children');
+  await expect(run(handler, 0, { signals: { vote: 1 } })).rejects.toThrow("an array for each name");
+});
+
+test("a step fails its attempt with its own error, and for good in the last one", async ({ expect }) => {
+  const handler = (job) => job.step("ship", fail);
+  expect(await run(handler, 0)).toMatchObject({ state: "retry", error: jam, steps: [] });
+  expect(await run(handler, 0, { lastAttempt: true })).toMatchObject({ state: "dead", error: expect.any(StepFailedError) });
+  const snooze = (job) => job.step("ship", () => Promise.reject(new RetryAfter(5)));
+  expect(await run(snooze, 0, { lastAttempt: true })).toMatchObject({ state: "retry", steps: [] });
+  const wrapped = (job) => job.step("ship", fail, { attempts: 1 }).catch((cause) => Promise.reject(new Error("outer", { cause })));
+  expect((await run(wrapped, 0)).state).toBe("dead");
+});
+
+test("steps that nobody awaits are saved, and their errors reject nothing unhandled", async ({ expect }) => {
+  const handler = (job) => {
+    job.step("slow", () => sleep(20));
+    job.step("fails", fail);
+  };
+  const done = await run(handler, 0);
+  expect([done.state, done.error, namesOf(done)]).toEqual(["retry", jam, "step:slow"]);
+});
+
+test("calls in Promise.all run one after the other", async ({ expect }) => {
+  const handler = (job) => Promise.all([job.call("a", "q", 1), job.call("b", "q", 2)]);
+  expect((await run(handler, 0, { children: { a: [3], b: [4] } })).result).toEqual([3, 4]);
+});
+
+test("a schema converts a value in every run, and bad input makes the job dead", async ({ expect }) => {
+  const handler = async (job) => (await job.step("now", () => new Date(7), { result: z.coerce.date() })).getTime();
+  expect((await run(handler, 0)).result).toBe(7);
+  const typed = client.queue("typed", { payload: z.number() });
+  for (const [mistake, text] of [
+    [(job) => job.step("x", () => "text", { result: z.number() }), "does not match its schema"],
+    [(job) => job.step("x", () => new Map([[1, 2]])), "a Map or Set"],
+    [(job) => job.step("x", Promise.resolve(1)), "needs a function"],
+    [(job) => job.step("x", () => 1, { attempt: 3 }), "no option attempt"],
+    [(job) => job.wait("x", "1h"), "The delay must be a number"],
+    [(job) => job.waitFor("x"), "Infinity"],
+    [(job) => job.waitFor("x", 1, { result: z.number() }), "does not match its schema"],
+    [(job) => job.call("x", typed, "text"), "does not match its schema"],
+    [(job) => job.call("x", "q", 1, { key: "k" }), "no key"],
+    [(job) => job.callMany("x", "q", [1, 2]), "the field data"],
+  ]) {
+    const { state, error } = await run((job) => mistake(job).catch(() => {}), 0, { signals: { x: ["text"] } });
+    expect([state, error], String(mistake)).toEqual(["dead", expect.any(GiveUp)]);
+    expect(error.message).toMatch(new RegExp(`^invalid_step: \\w+ "x": .*${text}`));
+  }
+});
+
+test("middleware sees no error for a wait, and the step's own for a failed attempt, which it cannot undo", async ({ expect }) => {
+  const seen = [];
+  const middleware = (_job, next) => next().catch((error) => seen.push(error));
+  const done = await run((job) => job.wait("nap", 1).then(() => job.step("ship", fail)), 0, { middleware });
+  expect([done.state, seen]).toEqual(["retry", [jam]]);
+});
+
+test("a producer signals a job once, and sees its entries, its wait and its parent", async (t) => {
+  const [orders, printing] = [await newQueue(), await newQueue()];
+  const handler = async (job) => [await job.waitFor("approval", 600), await job.call("label", printing, 1)];
+  const { logs } = startWorker(t, orders, handler);
+  const order = await orders.send(0, { key: "order-17" });
+  const waits = (name) => until(() => order.status().then((status) => status.waiting?.name === name && status));
+  t.expect((await waits("approval")).waiting).toEqual({ kind: "signal", name: "approval", until: t.expect.any(Date) });
+  t.expect((await orders.details()).waiting).toBe(1);
+
+  let responses = 0;
+  const url = await listen(t, createServer(forward(() => ++responses === 1)));
+  await newClient({ url }).queue(orders.name).job({ key: "order-17", ended: true }).signal("approval", { by: "ada" });
+  const { waiting, steps } = await waits("label");
+  t.expect([responses, waiting]).toEqual([2, { kind: "call", name: "label", children: 1, open: 1 }]);
+  t.expect(steps).toMatchObject([{ kind: "signal", value: { by: "ada" } }, { kind: "call" }]);
+  t.expect((await printing.job(steps[1].children[0]).status()).parent).toEqual({ queue: orders.name, id: order.id, index: 0 });
+
+  startWorker(t, printing, () => "printed");
+  t.expect([await order.result(), logs]).toEqual([[{ by: "ada" }, "printed"], []]);
+  t.expect(await failure(order.signal("approval"))).toBeInstanceOf(NotFoundError);
+});
