@@ -92,6 +92,13 @@ func (m *message) HasRecovered() bool {
 	})
 }
 
+// isVoidedAfter reports whether a retry has voided an entry between the failure i and the next one. The job had died of that entry.
+func (m *message) isVoidedAfter(i int) bool {
+	return slices.ContainsFunc(m.Steps, func(e *fsmpb.Step) bool {
+		return e.VoidMs >= m.Failures[i].FailedMs && (i+1 == len(m.Failures) || e.VoidMs < m.Failures[i+1].FailedMs)
+	})
+}
+
 // Awaited says what a job waits for: a name, or "3 of 20 children". It is empty if the job does not wait.
 func (m *message) Awaited() string {
 	if w := m.Waiting; w.GetKind() == fsmpb.StepKind_CALL {

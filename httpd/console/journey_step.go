@@ -167,6 +167,8 @@ func (m *message) failureSteps(i int, diesHere, restarts bool) []step {
 			moved.Text = "with fresh attempts to"
 		}
 		return []step{s, moved}
+	case m.isVoidedAfter(i):
+		s.Class, s.Icon, s.Title, s.state = "dead", "dead", "Died", "dead"
 	case m.State == fsmpb.MessageState_DEAD && f.FailedMs == m.SinceMs:
 		s.Class, s.Icon, s.Title, s.Text, s.state = "dead", "dead", "Dead", "no attempts are left", "dead"
 		if limit := m.Queue.Settings.GetMaxAttempts(); limit == 0 || m.Attempts < limit {

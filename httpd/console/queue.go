@@ -203,7 +203,7 @@ func (q *queue) Life() []stage {
 	life := []stage{
 		{Name: "sent", Number: rate(q.In), Unit: "/s", Note: short(all.sum(sent)) + during},
 		{Name: "delayed", Number: number(q.Delayed), Note: "for a retry or for later"},
-		{Name: "ready", Number: number(q.Ready), Note: "nothing waits"},
+		{Name: "ready", Number: number(q.Ready), Note: "no backlog"},
 		{Name: "leased", Number: number(q.Leased), Note: plural(q.Idle, "worker is idle", "workers are idle")},
 		{Name: "done", Number: rate(q.Out), Unit: "/s", Note: short(all.sum(deleted)) + during},
 		{Name: "dead", Number: number(q.Dead), Note: number(q.Died) + " in the last minute"},

@@ -70,7 +70,7 @@ func TestEntriesStandBetweenAttempts(t *testing.T) {
 		"Sent ready, Call delayed, ready, Ready ready": {
 			State: ready, SinceMs: 9, Steps: []*fsmpb.Step{{Kind: kindCall, AtMs: 5, Children: []uint64{2}}, {Kind: kindChild, AtMs: 9, Child: 2}},
 		},
-		"Sent ready, delayed, Timed out ready, Attempt leased, Failed ready, Retried ready, Ready ready": {
+		"Sent ready, delayed, Timed out ready, Attempt leased, Died dead, Retried ready, Ready ready": {
 			State: ready, SinceMs: 30, Failures: failures("a"), Steps: []*fsmpb.Step{{Kind: kindTimeout, BeganMs: 2, AtMs: 10, VoidMs: 30}},
 		},
 	} {
