@@ -184,6 +184,23 @@ func (f *flow) checkSend() {
 	}
 }
 
+// earlyEnd returns how the run of a job that hangs has ended before, or nil. A step that hangs ends it with the error
+// hang. f can be nil.
+func (f *flow) earlyEnd(hang error) *runEnded {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.running > 0 && f.ended != nil {
+		_ = f.end(hang)
+	}
+	if f.ended == nil || f.ended.err == hang {
+		return nil
+	}
+	return f.ended
+}
+
 // outcome waits for the running steps of a job that has returned err. It returns the wait with which the run ends,
 // or else the error that decides the attempt. f can be nil.
 func (f *flow) outcome(err error) (*ReturnOptions, error) {

@@ -322,6 +322,23 @@ func (w *worker) failed(j *job, err, cause error) {
 	w.returnMessage(j, o)
 }
 
+// abandon returns the message of a job that has not returned after the end of its context. If its steps have decided
+// how the run ends, that holds.
+func (w *worker) abandon(j *job) {
+	cause := context.Cause(j.ctx)
+	hang := fmt.Errorf("%w, and has not returned", cause)
+	ended := j.begunFlow().earlyEnd(hang)
+	if ended == nil || cause == ErrLeaseLost {
+		w.failed(j, hang, cause)
+		return
+	}
+	if w.o.OnError(fmt.Errorf("job of message %s: %w", j.MessageID, hang)); ended.wait != nil {
+		w.suspend(j, ended.wait)
+	} else {
+		w.failed(j, ended.err, cause)
+	}
+}
+
 // isSharedStop reports whether a child process of a job has failed because the signal that stops the worker has also reached it.
 func (w *worker) isSharedStop(err error) bool {
 	child, ok := errors.AsType[*exec.ExitError](err)

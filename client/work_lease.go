@@ -102,8 +102,7 @@ func (w *worker) check(j *job, now time.Time) {
 		j.over = true
 		w.freeSlot(j)
 		process.leave(j)
-		cause := context.Cause(j.ctx)
-		go w.failed(j, fmt.Errorf("%w, and has not returned", cause), cause)
+		go w.abandon(j)
 	default:
 		if limit := w.o.TimeLimit; limit > 0 && now.Sub(j.began) >= limit {
 			j.end(ErrTimeLimit, now.Add(limitHangTime))

@@ -64,7 +64,7 @@
 //	           "x". With "special", it returns what JSON cannot encode ("not-json") or what JSON changes ("lossy")
 //	wait       wait under "name" for "seconds"
 //	wait_for   wait for the signal "name", for "seconds" or forever
-//	call       send the one body in "items" to "queue" as a child, exactly as it is
+//	call       send the one body in "items" to "queue" as a child, exactly as it is, and perhaps in a "group"
 //	call_many  the same for all "items". With "errors", failed children are no error
 //	has        print "has NAME STEP BOOLEAN" for "name"
 //	try        run "do". After a failed step, a timeout or a failed child, print "caught NAME KIND STEP" and run "else".

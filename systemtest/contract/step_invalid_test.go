@@ -5,7 +5,9 @@ package contract
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +23,8 @@ func TestSystemWorkerStepsInvalid(t *testing.T) {
 		check{name: "3 an old cluster", run: oldClusterRunsNoStep},
 		check{name: "9 mistakes", run: mistakeRunsOnce},
 		check{name: "children", run: badCallRunsOnce},
+		check{name: "a child in its parent's FIFO group", run: childNeedsAnotherGroup},
+		check{name: "too many signals", run: signalsLeaveRoomForSteps},
 	)
 }
 
@@ -98,6 +102,51 @@ func badCallRunsOnce(s *scene) {
 		mistake{job: "never-fits", ops: []any{small.callMany("labels", short("c", 3)...)}, named: "labels"},
 		mistake{job: "too-many", ops: []any{s.callMany("labels", short("c", client.MaxChildren+1)...)}, named: "labels"},
 	)
+}
+
+func childNeedsAnotherGroup(s *scene) {
+	s.create(client.QueueSettings{FIFO: true, KeepFinished: 3600})
+	s.allow("send", s)
+	s.send(flow("a/own", s.call("label", "c1 ok").with("group", "a")), flow("b/other", s.call("label", "c2 result 2").with("group", "c")))
+	s.start(options{})
+	s.isInvalid("a/own", "FIFO group")
+	s.ends("b/other", 0)
+	s.counts("begin a/own", 1)
+	s.counts("begin c1", 0)
+	s.shows("got b/other", "label [2]")
+}
+
+func signalsLeaveRoomForSteps(s *scene) {
+	const maxSignals, senders, size = 1000, 50, 250_000
+	s.createForSteps(1)
+	part := func(name string) op { return step(name).with("size", size) }
+	s.send(flow("many", step("a"), waitFor("go"), wait("again", 0), step("b")), flow("large", part("a"), part("b"), part("c"), part("d")))
+	signal := func(job, value string) error {
+		_, err := s.admin.Signal(s.Context(), s.queue, client.ByID(s.ids[job]), "go", value)
+		return err
+	}
+	var running sync.WaitGroup
+	errs := make([]error, maxSignals)
+	for first := range senders {
+		running.Go(func() {
+			for i := first; i < maxSignals; i += senders {
+				errs[i] = signal("many", "1")
+			}
+		})
+	}
+	running.Wait()
+	large := strconv.Quote(strings.Repeat("x", size))
+	must(s.T, errors.Join(append(errs, signal("large", large), signal("large", large))...))
+	for job, value := range map[string]string{"many": "2", "large": large} {
+		if err := signal(job, value); !hasCode(err, client.CodeLimitReached) {
+			s.Errorf("one more signal for job %s: %v", job, err)
+		}
+	}
+	s.start(options{})
+	s.ends("many", 0)
+	s.ends("large", 0)
+	s.shows("got many go", "1 | 1")
+	s.counts("run", 6)
 }
 
 // Children that are purged fill the entries of a job more quickly than steps.

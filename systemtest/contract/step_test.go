@@ -24,6 +24,7 @@ func TestSystemWorkerSteps(t *testing.T) {
 		check{name: "6 an uncaught failure", run: retryRepeatsTheFailure},
 		check{name: "6 a crash in the last attempt", run: crashIsNoStepFailure},
 		check{name: "7 a swallowed end holds", run: swallowedEndHolds},
+		check{name: "7 a wait holds in a hang", run: swallowedEndHoldsInHang},
 		check{name: "8 running steps are saved", run: runningStepIsSaved},
 		check{name: "10 stop", run: stopBetweenSteps},
 		check{name: "10 time limit", run: timeLimitIsForEachRun},
@@ -169,6 +170,18 @@ func swallowedEndHolds(s *scene) {
 	s.signal("waits", "go", "")
 	s.ends("waits", 0)
 	s.shows("got waits", "go null | later null")
+}
+
+func swallowedEndHoldsInHang(s *scene) {
+	s.createForSteps(0)
+	s.send(flow("waits", swallow(waitFor("go")), s.hang()+" 100"), flow("invalid", swallow(step("")), s.hang()+" 100"))
+	s.start(options{slots: 2, timeLimit: 2})
+	s.waits("waits", "go")
+	s.dies(nodes.Timeout, "invalid", "invalid_step")
+	if m := s.message("waits"); len(m.Failures) > 0 {
+		s.Errorf("the job has failed with %+v", m.Failures)
+	}
+	s.counts("begin", 2)
 }
 
 func runningStepIsSaved(s *scene) {

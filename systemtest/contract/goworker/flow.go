@@ -15,13 +15,13 @@ import (
 type operation struct {
 	action string // if the operation is a string
 
-	Op, Name, Special, Queue, File string
-	Attempts, Size                 int
-	Seconds                        *int
-	Value                          json.RawMessage
-	Items                          []string
-	Errors                         bool
-	Do, Else                       []operation
+	Op, Name, Special, Queue, Group, File string
+	Attempts, Size                        int
+	Seconds                               *int
+	Value                                 json.RawMessage
+	Items                                 []string
+	Errors                                bool
+	Do, Else                              []operation
 }
 
 func (o *operation) UnmarshalJSON(text []byte) error {
@@ -75,7 +75,7 @@ func (f flow) one(ctx context.Context, o operation) error {
 		value, err := client.WaitFor[any](ctx, f.d, o.Name, timeout)
 		return f.got(o, value, err)
 	case "call":
-		result, err := client.Call[*int](ctx, f.d, o.Name, o.Queue, client.Message{Body: o.Items[0]})
+		result, err := client.Call[*int](ctx, f.d, o.Name, o.Queue, client.Message{Body: o.Items[0], Group: o.Group})
 		return f.got(o, []*int{result}, err)
 	case "call_many":
 		return f.callMany(ctx, o)
@@ -134,7 +134,7 @@ func (f flow) step(ctx context.Context, o operation) error {
 func (f flow) callMany(ctx context.Context, o operation) error {
 	children := make([]client.Message, len(o.Items))
 	for i, body := range o.Items {
-		children[i].Body = body
+		children[i] = client.Message{Body: body, Group: o.Group}
 	}
 	results, err := client.CallMany[*int](ctx, f.d, o.Name, o.Queue, children)
 	if err != nil && !(o.Errors && client.IsFailure(err)) {
