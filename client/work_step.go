@@ -27,7 +27,10 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 //
 // Each step and call of a job needs its own name. Steps can run in several goroutines, but run must not begin a step or
 // a wait, or call d.Send. These mistakes make the job dead, as does a value that is not JSON or has more than
-// MaxStepBytes. Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
+// MaxStepBytes. Do not cancel the context of one step because another has failed for good, as errgroup.WithContext
+// does: each later run would cancel it again, until its attempts are used.
+//
+// Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
 func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
 	var value T
 	f := d.flow()
@@ -120,11 +123,14 @@ func (f *flow) runStep(ctx context.Context, name string, o stepOptions, run func
 		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", name, bad))
 	}
 	if err != nil {
+		if ended := f.endThatCaused(err); ended != nil {
+			return nil, ended
+		}
 		verdict := returnAfter(err)
 		if interrupted := f.host.interruption(err); interrupted != nil && !verdict.Dead {
 			return nil, f.endLocking(interrupted)
 		}
-		if !verdict.Dead && (verdict.Error == "" || !f.isLastFailure(o, err)) {
+		if !verdict.Dead && (verdict.Error == "" || !f.isLastFailure(o)) {
 			return nil, f.endLocking(fmt.Errorf("step %q: %w", name, err))
 		}
 		s.Error = verdict.Error
@@ -153,13 +159,21 @@ func callStep(ctx context.Context, run func(context.Context) (string, error)) (v
 	return value, err
 }
 
-// isLastFailure reports whether a step has no attempt left after an error.
-func (f *flow) isLastFailure(o stepOptions, err error) bool {
+// endThatCaused returns the end of the run if a step has failed only because of it, as when an errgroup cancels the
+// other steps. Otherwise it returns nil.
+func (f *flow) endThatCaused(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.ended != nil && errors.Is(err, context.Canceled) { // for example by an errgroup, because another step has failed
-		return false
+	if f.ended != nil && (errors.Is(err, context.Canceled) || errors.Is(err, ErrRunEnded)) {
+		return f.ended
 	}
+	return nil
+}
+
+// isLastFailure reports whether a step that has failed has no attempt left.
+func (f *flow) isLastFailure(o stepOptions) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	return o.attempts > 0 && f.attempt >= o.attempts || f.isLastAttempt()
 }
 
