@@ -38,6 +38,7 @@ func TestTraces(t *testing.T) {
 	for name, run := range map[string]func(*scene){
 		"chain": traceFollowsJobs, "batch": batchHasOneSpan, "errors": failuresAreMarked, "root": jobWithoutContextBeginsTrace,
 		"key": ownKeyCanBeRepeated, "room": fullMessagesAreSent, "request": fullRequestsAreSent, "global": nilMeansGlobalProvider,
+		"steps": stepsHaveSpans,
 	} {
 		for suffix, protocol := range map[string]client.Protocol{"-stream": client.OnlyStream, "-http": client.OnlyHTTP} {
 			t.Run(name+suffix, func(t *testing.T) {
