@@ -10,7 +10,9 @@ import subprocess
 import sys
 import time
 
-from fastqueue import Client, JobCancelled, Worker
+from contract_flow import Flow
+
+from fastqueue import Client, GiveUp, JobCancelled, Worker
 
 style, names = sys.argv[1:3]
 slots, visibility, time_limit, drain_time = map(int, sys.argv[3:7])
@@ -26,8 +28,9 @@ def say(text):
 
 def steps(job, name, action, argument):
     """Yields the seconds of each pause, and returns the result."""
-    say(f"begin {name} {os.getpid()}")
     match action:
+        case "give-up":
+            raise GiveUp(argument)
         case "fail":
             raise RuntimeError(argument)
         case "panic":
@@ -82,19 +85,26 @@ def words(job):
 
 
 def in_thread(job):
-    pauses = steps(job, *words(job))
+    name, action, argument = words(job)
+    say(f"begin {name} {os.getpid()}")
+    if action == "flow":
+        return Flow(job, name, client, act_in_thread).run_in_thread(argument)
+    return act_in_thread(job, name, action, argument)
+
+
+def act_in_thread(job, name, action, argument):
+    pauses = steps(job, name, action, argument)
     try:
         while True:
             job.sleep(next(pauses))
     except StopIteration as end:
         return end.value
     except JobCancelled:
-        say(f"told {words(job)[0]}")
+        say(f"told {name}")
         raise
 
 
-async def hang(name, seconds):
-    say(f"begin {name} {os.getpid()}")
+async def hang(seconds):
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         with contextlib.suppress(asyncio.CancelledError):
@@ -103,16 +113,23 @@ async def hang(name, seconds):
 
 async def in_loop(job):
     name, action, argument = words(job)
+    say(f"begin {name} {os.getpid()}")
+    if action == "flow":
+        return await Flow(job, name, client, act_in_loop).run_in_loop(argument)
+    return await act_in_loop(job, name, action, argument)
+
+
+async def act_in_loop(job, name, action, argument):
     if action == "hang":
-        return await hang(name, int(argument))
-    pauses = steps(job, *words(job))
+        return await hang(int(argument))
+    pauses = steps(job, name, action, argument)
     try:
         while True:
             await asyncio.sleep(next(pauses))
     except StopIteration as end:
         return end.value
     except asyncio.CancelledError:
-        say(f"told {words(job)[0]}")
+        say(f"told {name}")
         raise
 
 

@@ -62,3 +62,18 @@ def test_postponed_job_is_no_error(queue, traced):
     with working(queue, postpone):
         eventually(lambda: len(traced[1]()) == 2)
     assert traced[1]()[1].status.status_code == StatusCode.UNSET
+
+
+def test_steps_that_run_have_spans_and_a_wait_is_no_error(queue, traced):
+    def handle(job):
+        if job.data == "parent":
+            job.step("charge", int)
+            job.call("label", queue, "child")
+
+    queue.send("parent")
+    with working(queue, handle):
+        eventually(lambda: len(traced[1]()) == 5)
+    _, step, first, child, _ = spans = traced[1]()
+    assert (step.name, step.attributes["fastqueue.step.name"]) == ("step charge", "charge")
+    assert step.parent.span_id == child.parent.span_id == first.context.span_id
+    assert {span.status.status_code for span in spans} == {StatusCode.UNSET}

@@ -8,6 +8,7 @@ job.result(timeout=30)
 
 from ._async_client import AsyncClient, AsyncJobHandle, AsyncJobSet, AsyncQueue
 from ._client import Client, JobHandle, JobSet, Queue
+from ._endings import ChildFailed, GiveUp, JobCancelled, RetryAfter, RunEnded, SignalTimeout, StepFailed
 from ._errors import (
     AuthError,
     BatchError,
@@ -21,11 +22,11 @@ from ._errors import (
     UpgradeError,
     WaitTimeoutError,
 )
-from ._job import Failure, GiveUp, Job, JobCancelled, RetryAfter
+from ._job import Failure, Job
 from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings
 from ._settings import ClientOptions
-from ._status import FoundJob, JobStatus, SetCounts, SetStatus
+from ._status import FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, Waiting
 from ._version import __version__
 from ._work_options import WorkerOptions, WorkOptions
 from ._worker import Worker
@@ -37,6 +38,7 @@ __all__ = [
     "AsyncQueue",
     "AuthError",
     "BatchError",
+    "ChildFailed",
     "Client",
     "ClientOptions",
     "ConflictError",
@@ -53,16 +55,22 @@ __all__ = [
     "JobStatus",
     "Message",
     "NotFoundError",
+    "Parent",
     "Queue",
     "QueueFullError",
     "QueueSettings",
     "RetryAfter",
+    "RunEnded",
     "SendOptions",
     "SetCounts",
     "SetStatus",
+    "SignalTimeout",
+    "StepEntry",
+    "StepFailed",
     "UnavailableError",
     "UpgradeError",
     "WaitTimeoutError",
+    "Waiting",
     "WorkOptions",
     "Worker",
     "WorkerOptions",

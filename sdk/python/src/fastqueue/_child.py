@@ -1,13 +1,16 @@
 """The program of a child process, which runs one job at a time.
 
 The worker sends "start", then a "job" for each job, and "close". The child responds with "ready" or "failed", and ends
-each job with "outcome". In between, it sends "log" and whatever the job passes to its link. On a pipe of its own, the
-worker tells the job to end. That happens only once, because the child then ends, too.
+each job with "outcome". In between, it sends "log", whatever the job passes to its link, and the questions "stopping"
+and "save" of its steps. On a pipe of its own, the worker sends lines of JSON: the number of a question with its response,
+or 0 with the cause for which the job must end. The child then ends, too. Before a last attempt, it sends "begins".
 """
 
 import asyncio
 import contextvars
 import io
+import itertools
+import json
 import logging
 import math
 import os
@@ -17,8 +20,9 @@ import signal
 import sys
 import threading
 import traceback
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from queue import SimpleQueue
 from typing import Any, NamedTuple
 
 from . import _clock as time
@@ -28,6 +32,7 @@ from ._handler import Handling
 from ._job import Job
 from ._reason import headline
 from ._runners import _await
+from ._step import Refusal, Saved
 
 _PROGRESS_PAUSE = 0.2  # seconds between two reports
 _PLAIN = (str, int, float, bool, type(None))
@@ -63,13 +68,18 @@ class _LogForwarder(logging.Handler):
 
 
 class _Child:
+    """It is the StepHost of its jobs."""
+
     def __init__(self, jobs: int, reports: int, tells: int) -> None:
+        self.max_attempts: int | None = None
         self._jobs, self._reports, self._tells = Receiver(jobs), Sender(reports), tells
         self._pid = os.getpid()
         self._job: Job[Any] | None = None
         self._cause: str | None = None
         self._progress: str | None = None  # as the worker knows it
         self._reported = -math.inf
+        self._numbers = itertools.count(1)
+        self._questions: dict[int, Callable[[Any], None]] = {}
         self._runner = asyncio.Runner()  # one for all jobs, because clients and pools belong to an event loop
         os.set_inheritable(tells, False)
 
@@ -86,7 +96,9 @@ class _Child:
         threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
         self._reports.send("ready", os.getpgrp())
         while (message := self._jobs.receive())[0] == "job":
-            number, queue, fields = message[1]
+            number, queue, fields, self.max_attempts = message[1]
+            if "Confirm" in fields:
+                self._reports.send("begins", None)
             self._run(handlings[number], Job(queue, fields))
         self._runner.close()
 
@@ -109,6 +121,7 @@ class _Child:
 
     def _run(self, handling: Handling, job: Job[Any]) -> None:
         job._link, self._job, self._progress, self._reported = self._link, job, None, -math.inf
+        job._host = self
         if self._cause:
             job._tell(self._cause)
         outcome = contextvars.copy_context().run(handling.run, job, self._wait)
@@ -134,17 +147,40 @@ class _Child:
             self._progress, self._reported = value, now
         self.report(kind, value)
 
+    def is_stopping(self, job: Job[Any]) -> bool:
+        response: SimpleQueue[bool] = SimpleQueue()
+        return not self._ask(job, "stopping", (), response.put) or response.get()
+
+    def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
+        if not self._ask(job, "save", (step, is_unexpected), lambda refusal: done(refusal and Refusal(*refusal))):
+            done(Refusal("lost"))
+
+    def _ask(self, job: Job[Any], kind: str, values: tuple[object, ...], then: Callable[[Any], None]) -> bool:
+        """Returns False if there will be no response, as for a thread that an earlier job has left behind."""
+        self._questions[number := next(self._numbers)] = then
+        return job is self._job and self.report(kind, (number, *values))
+
     def _listen(self) -> None:
-        poll = select.poll()
+        poll, rest = select.poll(), b""
         poll.register(self._tells, select.POLLIN)
-        while not poll.poll(1000 * _PROGRESS_PAUSE):
+        while True:
+            if poll.poll(1000 * _PROGRESS_PAUSE):
+                if not (data := os.read(self._tells, 1 << 16)):
+                    break
+                *lines, rest = (rest + data).split(b"\n")
+                for line in lines:
+                    self._hear(*json.loads(line))
             if (job := self._job) and job._progress is not self._progress:
                 self._link("progress", job._progress)
-        while cause := os.read(self._tells, 1000).decode():
-            self._cause = cause
-            if job := self._job:
-                job._tell(cause)
         os.killpg(0, signal.SIGKILL)  # the worker is gone, and so is the keeper if this process lives on
+
+    def _hear(self, number: int, value: Any) -> None:
+        if number:
+            self._questions.pop(number)(value)
+            return
+        self._cause = value
+        if job := self._job:
+            job._tell(value)
 
 
 def main() -> None:

@@ -18,7 +18,7 @@ class JobHandle(JobCalls[Out]):
     """A job, as its producer sees it."""
 
     def status(self) -> JobStatus:
-        """Returns the state, the progress and the errors of the job. Raises NotFoundError if it has ended and is not kept."""
+        """Returns the state, the progress, errors and steps of the job. Raises NotFoundError if it has ended and is not kept."""
         return self._queue._api.run(self._status())
 
     def result(self, timeout: Timeout = None) -> Out:
@@ -28,6 +28,14 @@ class JobHandle(JobCalls[Out]):
         If `if_exists` has cancelled the job, the error has the ID of the newer one in `replaced_by`.
         """
         return self._queue._api.run(self._result(timeout))
+
+    def signal(self, name: str, value: object = None) -> None:
+        """Stores a signal in the job, for its `job.wait_for`. An early signal stays until a wait takes it.
+
+        `value` is JSON of up to 256 KiB, and None by default. A retry at another node never stores it twice.
+        Raises NotFoundError if the job has finished, or was not sent yet.
+        """
+        self._queue._api.run(self._signal(name, value))
 
     def cancel(self) -> bool:
         """Cancels the job, also if it is running. Returns False if it has already finished."""

@@ -1,8 +1,9 @@
-"""The delete of a finished job whose follow-up jobs the cluster has rejected. The handler must not run again."""
+"""The end of a run whose follow-up jobs or children the cluster has rejected. The handler must not run again."""
 
 import json
 import math
 import random
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -15,6 +16,8 @@ from ._outcome import Outcome, failure
 Send = Callable[[str, str, Callable[[FastQueueError | None], None]], None]  # gets an action and its fields
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5  # seconds
+_LOG_PAUSE = 60  # between two lines about a job that waits
+_POSITION = re.compile(r"^Nothing was changed, because Send\[(\d+)\] cannot be sent\. |^Send\[(\d+)\]\.")
 
 
 def needs_room(error: FastQueueError) -> bool:
@@ -28,30 +31,49 @@ def explained(error: FastQueueError) -> FastQueueError:
     return explain_unknown_field(error)
 
 
+def obstacle(delete: Outcome, error: FastQueueError) -> tuple[str, str]:
+    """Returns the queue and the text of an error. Nodes give the position of a follow-up job instead of its queue."""
+    queues = delete.follow_ups.split()
+    if (found := _POSITION.match(error.detail)) and (i := int(found[1] or found[2])) < len(queues):
+        return queues[i], error.detail[found.end() :]
+    return " or ".join(dict.fromkeys(queues)), error.detail
+
+
+def rejection(delete: Outcome, error: FastQueueError) -> str:
+    queue, why = obstacle(delete, error)
+    return f"{error.code}: a follow-up job was rejected by {queue}: {why}"
+
+
 def after_rejection(delete: Outcome, error: FastQueueError) -> Outcome:
     """The job is dead if a node has rejected what it sends, because another run would end in the same way."""
-    reason = f"{error.code}: a follow-up job was rejected: {error.detail} The job sends to {delete.follow_ups}."
-    return failure(reason, Dead=error.status in (400, 403, 404, 409, 413))
+    reason = rejection(delete, error)
+    is_final = error.status in (400, 403, 404, 409, 413)
+    if delete.wait:
+        to = f" Its children go to {delete.follow_ups}." if delete.follow_ups else ""
+        reason = f"{'invalid_step' if is_final else error.code}: {delete.wait} was rejected: {error.detail}{to}"
+    return failure(reason, Dead=is_final)
 
 
 class WaitingDelete:
-    """Repeats a delete until its follow-up jobs have room, and renews the lease. It belongs to the stream's thread."""
+    """Repeats a delete or call until the jobs that it sends have room, and renews the lease. It belongs to the stream's thread."""
 
     def __init__(self, job: Job[Any], delete: Outcome, visibility: int, send: Send, done: Callable[[FastQueueError | None], None]) -> None:
         self.is_paused = False
+        self.queue = ""  # the full one
         self._job = job
         self._delete = delete
         self._visibility = visibility
         self._send = send
         self._done = done
-        self._overflow = ',"Overflow":true'
+        self._overflow = "" if delete.wait else ',"Overflow":true'
         self._pause = _FIRST_PAUSE
         self._repeat_at = self._renew_at = math.inf
+        self._log_at = -math.inf
         self._progress = ""
 
     def repeat(self) -> None:
         self.is_paused = False
-        self._send("DeleteMessage", self._delete.fields + self._overflow, self._deleted)
+        self._send(self._delete.action, self._delete.fields + self._overflow, self._deleted)
 
     def check(self, now: float) -> None:
         if now >= self._renew_at:
@@ -72,10 +94,13 @@ class WaitingDelete:
 
     def _wait(self, error: FastQueueError) -> None:
         now = time.monotonic()
-        if not self._progress:
-            self._progress = f"finished, and waits for room for its follow-up jobs in {self._delete.follow_ups}"[:1000]
-            self._renew_at = now
-            log.warning("Job %s in %s has %s: %s", self._job.id, self._job.queue, self._progress, error)
+        queue, why = obstacle(self._delete, error)
+        if queue != self.queue or now >= self._log_at:
+            done, sent = (f"reached {self._delete.wait}", "children") if self._delete.wait else ("finished", "follow-up jobs")
+            text = f"{done}, and waits for room for its {sent} in {queue}: {why}"
+            self._progress = text.encode()[:1000].decode(errors="ignore")
+            self.queue, self._renew_at, self._log_at = queue, now, now + _LOG_PAUSE
+            log.warning("Job %s in %s has %s", self._job.id, self._job.queue, text)
         self.is_paused, self._repeat_at = True, now + self._pause * random.uniform(0.8, 1.2)
         self._pause = min(2 * self._pause, _LONGEST_PAUSE)
 

@@ -8,10 +8,12 @@ from typing import Any, TypeAlias
 
 from . import _tracing
 from ._codec import Codec
+from ._endings import GiveUp
 from ._errors import InvalidError, invalid
-from ._job import GiveUp, Job
+from ._job import Job
 from ._operations import In, Out
 from ._outcome import Outcome, after_error, after_return
+from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]
 Middleware: TypeAlias = Callable[[Job[Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
@@ -24,8 +26,11 @@ def checked_middleware(given: object) -> tuple[Middleware, ...]:
     if not isinstance(given, Sequence) or not all(map(callable, given)):
         raise invalid(f"middleware must be a list of functions with @contextmanager, but is {given!r}.")
     for one in given:
-        if inspect.isgeneratorfunction(one) or inspect.isasyncgenfunction(one) or inspect.iscoroutinefunction(one):
-            raise invalid(f"The middleware {one!r} needs one yield, and @contextmanager or @asynccontextmanager.")
+        if not can_be_middleware(one):
+            raise invalid(
+                f"The middleware {one!r} must be a function that takes only the job. It needs one yield, where the "
+                "handler runs, and @contextmanager or @asynccontextmanager."
+            )
     return tuple(given)
 
 
@@ -41,7 +46,7 @@ def cancel_when_told(job: Job[Any], task: asyncio.Task[Any]) -> None:
 
 class Handling:
     def __init__(self, handler: Callable[[Job[Any]], Any], middleware: tuple[Middleware, ...], payloads: Codec, results: Codec) -> None:
-        if not callable(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+        if not takes_a_job(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
             raise invalid("The handler must be a function that takes a job, without yield.")
         self.is_async = inspect.iscoroutinefunction(handler) or inspect.iscoroutinefunction(type(handler).__call__)
         if not self.is_async and any(inspect.isasyncgenfunction(inspect.unwrap(one)) for one in middleware):
@@ -69,9 +74,19 @@ class Handling:
     def run(self, job: Job[Any], wait: Wait) -> Outcome | None:
         try:
             with _tracing.processing(job.queue, job._message):
-                return after_return(job, self.call(job, wait), self.results)
+                return self.attempt(job, wait)
         except BaseException as error:
             return after_error(job, error)
+
+    def attempt(self, job: Job[Any], wait: Wait) -> Outcome:
+        """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
+        try:
+            value = self.call(job, wait)
+        except BaseException:
+            if not (job._flow and job._flow.close()):
+                raise
+            value = None
+        return (job._flow and job._flow.close() and job._flow.outcome()) or after_return(job, value, self.results)
 
     def call(self, job: Job[Any], wait: Wait) -> Any:
         """A lambda or a decorator around an async function also returns something to wait for."""
@@ -85,8 +100,14 @@ class Handling:
                 if not isinstance(manager, AbstractContextManager):
                     raise TypeError(f"The middleware {one!r} has returned no context manager. {_ASYNC_MIDDLEWARE}")
                 stack.enter_context(manager)
-            started = self.start(job)
-            return wait(job, started) if inspect.isawaitable(started) else started
+            try:
+                started = self.start(job)
+                value = wait(job, started) if inspect.isawaitable(started) else started
+            except BaseException:
+                if not (job._flow and job._flow.ended):
+                    raise
+                value = None
+            return _for_middleware(job, value)
         return None  # middleware has suppressed an error
 
     async def _await_inside_middleware(self, job: Job[Any]) -> Any:
@@ -97,8 +118,21 @@ class Handling:
                     await stack.enter_async_context(manager)
                 else:
                     stack.enter_context(manager)
-            return await self._handler(job)
+            try:
+                value = await self._handler(job)
+            except BaseException:
+                if not (job._flow and job._flow.ended):
+                    raise
+                value = None
+            return _for_middleware(job, value)
         return None
+
+
+def _for_middleware(job: Job[Any], value: Any) -> Any:
+    """Instead of RunEnded, middleware sees a return for a wait, and the step's own error for a failed attempt."""
+    if job._flow:
+        job._flow.outcome()
+    return value
 
 
 def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool]]) -> Handling:

@@ -1,57 +1,32 @@
 """A running job, as its handler sees it."""
 
+import asyncio
 import json
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Generic, Literal, TypeVar, TypeVarTuple, Unpack, overload
 
-from . import _tracing
+from . import _step, _tracing, _waits
 from ._codec import Codec
+from ._endings import ChildFailed, JobCancelled
 from ._errors import invalid
-from ._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size
+from ._flow import Flow
+from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._operations import QueueCalls, checked_name
+from ._outcome import Outcome
 from ._sets import note_follow_up
 from ._status import SetCounts
 
 In = TypeVar("In")
 Next = TypeVar("Next")
+Value = TypeVar("Value")
+Arguments = TypeVarTuple("Arguments")
 
 _MAX_PROGRESS_BYTES = 1024
 _MAX_FOLLOW_UPS = 500
-_LONGEST_RETRY = 3650 * 86400
-
-LEASE_LOST = "the job was cancelled, or has lost its lease"
-TIME_LIMIT = "the job has reached its time limit"
-DRAINED = "the worker is stopping, and the job took too long"
-
-
-class RetryAfter(Exception):
-    """Raise it to run the job again after `delay` seconds.
-
-    Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
-    """
-
-    def __init__(self, delay: float | timedelta, reason: str | BaseException | None = None) -> None:
-        super().__init__(delay, reason)
-        delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
-        if isinstance(delay, int | float) and delay < 0:  # the moment has passed
-            delay = 0
-        self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
-        self.reason = reason
-
-
-class GiveUp(Exception):
-    """Raise it to make the job dead at once, even if it has attempts left."""
-
-    def __init__(self, reason: str | BaseException) -> None:
-        super().__init__(reason)
-        self.reason = reason
-
-
-class JobCancelled(BaseException):
-    """Job.check and Job.sleep raise it when the job must end. Like asyncio.CancelledError, it passes "except Exception"."""
+_creating = threading.Lock()  # steps can begin in several threads
 
 
 @dataclass(frozen=True)
@@ -68,8 +43,11 @@ class Job(Generic[In]):
 
     __slots__ = (
         "_cause",
+        "_decided",
+        "_flow",
         "_follow_up_bytes",
         "_follow_ups",
+        "_host",
         "_interrupt",
         "_is_final",
         "_link",
@@ -83,6 +61,7 @@ class Job(Generic[In]):
 
     data: In
     _payloads: Codec  # of its queue; the runner sets both
+    _host: _step.StepHost
 
     def __init__(self, queue: str, message: dict[str, Any]) -> None:
         self.queue = queue
@@ -94,6 +73,8 @@ class Job(Generic[In]):
         self._progress: str | None = None
         self._follow_ups: list[dict[str, Any]] = []
         self._follow_up_bytes = 0
+        self._flow: Flow | None = None
+        self._decided: Outcome | None = None  # by its steps; it also holds if the handler then hangs or crashes
         self._link: Callable[[str, Any], Any] | None = None  # to a worker in another process, or to a test
 
     def __repr__(self) -> str:
@@ -111,12 +92,16 @@ class Job(Generic[In]):
 
     @property
     def attempt(self) -> int:
-        """The number of this attempt, from 1."""
+        """The number of this attempt, from 1. It is 1 again after each saved step or wait."""
+        if self._flow and self._flow.has_saved:
+            return 1
         return int(self._system("ApproximateReceiveCount") or 1)
 
     @property
     def last_attempt(self) -> bool:
         """True if the job is dead when this attempt fails. It is never true in a queue without max_attempts."""
+        if self._flow and self._flow.has_saved:
+            return self._flow.max_attempts == 1
         return "Confirm" in self._message
 
     @property
@@ -180,8 +165,10 @@ class Job(Generic[In]):
 
         A job can add 500, each with its own SendOptions. If their queue is full, the worker waits for room, and does
         not run the handler again. If the queue is missing or rejects one of them, the job is dead.
-        With the name of another queue, the payload is JSON without a type.
+        With the name of another queue, the payload is JSON without a type. Inside a step, it makes the job dead.
         """
+        if self._flow:
+            self._flow.check_outside("job.send")
         if isinstance(queue, str):
             own = getattr(self, "_payloads", None) if queue == self.queue else None
             codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
@@ -193,6 +180,130 @@ class Job(Generic[In]):
             note_follow_up(fields["Set"])
         _tracing.inject([fields])
         self._add_follow_up(fields, codec, options)
+
+    @overload
+    def step(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: type[Value]
+    ) -> Value: ...
+    @overload
+    def step(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
+    ) -> Any: ...
+    def step(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
+    ) -> Any:
+        """Returns the value that the job has saved under a name. Without one, it calls function(*args), and saves the value.
+
+        After a failure or a wait, the handler runs again from its first line, and only saved steps are skipped. A step
+        can still run twice, if the worker dies before the save. Each step and call of a job needs its own name.
+
+        If the function raises, the attempt fails, even if the handler catches everything. In the last attempt, or with
+        GiveUp, this raises StepFailed instead, also in all later runs. `attempts` can lower max_attempts of the queue for
+        this step. By default, a queue without that setting retries it forever.
+
+        The value is JSON of up to 256 KiB, or the job is dead. `result` is its type. Without it, a dataclass returns as a dict.
+        """
+        return _step.Step(self._steps(), name, attempts, result, None).run(function, args)
+
+    @overload
+    async def step_async(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: type[Value]
+    ) -> Value: ...
+    @overload
+    async def step_async(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
+    ) -> Any: ...
+    async def step_async(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
+    ) -> Any:
+        """Like step, with the same `attempts` and `result`, but it awaits the function and does not block the event loop.
+
+        asyncio.gather runs several at a time. A step that the handler cancels saves nothing and uses none of its
+        attempts, so put asyncio.timeout inside the function.
+        """
+        return await _step.Step(self._steps(), name, attempts, result, asyncio.current_task()).run_async(function, args)
+
+    def wait(self, name: str, delay: float | timedelta | datetime) -> None:
+        """Continues the job after a delay, which is rounded up to whole seconds, or at a datetime with a time zone.
+
+        It leaves the handler with RunEnded, which frees the worker and uses no attempt. In the next run, it returns at
+        once. So it never blocks, and takes no await. Waits can repeat a name, as in a loop.
+        """
+        _waits.wait(self._steps(), "sleep", name, delay)
+
+    @overload
+    def wait_for(self, name: str, timeout: float | timedelta | datetime | None, *, result: type[Value]) -> Value: ...
+    @overload
+    def wait_for(self, name: str, timeout: float | timedelta | datetime | None, *, result: object = None) -> Any: ...
+    def wait_for(self, name: str, timeout: float | timedelta | datetime | None, *, result: object = None) -> Any:
+        """Returns the value of a signal, or raises SignalTimeout. Until then, it waits like `wait`, and takes no await.
+
+        The timeout None means forever. The nth wait with a name gets the nth signal or timeout, so a late signal goes to
+        the next one. `result` is the type of the value, and one that does not fit makes the job dead. By default, any JSON fits.
+        """
+        return _waits.wait_for(self._steps(), name, timeout, result)
+
+    def call(self, name: str, queue: QueueCalls[Next, Value] | str, data: Next, **options: Unpack[SendOptions]) -> Value:
+        """Sends a child job, and returns its result or raises ChildFailed. Until then, it waits like `wait`, and takes no await.
+
+        The child has SendOptions except `key` and `if_exists`. With the name of a queue, payload and result are JSON without
+        a type. A missing queue, or a worker without the right send for it, makes this job dead.
+        """
+        result: Value = self.call_many(name, queue, [data], **options)[0]
+        return result
+
+    @overload
+    def call_many(
+        self,
+        name: str,
+        queue: QueueCalls[Next, Value] | str,
+        items: Iterable[Next | Message[Next]],
+        *,
+        return_errors: Literal[False] = False,
+        **options: Unpack[SendOptions],
+    ) -> list[Value]: ...
+    @overload
+    def call_many(
+        self,
+        name: str,
+        queue: QueueCalls[Next, Value] | str,
+        items: Iterable[Next | Message[Next]],
+        *,
+        return_errors: bool,
+        **options: Unpack[SendOptions],
+    ) -> list[Value | ChildFailed]: ...
+    def call_many(
+        self,
+        name: str,
+        queue: QueueCalls[Any, Any] | str,
+        items: Iterable[Any],
+        *,
+        return_errors: bool = False,
+        **options: Unpack[SendOptions],
+    ) -> list[Any]:
+        """Like `call`, for up to 500 children with the same SendOptions. It waits for all, and returns their results in order.
+
+        By default, it raises the first ChildFailed. With `return_errors`, those stand in the list instead.
+        Every run must give the same items, because a retry of the job sends only the failed ones again.
+        """
+        results = _waits.call(self._steps(), name, queue, items, options)
+        for one in () if return_errors else results:
+            if isinstance(one, ChildFailed):
+                raise one
+        return results
+
+    def has(self, name: str) -> bool:
+        """Reports whether the job has a step, a finished wait, a call or a signal with a name. An early signal counts, too.
+
+        It keeps a new step away from jobs that are already past its place.
+        """
+        return name in self._steps().names
+
+    def _steps(self) -> Flow:
+        if self._flow is None:
+            with _creating:
+                self._flow = self._flow or Flow(self, self._host.max_attempts)
+        return self._flow
 
     def _add_follow_up(self, fields: dict[str, Any], codec: Codec, options: SendOptions) -> None:
         total = self._follow_up_bytes + size(fields)

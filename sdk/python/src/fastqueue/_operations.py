@@ -4,12 +4,14 @@ import math
 import re
 from collections.abc import Callable, Iterable, Iterator
 from datetime import timedelta
+from functools import partial
 from typing import Any, Generic, NamedTuple, TypeVar
+from urllib.parse import quote
 
 from . import _clock as time
 from . import _tracing
 from ._calls import IN_DOUBT, Api, Call, log
-from ._codec import Codec
+from ._codec import Codec, utf8_size
 from ._errors import (
     AuthError,
     BatchError,
@@ -38,6 +40,7 @@ _MAX_BATCH = 1000
 _LONGEST_WAIT = 20  # seconds of one request
 _POLLS_PER_SECOND = 300  # of all waits outside their lane
 _LONGEST_OUTAGE = 60  # seconds for which a wait goes on without a node, once one has responded
+_NOT_STORED = "This send has stored nothing, because its set was sealed already. set.jobs() has the members."
 
 
 def checked_name(kind: str, name: str) -> str:
@@ -83,6 +86,16 @@ class QueueCalls(Generic[In, Out]):
                 raise
             if fields or error.code == "forbidden":
                 yield from self._compare(fields, error)
+        yield from self._check_dead_letter_queue(fields)
+
+    def _check_dead_letter_queue(self, fields: dict[str, object]) -> Call[None]:
+        """It can be created later, and the caller may have no right to see it."""
+        if name := fields.get("dead_letter_queue"):
+            try:
+                yield from self._api.request("GET", f"/v1/queues/{quote(str(name), safe='')}", effect="none", expect="name")
+            except FastQueueError as error:
+                if error.code == "queue_not_found":
+                    log.warning("Queue %s: there is no queue %s yet. Until you create it, dead jobs stay here.", self.name, name)
 
     def _compare(self, fields: dict[str, object], rejected: FastQueueError) -> Call[None]:
         """Any right on a queue is enough to see that it exists."""
@@ -96,7 +109,9 @@ class QueueCalls(Generic[In, Out]):
             log.warning("Queue %s exists with other settings: %s. queue.update() changes them.", self.name, "; ".join(found))
 
     def _update(self, settings: QueueSettings) -> Call[None]:
-        return self._configure("PATCH", f"/v1/queues/{self.name}", api_fields(settings))
+        fields = api_fields(settings)
+        yield from self._configure("PATCH", f"/v1/queues/{self.name}", fields)
+        yield from self._check_dead_letter_queue(fields)
 
     def _configure(self, method: str, path: str, fields: dict[str, object]) -> Call[None]:
         if new := [name for name in LEVEL_3_SETTINGS if fields.get(name) is not None]:
@@ -269,7 +284,7 @@ class JobCalls(Generic[Out]):
 
     def _request(self, action: str, effect: str, wait: int = 0, deadline: float = math.inf, *, by_key: bool = False) -> Call[Any]:
         if not self.id and not self._key["MessageDeduplicationId"]:
-            raise invalid("This send has stored nothing, because its set was sealed already. set.jobs() has the members.")
+            raise invalid(_NOT_STORED)
         fields: dict[str, Any] = {"Action": action, **(self._key if by_key or not self.id else {"MessageId": self.id})}
         if wait:
             fields["WaitTimeSeconds"] = wait
@@ -308,6 +323,33 @@ class JobCalls(Generic[Out]):
             raise error
         result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else self._queue._results.missing()
         return result  # type: ignore[no-any-return]
+
+    def _signal(self, name: str, value: object) -> Call[None]:
+        if not isinstance(name, str) or not 0 < utf8_size(name, "name") <= 128:
+            raise invalid(f"The name of a signal must be a str of 1 to 128 bytes, but is {name!r:.200}.")
+        if not self.id and not self._key["MessageDeduplicationId"]:
+            raise invalid(_NOT_STORED)
+        utf8_size(text := "" if value is None else Codec("value").encode(value), "value")
+        try:
+            yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text})
+        except FastQueueError as error:
+            if error.code == "message_not_found":
+                error.detail += " A signal needs a job that was sent, and has not finished."
+            elif error.code in ("invalid", "upgrade_unfinished"):  # nodes of 0.3 do not know the action
+                yield from require_level_3(self._queue._api, "signals")
+            raise
+
+    def _signal_requests(self, fields: dict[str, str]) -> Call[None]:
+        """A duplicate send can return the job of another caller, for which the right send is enough only with its key."""
+        request = partial(self._queue._api.request, "POST", f"/v1/queue/{self._queue.name}", effect="keyed", expect="MessageId")
+        if self.id:
+            try:
+                yield from request(fields | {"MessageId": self.id})
+                return
+            except AuthError as error:
+                if error.code != "forbidden" or not (self.duplicate and self._key["MessageDeduplicationId"]):
+                    raise
+        yield from request(fields | {name: value for name, value in self._key.items() if name != "Ended"})
 
     def _cancel(self) -> Call[bool]:
         return deleted(self._cancel_requests(), "message_not_found")

@@ -2,13 +2,16 @@
 
 import json
 import math
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._calls import log
 from ._codec import Codec, utf8_size
+from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp
 from ._errors import InvalidError
-from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, Job
 from ._reason import MAX_REASON_BYTES, decision_of, describe
+
+if TYPE_CHECKING:
+    from ._job import Job
 
 _MAX_RESULT_BYTES = 256 << 10
 
@@ -18,8 +21,9 @@ class Outcome(NamedTuple):
 
     action: str
     fields: str = ""
-    follow_ups: str = ""  # the names of their queues
+    follow_ups: str = ""  # the queue of each one, with spaces between them
     is_unexpected: bool = False  # an error that a stop signal can have caused, by ending a child process
+    wait: str = ""  # the wait or call that it begins, for messages. The children of a call count as follow-up jobs
 
 
 class Failed(Exception):
@@ -30,16 +34,24 @@ DELETE = Outcome("DeleteMessage")
 UNUSED = Outcome("ReturnMessage")  # the attempt does not count
 
 
-def _json(fields: dict[str, Any]) -> str:
+def not_begun(job: "Job[Any]", fields: str = "") -> Outcome:
+    """The delivery then counts for no rate either. Only a cluster that sends MaxAttempts knows that field."""
+    return Outcome(UNUSED.action, fields if job._host.max_attempts is None else f'{fields},"NotBegun":true')
+
+
+def as_fields(fields: dict[str, Any]) -> str:
     return "," + json.dumps(fields, separators=(",", ":"))[1:-1]
 
 
+def shortened(reason: str) -> str:
+    return reason.encode(errors="replace")[:MAX_REASON_BYTES].decode(errors="ignore").strip() or "no reason"
+
+
 def failure(reason: str, **fields: Any) -> Outcome:
-    shortened = reason.encode(errors="replace")[:MAX_REASON_BYTES].decode(errors="ignore")
-    return Outcome("ReturnMessage", _json({"Error": shortened.strip() or "no reason", **fields}))
+    return Outcome("ReturnMessage", as_fields({"Error": shortened(reason), **fields}))
 
 
-def after_return(job: Job[Any], value: object, results: Codec) -> Outcome:
+def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     fields: dict[str, Any] = {"Send": job._follow_ups} if job._follow_ups else {}
     if (value is not None or results.has_type) and job._system("KeepSeconds"):
@@ -54,13 +66,16 @@ def after_return(job: Job[Any], value: object, results: Codec) -> Outcome:
             fields["Result"] = text
     if not fields:
         return DELETE
-    return Outcome("DeleteMessage", _json(fields), ", ".join(dict.fromkeys(one["Queue"] for one in job._follow_ups)))
+    return Outcome("DeleteMessage", as_fields(fields), " ".join(one["Queue"] for one in job._follow_ups))
 
 
-def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
+def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     """Logs why a job has failed. Returns None if the worker no longer has its message."""
     if job._cause == LEASE_LOST:
         return None
+    if job._flow and (name := job._flow.uncaught(error)):
+        log.error("Job %s in %s is dead, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
+        return failure(describe(error), Dead=True, FailedStep=name)
     decision = decision_of(error)
     if decision and decision.delay is None:
         log.error("Job %s in %s is dead: %s", job.id, job.queue, decision.reason)
@@ -70,7 +85,7 @@ def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
         return UNUSED
     if decision and decision.delay is not None:
         if decision.reason is None:
-            return Outcome("ReturnMessage", _json({"DelaySeconds": math.ceil(decision.delay)}))
+            return Outcome("ReturnMessage", as_fields({"DelaySeconds": math.ceil(decision.delay)}))
         log.warning("Job %s in %s has failed: %s", job.id, job.queue, decision.reason)
         return failure(describe(decision.reason), DelaySeconds=math.ceil(decision.delay))
     if isinstance(error, Failed):
@@ -78,5 +93,6 @@ def after_error(job: Job[Any], error: BaseException) -> Outcome | None:
         return failure(str(error))
     log.error("Job %s in %s has failed in attempt %d", job.id, job.queue, job.attempt, exc_info=error)
     if job._cause == TIME_LIMIT:
-        return failure(f"{TIME_LIMIT}: {describe(error)}")
+        name = "time_limit: " if job._link else ""  # in a thread, filters rely on the beginning that 0.3 had
+        return failure(f"{name}{TIME_LIMIT}: {describe(error)}")
     return failure(describe(error))._replace(is_unexpected=True)

@@ -1,5 +1,6 @@
 """Runs handlers in child processes. Each child is a slot, so no job waits in a pipe or for an import."""
 
+import itertools
 import logging
 import os
 import pickle
@@ -12,16 +13,16 @@ from . import _clock as time
 from . import _program
 from ._calls import log
 from ._child import Start
+from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT
 from ._errors import FastQueueError, invalid
 from ._gate import gate
 from ._handler import Handling
-from ._job import DRAINED, LEASE_LOST, TIME_LIMIT
 from ._lease import Lease
-from ._outcome import UNUSED, Outcome, failure
+from ._outcome import UNUSED, Outcome, failure, not_begun
 from ._process import Process
 
 _EXIT_TIME = 3  # seconds in which an idle child can send its last spans and errors
-_STARTS = 5  # that fail in a row before a running worker stops
+_LONGEST_PAUSE = 10  # seconds between the starts of a child that fail
 
 
 def pickled(handling: Handling) -> bytes:
@@ -90,14 +91,15 @@ class Pool:
         thread.start()
 
     def _add_child(self) -> None:
-        for left in reversed(range(_STARTS if self.is_ready else 1)):
+        """A worker that has started goes on with its other children, however long a start fails."""
+        for failures in itertools.count(1):
             if self._closed.is_set() or not (reason := self._start_child()) or self._closed.is_set():
                 return
-            if not left:
+            if not self.is_ready:
                 self._fail(invalid(f"A child process cannot start: {reason}", "process_failed"))
-            else:
-                log.error("A child process cannot start, and the worker will try again: %s", reason)
-                self._closed.wait(1)
+                return
+            log.error("A child process cannot start, and the worker will try again: %s", reason)
+            self._closed.wait(min(failures, _LONGEST_PAUSE))
 
     def _start_child(self) -> str | None:
         try:
@@ -138,16 +140,16 @@ class Pool:
         job = lease.job
         with gate.lock:
             if not self._idle or job._cause:  # a job that runs alone needs no free slot
-                return None if job._cause == LEASE_LOST else UNUSED
+                return None if job._cause == LEASE_LOST else not_begun(job)
             process = self._idle.pop()
             job._interrupt, lease.kill = lambda: process.tell(job._cause or ""), process.kill
-        outcome: Outcome | None = UNUSED
+        outcome: Outcome | None = None
         has_begun, has_returned = process.begin(handler, job), False
         try:
             if has_begun:
                 outcome, has_returned = process.outcome(job), True
         except EOFError:
-            pass
+            has_begun = not process.owes_begin
         with gate.lock:
             if has_returned and not job._cause and not self._closed.is_set():
                 job._interrupt = lease.kill = None
@@ -161,7 +163,8 @@ class Pool:
             self._replace(process)
         if not has_begun:
             log.warning("An idle child process %s", end)
-        return outcome if has_returned or not has_begun else _after_death(lease, end)
+            return not_begun(job)
+        return outcome if has_returned else _after_death(lease, end)
 
     def _replace(self, process: Process) -> None:
         self._all.remove(process)
@@ -171,9 +174,13 @@ class Pool:
 
 def _after_death(lease: Lease, end: str) -> Outcome | None:
     job = lease.job
+    if job._decided and job._cause != LEASE_LOST:
+        log.warning("The process of job %s in %s %s, after its steps had ended the run", job.id, job.queue, end)
+        return job._decided
     if job._cause in (LEASE_LOST, DRAINED):
         log.warning("The process of job %s in %s was killed: %s", job.id, job.queue, job._cause)
         return UNUSED if job._cause == DRAINED else None
-    reason = f"{TIME_LIMIT}, and its process was killed" if job._cause else f"process_died: the process of the job {end}"
+    killed = f"time_limit: {TIME_LIMIT}, and its process was killed"
+    reason = killed if job._cause else f"process_died: the process of the job {end}"
     log.error("Job %s in %s has failed in attempt %d: %s", job.id, job.queue, job.attempt, reason)
     return failure(reason)._replace(is_unexpected=not job._cause)

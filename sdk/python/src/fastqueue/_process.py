@@ -1,5 +1,6 @@
 """A child process as its worker sees it. _child.py is its program, and _keeper.py kills it."""
 
+import json
 import logging
 import os
 import signal
@@ -7,6 +8,7 @@ import socket
 import subprocess
 import sys
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +24,8 @@ class Process:
 
     def __init__(self) -> None:
         self.jobs = 0
+        self.owes_begin = False
+        """It has got a last attempt, and has not said yet that it begins."""
         self._end = ""
         self._group = 0  # of the child, from when it is ready until it is gone
         self._lifeline, far_end = socket.socketpair()
@@ -57,7 +61,8 @@ class Process:
     def begin(self, handler: int, job: Job[Any]) -> bool:
         """Returns False if the child had ended before, so that the job has not begun."""
         self.jobs += 1
-        return self._jobs.send("job", (handler, job.queue, job._message))
+        self.owes_begin = "Confirm" in job._message
+        return self._jobs.send("job", (handler, job.queue, job._message, job._host.max_attempts))
 
     def outcome(self, job: Job[Any]) -> Outcome | None:
         """Waits for the end of the job. Raises EOFError if the child ends first."""
@@ -69,12 +74,24 @@ class Process:
                 raise EOFError
             if kind == "log":
                 _log(*value)
+            elif kind == "begins":
+                self.owes_begin = False
             elif kind == "progress":
                 job._progress = value
+            elif kind == "decided":
+                job._decided = value
+            elif kind == "stopping":
+                self._respond(value[0], job._host.is_stopping(job))
+            elif kind == "save":
+                job._host.save(job, value[1], value[2], partial(self._respond, value[0]))
 
     def tell(self, cause: str) -> None:
+        self._respond(0, cause)
+
+    def _respond(self, number: int, value: object) -> None:
+        """A line is short enough for one atomic write, so any thread can call this."""
         with suppress(OSError, ValueError):
-            self._tells.write(cause.encode())
+            self._tells.write(json.dumps([number, value]).encode() + b"\n")
 
     def kill(self) -> None:
         with suppress(OSError):

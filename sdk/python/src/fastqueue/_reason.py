@@ -22,7 +22,7 @@ class Decision(NamedTuple):
         return self.delay is None or self.reason is not None
 
 
-def _chains(error: BaseException, is_end: Callable[[BaseException], bool] = lambda _: False) -> Iterator[list[BaseException]]:
+def chains(error: BaseException, is_end: Callable[[BaseException], bool] = lambda _: False) -> Iterator[list[BaseException]]:
     """Yields the way to each innermost error, through "raise from" and without the groups."""
     seen: set[int] = set()
     todo: list[tuple[list[BaseException], BaseException]] = [([], error)]
@@ -43,7 +43,7 @@ def _chains(error: BaseException, is_end: Callable[[BaseException], bool] = lamb
 def _own_decision(error: Any) -> Decision | None:
     """Goes by names, because a vendored or reloaded copy of this package has other classes."""
     for kind in type(error).__mro__:
-        if kind.__name__ in ("GiveUp", "RetryAfter") and kind.__module__.endswith("._job"):
+        if kind.__name__ in ("GiveUp", "RetryAfter") and kind.__module__.endswith(("._endings", "._job")):
             delay = None if kind.__name__ == "GiveUp" else getattr(error, "delay", 0)
             return Decision(delay, getattr(error, "reason", error))
     return None
@@ -52,7 +52,7 @@ def _own_decision(error: Any) -> Decision | None:
 def decision_of(error: BaseException) -> Decision | None:
     """In a group, GiveUp wins, and then the longest delay. Another error makes the attempt count."""
     delays, reason = [], None
-    for chain in _chains(error, lambda one: _own_decision(one) is not None):
+    for chain in chains(error, lambda one: _own_decision(one) is not None):
         if own := _own_decision(chain[-1]):
             if own.delay is None:
                 return own
@@ -89,13 +89,13 @@ def describe(error: str | BaseException | None) -> str:
     """Returns the real error, the end of its traceback, and a line for each related error."""
     if not isinstance(error, BaseException):
         return str(error)
-    chain, *siblings = sorted(_chains(error), key=lambda c: not isinstance(c[0], Exception))
+    chain, *siblings = sorted(chains(error), key=lambda c: not isinstance(c[0], Exception))
     real = _real(chain)
     others = [("raised as", one) for one in reversed(chain[:real][:2])]
     others += [("caused by", one) for one in chain[real + 1 :][-2:]]
     others += [("and", sibling[_real(sibling)]) for sibling in siblings]
     if (handled := chain[-1].__context__) is not None and not chain[-1].__suppress_context__:
-        others.append(("while handling", next(_chains(handled))[-1]))
+        others.append(("while handling", next(chains(handled))[-1]))
     lines = list(dict.fromkeys(f"{how} {headline(one, 250)}" for how, one in others))
     head, tail = headline(chain[real]) + "\n", "\n".join(lines[:_MAX_OTHERS])
     frames = [line for one in chain[: real + 1] for line in traceback.format_tb(one.__traceback__)]

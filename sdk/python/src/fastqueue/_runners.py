@@ -10,10 +10,11 @@ from typing import Any
 
 from . import _tracing
 from ._clock import unfreeze_loop
+from ._endings import DRAINED
 from ._event_loop import run_job
 from ._gate import gate
 from ._handler import Handling, Wait, cancel_when_told
-from ._job import DRAINED, Job
+from ._job import Job
 from ._lease import Lease
 from ._outcome import Outcome, after_error, after_return
 from ._slots import Slots
@@ -24,7 +25,11 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
         unfreeze_loop()
     if task := asyncio.current_task():
         cancel_when_told(job, task)
-    return await value
+    try:
+        return await value
+    finally:
+        if job._flow:
+            await job._flow.join_async()
 
 
 def waiting_in(loop: asyncio.AbstractEventLoop | None) -> Wait:
@@ -124,7 +129,14 @@ class TaskRunner:
         cancel_when_told(job, task)
         try:
             with _tracing.processing(job.queue, job._message):
-                return after_return(job, await self._handling.start(self._handling.decode(job)), self._handling.results)
+                try:
+                    value = await self._handling.start(self._handling.decode(job))
+                except BaseException:
+                    if not (job._flow and await job._flow.close_async()):
+                        raise
+                    value = None
+                ended = job._flow and await job._flow.close_async() and job._flow.outcome()
+                return ended or after_return(job, value, self._handling.results)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and task.cancelling():
                 job._cause = job._cause or DRAINED  # the event loop is shutting down

@@ -1,6 +1,6 @@
 """Slots that the queues of a worker share.
 
-A delivery counts against the rate of its queue even if the job is returned. So a free slot is offered to the queue
+A job that is fetched in vain waits while other workers could run it. So a free slot is offered to the queue
 whose turn it is, and to the next one only if nothing comes soon. Only jobs that are short enough for all fetched ones
 to begin in time are fetched from several queues at once.
 """

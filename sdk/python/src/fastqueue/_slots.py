@@ -11,12 +11,14 @@ from typing import Any, Protocol
 
 from . import _clock as time
 from ._calls import log
+from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT
 from ._errors import FastQueueError, from_fields
-from ._follow_ups import WaitingDelete, after_rejection, explained, needs_room
+from ._follow_ups import WaitingDelete, after_rejection, explained, needs_room, rejection
 from ._gate import gate
-from ._job import DRAINED, LEASE_LOST, TIME_LIMIT, Job
+from ._job import Job
 from ._lease import Lease
-from ._outcome import UNUSED, Outcome, failure
+from ._outcome import UNUSED, Outcome, failure, not_begun
+from ._saves import Saves
 from ._share import Share
 from ._signals import ONE_STOP, is_near_signal
 from ._stream import Stream, Write
@@ -80,8 +82,9 @@ class Slots:
         self._running: set[Lease] = set()  # all that have a slot
         self._failed: deque[tuple[float, Lease, Outcome]] = deque()  # they wait for a signal that would explain their errors
         self._deleting: dict[Lease, WaitingDelete] = {}  # they count for this queue's concurrency, but have no slot
+        self._saves = Saves(self._renew_with, self._lose_if_gone, is_stopped)
         self._is_drained = False
-        self._notes: list[tuple[str, str]] = []  # IDs and texts for the log, which must not run under the lock
+        self._notes: list[tuple[str, str, bool]] = []
         self._starting = 0  # calls of take that the runner is about to make
         self._is_stalled = False  # the runner has left jobs waiting although slots were free
         self._begun = 0  # in this step
@@ -114,7 +117,8 @@ class Slots:
     def load(self) -> tuple[int, int, int]:
         return len(self._running), max(min(len(self._waiting), self._own_free()), 0), max(self._begun, self._begun_before)
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float) -> bool:
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+        self._saves.max_attempts = max_attempts
         now, renew_at = time.monotonic(), leased + self._visibility / 2
         leases = [Lease(Job(self.queue, message), now, leased, renew_at) for message in messages]
         with gate.lock:
@@ -123,6 +127,7 @@ class Slots:
             if self._share:
                 self._share.deliver(self, len(leases))
             for lease in leases:
+                lease.job._host = self._saves
                 if lease.is_alone and self.wants_jobs:
                     self._add_alone(lease, now)
                 else:
@@ -135,7 +140,7 @@ class Slots:
         """The job needs no free slot, because all are free when it begins."""
 
         def explain(effect: str) -> None:
-            self._notes.append((lease.job.id, f"must run alone in its last attempt, because an earlier lease has expired. {effect}"))
+            self._note(lease.job, f"must run alone in its last attempt, because an earlier lease has expired. {effect}")
 
         def decided(delay: int) -> None:
             if not delay:
@@ -143,7 +148,7 @@ class Slots:
                 return
             if is_new:
                 explain("It waits in the queue while this process has other jobs")
-            self._settle(lease, Outcome(UNUSED.action, f',"DelaySeconds":{delay}'))
+            self._settle(lease, not_begun(lease.job, f',"DelaySeconds":{delay}'))
 
         is_new = gate.budget.note(lease.job.id, now)
         if (wait := gate.close_for(lease, now)) and gate.running:
@@ -199,7 +204,7 @@ class Slots:
                         self._renew(lease)
                         continue
                 if (now := time.monotonic()) > lease.renew_at:  # the process was suspended
-                    self._settle(lease, UNUSED)
+                    self._return_unbegun(lease)
                     continue
                 lease.began = now
                 self._begun += 1
@@ -251,10 +256,11 @@ class Slots:
         if error and outcome.follow_ups and needs_room(error):
             self._wait_for_room(lease, outcome)
             return
-        is_rejected = error and outcome.follow_ups and error.outcome == "not_applied" and error.code not in _GONE
+        is_rejected = error and (outcome.follow_ups or outcome.wait) and error.outcome == "not_applied" and error.code not in _GONE
         if error and is_rejected:
             error = explained(error)
-            log.error("Job %s in %s has finished, but its follow-up jobs were rejected: %s", lease.job.id, self.queue, error)
+            what = f"cannot begin {outcome.wait}: {error}" if outcome.wait else f"has failed: {rejection(outcome, error)}"
+            log.error("Job %s in %s %s", lease.job.id, self.queue, what)
         elif error and not (lease.job._cause == LEASE_LOST and _is_gone(error)):
             log.warning("%s has failed for job %s in %s, which can run again: %s", outcome.action, lease.job.id, self.queue, error)
         with gate.lock:
@@ -281,10 +287,14 @@ class Slots:
             self._free(lease)
             waiting.repeat()
 
+    def _note(self, job: Job[Any], text: str, is_failure: bool = False) -> None:
+        """Keeps a line for the log, which must not run under the lock."""
+        self._notes.append((job.id, text, is_failure))
+
     def _check_deletes(self, now: float) -> None:
         for lease, waiting in list(self._deleting.items()):
             if self._is_drained and waiting.is_paused:
-                self._notes.append((lease.job.id, "will run again, because the worker stops before its follow-up jobs have room"))
+                self._note(lease.job, f"will run again, because the worker stops, and there is no room in {waiting.queue}")
                 del self._deleting[lease]
                 self._settle(lease, UNUSED)
             else:
@@ -292,6 +302,7 @@ class Slots:
 
     def check(self, now: float) -> None:
         """Does what is due. It replaces timers for each job."""
+        self._saves.check(now)
         with gate.lock:
             if self._begun != self._begun_before:
                 self._stream.wake()
@@ -306,8 +317,8 @@ class Slots:
             self.start_next()
             watched = [lease for lease in self._running if lease.began and not lease.is_over and lease.leased < math.inf]
             notes, self._notes = self._notes, []
-        for id, text in notes:
-            log.warning("Job %s in %s %s", id, self.queue, text)
+        for id, text, is_failure in notes:
+            (log.error if is_failure else log.warning)("Job %s in %s %s", id, self.queue, text)
         for lease in expired:
             log.warning("Job %s in %s must end, because no node has renewed its lease in time", lease.job.id, self.queue)
         self._heartbeat([lease for lease in watched if now - lease.began >= 0.5], now)
@@ -317,13 +328,14 @@ class Slots:
         while self._failed and self._failed[0][0] + ONE_STOP <= now:
             failed, lease, outcome = self._failed.popleft()
             if is_near_signal(failed):
-                self._notes.append((lease.job.id, "uses no attempt, because it has failed with the stop signal"))
+                self._note(lease.job, "uses no attempt, because it has failed with the stop signal")
                 outcome = UNUSED
             self._settle(lease, outcome)
 
     def _return_waiting(self, before: float) -> None:
         while self._waiting and self._waiting[0].since < before:
-            self._settle(self._waiting.popleft(), UNUSED)
+            lease = self._waiting.popleft()
+            self._settle(lease, not_begun(lease.job))
 
     def _check(self, lease: Lease, now: float) -> bool:
         """Returns False if the lease has just expired."""
@@ -334,9 +346,9 @@ class Slots:
                 self._return_unbegun(lease)
         elif now > lease.give_up_at and not lease.kill:
             self.runner.abandon()
-            self._notes.append((job.id, f"has not returned, and loses its slot: {job._cause}"))
-            hung = failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
-            self._settle(lease, {TIME_LIMIT: hung, DRAINED: UNUSED}.get(job._cause or ""))
+            self._note(job, f"has not returned, and loses its slot: {job._cause}", is_failure=job._cause == TIME_LIMIT)
+            hung = job._decided or failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
+            self._settle(lease, {TIME_LIMIT: hung, DRAINED: job._decided or UNUSED}.get(job._cause or ""))
         else:
             if lease.kill and now > lease.give_up_at:
                 lease.kill()  # the job keeps its slot and its lease until the child is gone
@@ -355,7 +367,7 @@ class Slots:
     def _return_unbegun(self, lease: Lease) -> None:
         if lease in self._confirmed:
             self._confirmed.remove(lease)
-        self._settle(lease, UNUSED)
+        self._settle(lease, not_begun(lease.job))
 
     def _end(self, lease: Lease, cause: str, give_up_at: float) -> None:
         lease.give_up_at = min(lease.give_up_at, give_up_at, time.monotonic() + _KILL_TIME if lease.kill else math.inf)
@@ -381,7 +393,7 @@ class Slots:
                     lease.since = time.monotonic()
                     self._confirmed.append(lease)
             elif not lease.began:
-                self._settle(lease, None if _is_gone(error) else UNUSED)
+                self._settle(lease, None if _is_gone(error) else not_begun(lease.job))
             elif _is_gone(error):
                 self._lose(lease)
             else:
@@ -389,6 +401,21 @@ class Slots:
             self.start_next()
         if error:
             log.warning("The lease of job %s in %s was not renewed: %s", lease.job.id, self.queue, error)
+
+    def _renew_with(self, job: Job[Any], fields: str, done: Callable[[FastQueueError | None], None]) -> None:
+        """Saves a step. The other renewals keep their times, which are then earlier than necessary."""
+        fields = f'{self._name},"ReceiptHandle":"{job._message["ReceiptHandle"]}","VisibilityTimeout":{self._visibility}{fields}'
+        self._stream.write(Write("RenewLease", fields, time.monotonic() + _SETTLE_TIME, done))
+
+    def _lose_if_gone(self, job: Job[Any], error: FastQueueError) -> bool:
+        if not _is_gone(error):
+            return False
+        log.warning("Job %s in %s must end, because its step was not saved: %s", job.id, self.queue, error)
+        with gate.lock:
+            for lease in self._running:
+                if lease.job is job and not lease.is_over and lease.leased < math.inf:
+                    self._lose(lease)
+        return True
 
     def _heartbeat(self, leases: list[Lease], now: float) -> None:
         """Idle workers send at the start of a second, because a node needs less CPU time for heartbeats that come together."""
@@ -446,6 +473,7 @@ class Slots:
                 lease.is_over = True
                 lease.job._tell(LEASE_LOST)
                 self._free(lease)
+        self._saves.close()
 
 
 def _is_gone(error: FastQueueError) -> bool:

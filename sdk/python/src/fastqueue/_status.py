@@ -1,7 +1,8 @@
 """What the cluster knows about a job or a set."""
 
+import json
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import Any, Generic, Literal, Self, TypeVar
 
@@ -13,9 +14,77 @@ def _time(text: str | None) -> datetime | None:
     return datetime.fromisoformat(text) if text else None
 
 
+def _value(text: str | None) -> Any:
+    try:
+        return json.loads(text) if text else None
+    except (ValueError, RecursionError):
+        return text
+
+
+@dataclass(frozen=True, kw_only=True)
+class StepEntry:
+    """What a job with steps has recorded. A "sleep" is the end of `job.wait`, and a "child" is the end of a child job."""
+
+    kind: Literal["step", "sleep", "signal", "timeout", "call", "child"]
+    name: str
+    time: datetime
+    value: Any
+    """Plain JSON, or a str if it is other text. It is None for a caller without the right receive."""
+    error: str | None
+    """Why a step or a child has failed."""
+    is_void: bool
+    """True if a retry of the dead job has made workers skip this entry."""
+    by: str | None
+    """The worker, or the sender of a signal."""
+    queue: str | None
+    """The queue of the children of a call."""
+    children: list[str]
+    """The IDs of the children of a call, one for each item."""
+    index: int | None
+    """The position of a child among the items of its call."""
+
+    @classmethod
+    def _of(cls, shown: Mapping[str, Any]) -> Self:
+        return cls(
+            kind=shown["Kind"],
+            name=shown["Name"],
+            time=datetime.fromisoformat(shown["Time"]),
+            value=_value(shown.get("Value")),
+            error=shown.get("Error"),
+            is_void="Voided" in shown,
+            by=shown.get("By"),
+            queue=shown.get("Queue"),
+            children=shown.get("Children", []),
+            index=shown.get("Index"),
+        )
+
+
+@dataclass(frozen=True)
+class Waiting:
+    """What a delayed job waits for. `until` is None without a deadline. A call has `children`, of which `open` have not ended."""
+
+    kind: Literal["sleep", "signal", "call"]
+    name: str
+    until: datetime | None
+    children: int
+    open: int
+
+
+@dataclass(frozen=True)
+class Parent:
+    """The job that has called a child. `index` is the position of the child among the items of that call."""
+
+    queue: str
+    id: str
+    index: int
+
+
 @dataclass(frozen=True)
 class JobStatus:
-    """The state of a job. It has `waits_for` and `replaced_by` only after a send with if_exists."""
+    """The state of a job. It has `waits_for` and `replaced_by` only after a send with if_exists.
+
+    `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job.
+    """
 
     id: str
     state: JobState
@@ -29,6 +98,12 @@ class JobStatus:
     """The ID of the running job that this one has replaced. It is delayed until that job ends."""
     replaced_by: str | None = None
     """The ID of the newer job that has replaced this one with `if_exists`."""
+    steps: list[StepEntry] = field(default_factory=list)
+    """Its steps, finished waits, signals, calls and children, oldest first. Only the `status` of a handle has them all."""
+    waiting: Waiting | None = None
+    """The time, signal or children that it waits for. Its state is then "delayed"."""
+    parent: Parent | None = None
+    """The job that has sent this one with `job.call`."""
 
     @property
     def reason(self) -> str | None:
@@ -41,6 +116,7 @@ class JobStatus:
 
     @classmethod
     def _of(cls, peeked: Mapping[str, Any]) -> Self:
+        wait, parent = peeked.get("Waiting"), peeked.get("Parent")
         return cls(
             id=peeked["MessageId"],
             state=peeked["State"],
@@ -51,12 +127,18 @@ class JobStatus:
             finished=_time(peeked.get("Finished")),
             waits_for=peeked.get("WaitsFor"),
             replaced_by=peeked.get("ReplacedBy"),
+            steps=[StepEntry._of(one) for one in peeked.get("Steps", ())],
+            waiting=wait and Waiting(wait["Kind"], wait["Name"], _time(peeked.get("Until")), wait.get("Children", 0), wait.get("Open", 0)),
+            parent=parent and Parent(parent["Queue"], parent["MessageId"], parent.get("Index", 0)),
         )
 
 
 @dataclass(frozen=True, kw_only=True)
 class FoundJob(JobStatus, Generic[Out]):
-    """A job from `client.find` or `set.jobs`, as it was at that moment. `waits_for` and `replaced_by` are as in JobStatus."""
+    """A job from `client.find` or `set.jobs`, as it was at that moment.
+
+    `waits_for`, `replaced_by`, `waiting` and `parent` are as in JobStatus. For its `steps`, call `status` of its handle.
+    """
 
     queue: str
     key: str | None
@@ -80,7 +162,7 @@ class SetCounts:
 
     @classmethod
     def _of(cls, shown: Mapping[str, Any]) -> Self:
-        return cls(**{field.name: shown[field.name] for field in fields(cls)})
+        return cls(**{one.name: shown[one.name] for one in fields(cls)})
 
 
 @dataclass(frozen=True)

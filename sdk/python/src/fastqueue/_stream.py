@@ -42,8 +42,11 @@ class Subscriber(Protocol):
     def room(self) -> tuple[int, int]:
         """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
 
-    def deliver(self, messages: list[dict[str, Any]], leased: float) -> bool:
-        """Takes jobs whose leases have begun at a time of time.monotonic. Returns False if they are too old to begin."""
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+        """Takes jobs whose leases have begun at a time of time.monotonic. Returns False if they are too old to begin.
+
+        max_attempts is None unless the cluster has steps.
+        """
 
     def fail(self, error: FastQueueError) -> None: ...
 
@@ -81,7 +84,7 @@ class _Link:
         self.socket = dialed.socket
         self.address = dialed.address
         self.time = dialed.time
-        self.knows_pools = dialed.max_level >= 3
+        self.has_level_3 = dialed.max_level >= 3
         self.heard = time.monotonic()  # or when the node began to owe a result
         self.sent: set[int] = set()  # numbers of the writes without a result
         self.repeats: deque[int] = deque()
@@ -315,7 +318,7 @@ class Stream:
                 if id(subscriber) in link.rejected:
                     continue
                 own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
-                fields += subscriber.pool if link.knows_pools else ""
+                fields += subscriber.pool + ',"Steps":true' if link.has_level_3 else ""
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):
@@ -326,7 +329,8 @@ class Stream:
         link.hear(frame)
         if subscription := link.subscriptions.get(frame.get("Subscription", 0)):
             subscription.brought += len(frame["Messages"])
-            if not subscription.subscriber.deliver(frame["Messages"], link.clock.leased(link.time, subscription.since)):
+            leased = link.clock.leased(link.time, subscription.since)
+            if not subscription.subscriber.deliver(frame["Messages"], leased, frame.get("MaxAttempts")):
                 subscription.is_stale = True
                 self.wake()
         for result in frame.get("Results", ()):

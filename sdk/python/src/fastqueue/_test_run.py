@@ -13,9 +13,11 @@ from ._handler import Handler, Handling, Middleware, Wait, checked_middleware
 from ._job import Job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
-from ._outcome import after_return
 from ._runners import waiting_in
 from ._settings import check_names
+from ._status import StepEntry
+from ._test_steps import Rehearsal, Signals
+from ._work_options import count
 
 
 class RunOptions(TypedDict, total=False):
@@ -25,10 +27,12 @@ class RunOptions(TypedDict, total=False):
     """The queue whose name and types apply. It gets no request. Default: none, so a dataclass arrives as a dict."""
     middleware: Sequence[Middleware]
     """As for a worker. Default: none."""
-    errors: Sequence[str]
-    """The reasons of earlier attempts, for `job.failures` and `job.attempt`. Default: none."""
+    failures: Sequence[str]
+    """The errors of `job.failures`, oldest first. Default: none."""
+    attempt: int
+    """The value of `job.attempt`. Default: one more than there are failures."""
     last_attempt: bool
-    """The value of `job.last_attempt`. Default: False."""
+    """The value of `job.last_attempt`. With True, a step that raises gives StepFailed. Default: False."""
     died_in: str
     """The value of `job.died_in`. Default: none."""
     key: str
@@ -39,6 +43,10 @@ class RunOptions(TypedDict, total=False):
     """The value of `job.set`. Default: none."""
     attributes: Mapping[str, str]
     """The value of `job.attributes`. Default: none."""
+    signals: Signals
+    """The values for `job.wait_for` by name, or pairs if a name repeats. A wait without one times out. Default: none."""
+    children: Mapping[str, Sequence[Any]]
+    """For the name of each call, a list with a result or an exception for each child. Default: none, so a call is an error."""
 
 
 @dataclass(frozen=True)
@@ -54,19 +62,23 @@ class FollowUp:
 class Run:
     """What a handler has done: its `result` or its `error`, each text of its `progress`, and its `follow_ups`.
 
-    After an error, there are no follow-up jobs, as in a worker.
+    After an error, there are no follow-up jobs, as in a worker. `steps` has the entries of its steps, waits and calls,
+    and `children` has the jobs that its calls have sent, without their options.
     """
 
     result: Any = None
     error: Exception | None = None
     progress: list[str] = field(default_factory=list)
     follow_ups: list[FollowUp] = field(default_factory=list)
+    steps: list[StepEntry] = field(default_factory=list)
+    children: list[FollowUp] = field(default_factory=list)
 
 
 class _TestJob(Job[Any]):
-    def __init__(self, queue: str, message: dict[str, Any]) -> None:
+    def __init__(self, queue: str, message: dict[str, Any], run: Run, host: Rehearsal) -> None:
         super().__init__(queue, message)
-        self.run = Run()
+        self.run = run
+        self._host = host
         self._link = self._record
 
     def _record(self, kind: str, value: Any) -> None:
@@ -79,9 +91,11 @@ class _TestJob(Job[Any]):
 
 
 def _message(body: str, options: RunOptions) -> dict[str, Any]:
-    errors = options.get("errors", ())
+    errors = options.get("failures", ())
+    if isinstance(errors, str) or not all(isinstance(one, str) for one in errors):
+        raise invalid(f"failures must be a list of texts, but is {errors!r}.")
     system = {
-        "ApproximateReceiveCount": str(len(errors) + 1),
+        "ApproximateReceiveCount": str(count("attempt", options.get("attempt", len(errors) + 1))),
         "SentTimestamp": str(int(time.time() * 1000)),
         "KeepSeconds": "1",
         "DeadLetterQueueSource": options.get("died_in"),
@@ -104,13 +118,31 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
     queue = options.get("queue")
     payloads, results = (queue._payloads, queue._results) if queue else (Codec("payload"), Codec("result"))
     handling = Handling(handler, checked_middleware(options.get("middleware", ())), payloads, results)
-    job = _TestJob(queue.name if queue else "test", _message(payloads.encode(data), options))
-    try:
-        text = json.loads("{" + after_return(job, handling.call(job, wait), results).fields[1:] + "}").get("Result")
-        job.run.result = results.decode(text) if text else results.missing()
-    except Exception as error:
-        job.run.error, job.run.follow_ups = error, []
-    return job.run
+    message, run = _message(payloads.encode(data), options), Run()
+    host = Rehearsal(int(options.get("last_attempt", False)), options.get("signals", ()), options.get("children", {}))
+    while True:
+        known = len(host.entries)
+        job = _TestJob(queue.name if queue else "test", {**message, "Steps": list(host.entries)}, run, host)
+        run.follow_ups = []
+        try:
+            fields = json.loads("{" + handling.attempt(job, wait).fields[1:] + "}")
+            if job._flow and "Wait" in fields:
+                _end_wait(fields["Wait"], job._flow.codecs, run, host)
+            elif len(host.entries) == known:
+                run.result = results.decode(fields["Result"]) if fields.get("Result") else results.missing()
+                break
+        except Exception as error:
+            run.error, run.follow_ups = error, []
+            break
+        message["SystemAttributes"]["ApproximateReceiveCount"] = "1"
+    run.steps = [StepEntry._of(one) for one in host.entries]
+    return run
+
+
+def _end_wait(wait: Mapping[str, Any], codecs: tuple[Codec, Codec], run: Run, host: Rehearsal) -> None:
+    payloads, results = codecs
+    run.children += [FollowUp(wait["Queue"], payloads.decode(one["MessageBody"]), {}) for one in wait.get("Children", ())]
+    host.end_wait(wait, results)
 
 
 def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
@@ -118,6 +150,8 @@ def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> R
 
     Values pass through JSON, and the result is checked like that of a kept job. An error of the handler is returned
     and not raised, so check `error`.
+
+    Waits end at once. The handler runs again from its first line after each step and wait, which shows effects outside steps.
     """
     if asyncio._get_running_loop():
         raise invalid("This would block the event loop. Use await testing.run_async(...).")

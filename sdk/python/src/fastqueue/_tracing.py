@@ -1,4 +1,4 @@
-"""Spans for sends and jobs, if the API of OpenTelemetry is installed."""
+"""Spans for sends, jobs and steps, if the API of OpenTelemetry is installed."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
@@ -32,7 +32,7 @@ except Exception as failure:
     _tracer = None
 
 _MAX_ATTRIBUTES = 10
-_LARGEST_CONTEXT = 600  # bytes
+LARGEST_CONTEXT = 600  # bytes
 _nothing = nullcontext()
 
 
@@ -60,7 +60,7 @@ def inject(entries: Sequence[dict[str, Any]], span: "trace.Span | None" = None) 
     for fields in entries if "traceparent" in carrier else ():
         attributes = fields.setdefault("MessageAttributes", {})
         for name in () if "traceparent" in attributes else ("traceparent", "tracestate"):
-            if carrier.get(name) and len(attributes) < _MAX_ATTRIBUTES and size(fields) + _LARGEST_CONTEXT <= MAX_MESSAGE_BYTES:
+            if carrier.get(name) and len(attributes) < _MAX_ATTRIBUTES and size(fields) + LARGEST_CONTEXT <= MAX_MESSAGE_BYTES:
                 attributes.setdefault(name, carrier[name])
 
 
@@ -87,19 +87,21 @@ def processing(queue: str, message: Mapping[str, Any]) -> AbstractContextManager
     attributes = message.get("Attributes") or {}
     if _tracer is None or ("traceparent" not in attributes and isinstance(trace.get_tracer_provider(), trace.ProxyTracerProvider)):
         return _nothing  # nothing to record or to pass on
-    return _processing(_tracer, queue, message["MessageId"], {name: v for name, v in attributes.items() if isinstance(v, str)})
+    context = propagate.extract({name: v for name, v in attributes.items() if isinstance(v, str)})
+    own = _attributes("process", queue) | {"messaging.message.id": message["MessageId"]}
+    return _running(_tracer, f"process {queue}", context, trace.SpanKind.CONSUMER, own)
+
+
+def step(queue: str, message_id: str, name: str) -> AbstractContextManager[None]:
+    if _tracer is None or not trace.get_current_span().get_span_context().is_valid:
+        return _nothing
+    own = {"messaging.system": "fastqueue", "messaging.destination.name": queue, "messaging.message.id": message_id}
+    return _running(_tracer, f"step {name}", None, trace.SpanKind.INTERNAL, own | {"fastqueue.step.name": name})
 
 
 @contextmanager
-def _processing(tracer: "trace.Tracer", queue: str, message_id: str, attributes: Mapping[str, str]) -> Iterator[None]:
-    with tracer.start_as_current_span(
-        f"process {queue}",
-        propagate.extract(attributes),
-        trace.SpanKind.CONSUMER,
-        _attributes("process", queue) | {"messaging.message.id": message_id},
-        record_exception=False,
-        set_status_on_exception=False,
-    ) as span:
+def _running(tracer: "trace.Tracer", name: str, context: Any, kind: "trace.SpanKind", attributes: Mapping[str, Any]) -> Iterator[None]:
+    with tracer.start_as_current_span(name, context, kind, attributes, record_exception=False, set_status_on_exception=False) as span:
         try:
             yield
         except BaseException as error:

@@ -15,8 +15,9 @@ from django.utils import timezone
 from django.utils.json import normalize_json
 
 from .._codec import Codec
+from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
 from .._errors import FastQueueError
-from .._job import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, Job, RetryAfter
+from .._job import Job
 from .._outcome import Failed, after_return
 from .._reason import decision_of
 from .._runners import _await

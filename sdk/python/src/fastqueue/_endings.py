@@ -1,0 +1,88 @@
+"""The exceptions that leave a handler, and the causes for which a job must end."""
+
+from datetime import timedelta
+
+from ._message import seconds
+
+_LONGEST_RETRY = 3650 * 86400
+
+LEASE_LOST = "the job was cancelled, or has lost its lease"
+TIME_LIMIT = "the job has reached its time limit"
+DRAINED = "the worker is stopping, and the job took too long"
+
+
+class RetryAfter(Exception):
+    """Raise it to run the job again after `delay` seconds.
+
+    Without a `reason`, the attempt does not count, so max_attempts never ends such a job.
+    """
+
+    def __init__(self, delay: float | timedelta, reason: str | BaseException | None = None) -> None:
+        super().__init__(delay, reason)
+        delay = delay.total_seconds() if isinstance(delay, timedelta) else delay
+        if isinstance(delay, int | float) and delay < 0:  # the moment has passed
+            delay = 0
+        self.delay = min(seconds("delay", delay), _LONGEST_RETRY)
+        self.reason = reason
+
+
+class GiveUp(Exception):
+    """Raise it to make the job dead at once, even if it has attempts left."""
+
+    def __init__(self, reason: str | BaseException) -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+class JobCancelled(BaseException):
+    """Job.check and Job.sleep raise it when the job must end. Like asyncio.CancelledError, it passes "except Exception"."""
+
+
+class RunEnded(BaseException):
+    """Leaves a handler whose job waits, whose step has failed an attempt, or whose worker stops.
+
+    It passes "except Exception". Catching it changes nothing: no later step runs, and the outcome is the same.
+    """
+
+
+class StepFailed(Exception):
+    """The step `name` has failed its last attempt. Catch it to undo earlier steps, or the job is dead.
+
+    Every later run gets it, too, so the error of the step is only a text in `reason`.
+    """
+
+    def __init__(self, name: str, reason: str) -> None:
+        super().__init__(name, reason)
+        self.name = name
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f'step "{self.name}" has failed: {self.reason}'
+
+
+class SignalTimeout(Exception):
+    """No signal `name` has come in time. Catch it, or the job is dead."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(name)
+        self.name = name
+
+    def __str__(self) -> str:
+        return f'no signal "{self.name}" has come in time'
+
+
+class ChildFailed(Exception):
+    """The child job `id`, which had the item `index` of the call `name`, has no result. Catch it, or the job is dead.
+
+    `reason` is "cancelled", "expired", "result_too_large", "dead", or "dead: " and its last error.
+    """
+
+    def __init__(self, name: str, index: int, id: str, reason: str) -> None:
+        super().__init__(name, index, id, reason)
+        self.name = name
+        self.index = index
+        self.id = id
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f'child {self.index} of call "{self.name}" has failed: {self.reason}'

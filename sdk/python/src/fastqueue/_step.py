@@ -1,0 +1,179 @@
+"""A step of a job: it finds its saved value, or runs its function and has the worker save the outcome."""
+
+import asyncio
+import inspect
+import json
+import threading
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+
+from . import _tracing
+from ._calls import log
+from ._codec import utf8_size
+from ._endings import LEASE_LOST, JobCancelled, StepFailed
+from ._errors import InvalidError
+from ._flow import End, Entry, Flow, inside, invalid_step, waker
+from ._outcome import UNUSED, Failed, shortened
+from ._reason import decision_of, describe
+
+if TYPE_CHECKING:
+    from ._job import Job
+
+_MAX_VALUE_BYTES = 256 << 10
+
+
+class Refusal(NamedTuple):
+    """Why a step was not saved. The kind is "lost", "stopped", "invalid" or "failed"."""
+
+    kind: str
+    detail: str = ""
+
+
+Saved = Callable[[Refusal | None], None]
+
+
+class StepHost(Protocol):
+    """What runs a job: a worker, its child process, or a test."""
+
+    max_attempts: int | None
+    """Of the queue, with 0 for no limit. None: the cluster has no steps."""
+
+    def is_stopping(self, job: "Job[Any]") -> bool: ...
+
+    def save(self, job: "Job[Any]", step: str, is_unexpected: bool, done: Saved) -> None:
+        """Saves the JSON of a step, and calls done in any thread. is_unexpected is as in Outcome."""
+
+
+class Step:
+    """It counts as running from its creation until its end, unless the job has its entry."""
+
+    __slots__ = ("_attempts", "_codec", "_entry", "_flow", "_is_saved", "_name")
+
+    def __init__(self, flow: Flow, name: str, attempts: int | None, result: object, task: asyncio.Task[Any] | None) -> None:
+        self._flow, self._name, self._attempts = flow, name, attempts
+        with flow.lock:
+            entry = flow.enter("step", name)
+            self._codec = flow.codec("step", name, result)
+            self._is_saved = entry is not None
+            self._entry: Entry = entry or {"Name": name}
+            if entry:
+                return
+            if attempts is not None and (type(attempts) is not int or attempts < 0):
+                flow.reject(f'attempts of step "{name}" must be a whole number from 1, but is {attempts!r}')
+            flow.check_room("step", name, 1)
+            flow.running[self] = task
+            flow.count += 1
+        job = flow.job
+        if job._cause or job._host.is_stopping(job):  # a child process waits for the response, so this is outside the lock
+            self._end(JobCancelled(job._cause) if job._cause else UNUSED)
+            flow.leave()
+
+    def run(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        if not self._is_saved:
+            value, failure, token = None, None, inside.set(self)
+            try:
+                with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
+                    value = function(*arguments)
+            except BaseException as error:
+                failure = error
+            inside.reset(token)
+            (saved := threading.Lock()).acquire()
+            self._finish(value, failure, saved.release)
+            saved.acquire()
+        return self._value()
+
+    async def run_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        if not self._is_saved:
+            value, failure, token = None, None, inside.set(self)
+            try:
+                with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
+                    if inspect.isawaitable(value := function(*arguments)):
+                        value = await value
+            except asyncio.CancelledError as error:
+                inside.reset(token)
+                if self._flow.job.cancelled:
+                    self._flow.end(error)
+                self._flow.remove(self)  # otherwise the handler has cancelled it, as a TaskGroup does, and decides how to go on
+                raise
+            except GeneratorExit:  # its event loop is gone
+                self._flow.remove(self)
+                raise
+            except BaseException as error:
+                failure = error
+            inside.reset(token)
+            self._finish(value, failure, waker(saved := asyncio.Event()))
+            try:
+                await saved.wait()
+            except asyncio.CancelledError:
+                if not self._flow.job.cancelled:  # the handler goes on, and its next wait must find no running step
+                    await saved.wait()
+                raise
+        return self._value()
+
+    def _value(self) -> Any:
+        if not self._is_saved:
+            self._flow.leave()
+        if reason := self._entry.get("Error"):
+            raise StepFailed(self._name, reason)
+        return self._flow.decode(self._entry, self._codec)
+
+    def _end(self, end: End) -> None:
+        self._flow.end(end)
+        self._flow.remove(self)
+
+    def _finish(self, value: object, failure: BaseException | None, done: Callable[[], None]) -> None:
+        """Saves the value or the last failure, or else ends the run."""
+        flow = self._flow
+        end = self._note_value(value) if failure is None else self._note_failure(failure)
+        if (end := flow.ended if flow.is_spoiled else end) is not None:
+            self._end(end)
+            done()
+            return
+
+        def saved(refusal: Refusal | None) -> None:
+            if refusal:
+                self._end(self._after_refusal(refusal))
+            else:
+                self._entry["Kind"] = "step"
+                self._is_saved = flow.has_saved = True
+                flow.names.add(self._name)
+                flow.remove(self)
+            done()
+
+        if failure is not None:
+            log.error("Step %s of job %s in %s has failed its last attempt", self._name, flow.job.id, flow.job.queue, exc_info=failure)
+        flow.job._host.save(flow.job, json.dumps(self._entry), failure is not None and not decision_of(failure), saved)
+
+    def _note_value(self, value: object) -> End | None:
+        if inspect.iscoroutine(value):
+            value.close()
+            return invalid_step(f'the function of step "{self._name}" is async. Use await job.step_async(...)')
+        try:
+            text = self._codec.encode(value)
+            size = utf8_size(text, "value")
+        except Exception as error:  # also from the validators of a type
+            return invalid_step(f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError) else repr(error)}')
+        if size > _MAX_VALUE_BYTES:
+            advice = "Store it elsewhere, and return its address"
+            return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
+        if value is not None:
+            self._entry["Value"] = text
+        return None
+
+    def _note_failure(self, error: BaseException) -> End | None:
+        """After the time limit, no step could undo anything, so that is no saved failure."""
+        job, decision = self._flow.job, decision_of(error)
+        if not (decision and decision.delay is None):
+            is_last = job.last_attempt or job.attempt >= (self._attempts or job.attempt + 1)
+            if job.cancelled or self._flow.is_spoiled or not is_last or (decision and not decision.is_failure):
+                return error
+        self._entry["Error"] = shortened(describe(decision.reason if decision else error))
+        return None
+
+    def _after_refusal(self, refusal: Refusal) -> End:
+        if refusal.kind == "lost":
+            return JobCancelled(LEASE_LOST)
+        if refusal.kind == "stopped":
+            return UNUSED
+        reason = f'step "{self._name}" was not saved: {refusal.detail}'
+        return invalid_step(reason) if refusal.kind == "invalid" else Failed(reason)

@@ -1,0 +1,60 @@
+"""Stands in for the cluster in a test of a job with steps."""
+
+import json
+from collections import defaultdict, deque
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any
+
+from ._codec import Codec
+from ._errors import invalid
+from ._flow import Entry
+from ._job import Job
+from ._step import Saved
+
+Signals = Mapping[str, Any] | Iterable[tuple[str, Any]]
+
+
+class Rehearsal:
+    """A StepHost that stops each run after its first save, so that the handler is replayed."""
+
+    def __init__(self, max_attempts: int, signals: Signals, children: Mapping[str, Sequence[Any]]) -> None:
+        self.max_attempts: int | None = max_attempts
+        self.entries: list[Entry] = []
+        self._children = children
+        self._signals: dict[str, deque[str]] = defaultdict(deque)
+        for name, value in signals.items() if isinstance(signals, Mapping) else signals:
+            self._signals[name].append("" if value is None else Codec("value").encode(value))
+
+    def is_stopping(self, job: Job[Any]) -> bool:
+        return len(self.entries) > len(job._message["Steps"])
+
+    def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
+        self._add("step", **json.loads(step))
+        done(None)
+
+    def end_wait(self, wait: Mapping[str, Any], results: Codec) -> None:
+        name = wait["Name"]
+        if wait["Kind"] == "sleep":
+            self._add("sleep", Name=name)
+        elif wait["Kind"] == "call":
+            self._end_call(name, wait["Queue"], len(wait["Children"]), results)
+        elif self._signals[name]:
+            self._add("signal", Name=name, Value=self._signals[name].popleft())
+        else:
+            self._add("timeout", Name=name)
+
+    def _end_call(self, name: str, queue: str, count: int, results: Codec) -> None:
+        ends = self._children.get(name)
+        if not isinstance(ends, list | tuple) or len(ends) != count:
+            raise invalid(f'The call "{name}" has {count} children. Give a result or an exception for each: children={{"{name}": [...]}}.')
+        ids = [f"00000000-0000-0000-0001-{len(self.entries) + i:012}" for i in range(count)]
+        self._add("call", Name=name, Queue=queue, Children=ids)
+        for i, end in enumerate(ends):
+            if isinstance(end, BaseException):
+                self._add("child", Name=name, Index=i, MessageId=ids[i], Error=f"dead: {end}")
+            else:
+                self._add("child", Name=name, Index=i, MessageId=ids[i], Value="" if end is None else results.encode(end))
+
+    def _add(self, kind: str, **fields: Any) -> None:
+        self.entries.append({"Kind": kind, "Time": datetime.now(UTC).isoformat(), **fields})

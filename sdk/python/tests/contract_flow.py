@@ -1,0 +1,109 @@
+"""The action "flow" of contract_worker.py. Its coroutines never pause in a thread, so both kinds of handlers share them."""
+
+import asyncio
+import contextlib
+import json
+import os
+import threading
+import time
+
+from fastqueue import ChildFailed, SignalTimeout, StepFailed
+
+KINDS = {StepFailed: "step", SignalTimeout: "timeout", ChildFailed: "child"}
+
+
+def at_once(coroutine):
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        return end.value
+    raise AssertionError("the coroutine has paused")
+
+
+def compact(value):
+    return json.dumps(value, separators=(",", ":"))
+
+
+class Flow:
+    def __init__(self, job, name, client, act):
+        self.job, self.name, self.client, self.act = job, name, client, act
+        self.is_async = False
+        self.tasks = []
+
+    def say(self, event, *words):
+        os.write(1, " ".join([event, self.name, *words]).encode() + b"\n")
+
+    def run_in_thread(self, text):
+        at_once(self.run(json.loads(text)))
+        self.say("end")
+
+    async def run_in_loop(self, text):
+        self.is_async = True
+        await self.run(json.loads(text))
+        self.say("end")
+
+    async def run(self, operations):
+        for one in operations or ():
+            if isinstance(one, dict):
+                await getattr(self, "op_" + one["op"])(one)
+            else:
+                acting = self.act(self.job, self.name, *one.partition(" ")[::2])
+                if self.is_async:
+                    await acting
+
+    async def op_step(self, op):
+        async def function():
+            self.say("run", op["name"], compact(self.job.last_attempt))
+            await self.run(op.get("do"))
+            if "special" in op:
+                return {"not-json": object(), "lossy": (1, 2)}[op["special"]]
+            return "x" * op["size"] if "size" in op else op.get("value")
+
+        if self.is_async:
+            value = await self.job.step_async(op["name"], function, attempts=op.get("attempts"))
+        else:
+            value = self.job.step(op["name"], lambda: at_once(function()), attempts=op.get("attempts"))
+        self.say("got", op["name"], compact(len(value) if "size" in op else isinstance(value, list) if "special" in op else value))
+
+    async def op_wait(self, op):
+        self.say("got", op["name"], compact(self.job.wait(op["name"], op["seconds"])))
+
+    async def op_wait_for(self, op):
+        self.say("got", op["name"], compact(self.job.wait_for(op["name"], op.get("seconds"))))
+
+    async def op_call(self, op):
+        self.got(op, [self.job.call(op["name"], self.client.queue(op["queue"], text=True), op["items"][0], group=op.get("group"))])
+
+    async def op_call_many(self, op):
+        queue = self.client.queue(op["queue"], text=True)
+        self.got(
+            op, self.job.call_many(op["name"], queue, op.get("items") or [], return_errors=op.get("errors", False), group=op.get("group"))
+        )
+
+    def got(self, op, results):
+        self.say("got", op["name"], "[" + ",".join("failed" if isinstance(r, ChildFailed) else r or "null" for r in results) + "]")
+
+    async def op_has(self, op):
+        self.say("has", op["name"], compact(self.job.has(op["name"])))
+
+    async def op_try(self, op):
+        try:
+            await self.run(op.get("do"))
+        except tuple(KINDS) as error:
+            self.say("caught", KINDS[type(error)], error.name)
+            await self.run(op.get("else"))
+
+    async def op_swallow(self, op):
+        with contextlib.suppress(BaseException):
+            await self.run(op.get("do"))
+
+    async def op_start(self, op):
+        if self.is_async:
+            self.tasks.append(asyncio.create_task(self.op_swallow(op)))
+            await asyncio.sleep(0.3)
+        else:
+            threading.Thread(target=at_once, args=(self.op_swallow(op),), daemon=True).start()
+            time.sleep(0.3)
+
+    async def op_if(self, op):
+        await self.run(op.get("do" if os.path.exists(op["file"]) else "else"))
