@@ -309,7 +309,7 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 	for _, r := range c.Returns {
 		q := s.queues[c.Queue]
 		if p == nil {
-			q = s.byID[r.GetReceipt().GetQueue()]
+			q, r.NotBegun = s.byID[r.GetReceipt().GetQueue()], s.hasLevel(JobsLevel)
 		}
 		if q == nil {
 			result.Messages = append(result.Messages, &fsmpb.ReturnedMessage{Error: reject(CodeMessageNotFound)})
@@ -375,6 +375,7 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 		if byID {
 			err = s.returnByID(q, to, &m, r)
 		} else {
+			s.refundRates(q, &m, r)
 			s.leave(q, &m)
 			s.settle(q, to, &m, r)
 		}

@@ -311,6 +311,7 @@ func (s *speaker) returns(t *rapid.T, queue string) *fsmpb.ReturnMessage {
 		if draw(t, "with delay", 0, 2) == 0 {
 			one.DelayS = proto.Uint32(uint32(draw(t, "delay", 0, 10)))
 		}
+		one.NotBegun = s.atLevel3(t, "not begun", 2)
 		c.Returns = append(c.Returns, one)
 	}
 	return c

@@ -15,7 +15,8 @@ import (
 //   - A key finds its newest job until that has ended.
 //   - After a confirmed replace or update, that payload or a newer one runs last. The witness is no operator, and its handlers end
 //     with their leases.
-//   - No stretch of rate_period has more deliveries of a group or of the queue than its limit.
+//   - No stretch of rate_period has more deliveries of a group or of the queue than its limit, apart from those that the witness
+//     has returned as not begun.
 //
 // Its state machine restarts, and hands over to others by snapshots.
 type witness struct {
@@ -194,13 +195,27 @@ func (w *witness) endLease() {
 	}
 	i := draw(w.t, "lease", 0, len(w.leases)-1)
 	l := w.leases[i]
-	if w.leases = slices.Delete(w.leases, i, i+1); rapid.Bool().Draw(w.t, "succeeds") {
+	if w.leases = slices.Delete(w.leases, i, i+1); draw(w.t, "begins", 0, 3) == 0 {
+		w.returnNotBegun(l)
+		return
+	}
+	if rapid.Bool().Draw(w.t, "succeeds") {
 		w.delete(l.witnessJob, l.receipt)
 		return
 	}
 	failure := &fsmpb.MessageReturn{Receipt: l.receipt, Error: "failed", DelayS: new(uint32(draw(w.t, "delay", 0, 2)))}
 	w.apply(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: &fsmpb.ReturnMessage{Queue: "q", Returns: []*fsmpb.MessageReturn{failure}}}})
 	w.fails(l.witnessJob)
+}
+
+func (w *witness) returnNotBegun(l witnessLease) {
+	w.apply(returnJobs("q", &fsmpb.MessageReturn{Receipt: l.receipt, NotBegun: true}))
+	l.deliveries--
+	for _, name := range []string{"*", l.group} {
+		if i := slices.Index(w.history[name], l.untilMS-int64(w.settings.VisibilityTimeoutS)*1000); i >= 0 {
+			w.history[name] = slices.Delete(w.history[name], i, i+1)
+		}
+	}
 }
 
 func (w *witness) receiveAndDelete() (jobs int) {

@@ -279,6 +279,10 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 	}
 	result := &fsmpb.ReturnResult{}
 	for _, r := range c.Returns {
+		if p == nil { // no consumer has seen the message
+			r = proto.CloneOf(r)
+			r.NotBegun = m.level >= 3
+		}
 		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
@@ -357,7 +361,7 @@ func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.Str
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
 	if x.isReplaced() {
-		if !failed {
+		if m.refund(q, x, r); !failed {
 			x.attempts--
 		}
 		x.recordFailure(m.now, r.Error)
@@ -373,7 +377,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if !died && x.progress == 0 && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
 		return nil, CodeInvalid
 	}
-	if !failed {
+	if m.refund(q, x, r); !failed {
 		x.attempts--
 		if x.attempts == 0 {
 			x.firstMS = 0

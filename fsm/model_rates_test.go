@@ -65,6 +65,29 @@ func (m *model) countGroupRate(q *modelQueue, group string) {
 	m.lookAtGroup(q, group)
 }
 
+// refund forgets the latest delivery of a job that has not begun, unless the settings may have changed since.
+func (m *model) refund(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn) {
+	if !r.NotBegun || r.Error != "" || q.changedMS >= x.receivedMS {
+		return
+	}
+	i := slices.IndexFunc(q.switches.rate, func(e modelEvent) bool { return e.level >= 2 && e.untilMS >= x.receivedMS+1000 })
+	if i >= 0 && m.now < x.receivedMS+1000 {
+		q.switches.rate = slices.Delete(q.switches.rate, i, i+1)
+	}
+	forget := func(d *modelDeliveries) bool {
+		i, _ := slices.BinarySearch(*d, x.receivedMS)
+		if i == len(*d) || m.now >= x.receivedMS+q.periodMS() {
+			return false
+		}
+		*d = slices.Delete(*d, i, i+1)
+		return true
+	}
+	forget(&q.inPeriod)
+	if g := q.groupRates[x.group]; g != nil && forget(&g.deliveries) {
+		m.lookAtGroup(q, x.group)
+	}
+}
+
 // lookAtGroup forgets an idle group. For another one, it plans the next look.
 func (m *model) lookAtGroup(q *modelQueue, group string) {
 	r, limit, period := q.groupRates[group], q.settings.MaxPerPeriodPerGroup, q.periodMS()

@@ -66,6 +66,7 @@ func (s *state) returnLate(q *queue, r *fsmpb.MessageReturn, byNode bool) bool {
 	if !s.hasLevel(lateReturnLevel) || !isPlain || !byNode && !m.unconfirmed {
 		return false
 	}
+	s.refundRates(q, &m, r)
 	s.leave(q, &m)
 	s.settle(q, q, &m, r)
 	return true

@@ -60,6 +60,18 @@ func (r rate) withEvent(recent []*fsmpb.Burst, now int64) []*fsmpb.Burst {
 	return append(recent, &fsmpb.Burst{LastMs: now, Count: 1})
 }
 
+// withoutEvent removes the event of a time. It returns false if that no longer counts.
+func (r rate) withoutEvent(recent []*fsmpb.Burst, at, now int64) ([]*fsmpb.Burst, bool) {
+	i := slices.IndexFunc(recent, func(b *fsmpb.Burst) bool { return b.LastMs >= at })
+	if i < 0 || at+r.periodMS <= now {
+		return recent, false
+	}
+	if recent[i].Count--; recent[i].Count == 0 {
+		recent = slices.Delete(recent, i, i+1)
+	}
+	return recent, true
+}
+
 // meter is the record of a queue or a task.
 type meter interface {
 	GetRecent() []*fsmpb.Burst
@@ -111,6 +123,23 @@ func (s *state) countRate(q *queue) {
 		q.rec.InSecond++
 	}
 	s.awaitRate(q)
+}
+
+// refundRates takes a delivery whose job has not begun out of all rates. The message has not left its state yet. After a change
+// of the settings, nobody knows which rates have counted the delivery, so it stays.
+func (s *state) refundRates(q *queue, m *message, r *fsmpb.MessageReturn) {
+	if !r.NotBegun || r.Error != "" || m.received <= q.rec.ModifiedMs {
+		return
+	}
+	q.rec.Recent, _ = perSecond(0).withoutEvent(q.rec.Recent, m.received, s.now)
+	q.rec.InPeriod, _ = perPeriod(q.rec.Settings, 0).withoutEvent(q.rec.InPeriod, m.received, s.now)
+	hash := hashOfGroup(m.group)
+	if g := s.groupRate(q, hash); g != nil {
+		if rest, ok := q.groupRate().withoutEvent(g.Recent, m.received, s.now); ok {
+			g.Recent = rest
+			s.reviewGroup(q, hash, g)
+		}
+	}
 }
 
 // awaitRate sets a timer if the queue has reached a rate. Long polls wait for it.

@@ -53,7 +53,8 @@ func (s *state) countGroupRate(q *queue, g *group) {
 // reviewGroup decides whether a group is limited now, and stores or deletes its record.
 func (s *state) reviewGroup(q *queue, hash uint64, r *fsmpb.GroupRate) {
 	rate, limited, due := q.groupRate(), false, int64(0)
-	if idle := r.Recent[len(r.Recent)-1].LastMs + rate.periodMS; rate.limit > 0 && idle > s.now {
+	if n := len(r.Recent); n > 0 && rate.limit > 0 && r.Recent[n-1].LastMs+rate.periodMS > s.now {
+		idle := r.Recent[n-1].LastMs + rate.periodMS
 		events, until := rate.allows(r.Recent, s.now)
 		switch limited = events == 0; {
 		case limited:

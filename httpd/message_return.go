@@ -21,6 +21,7 @@ type messageReturn struct {
 
 	Wait       *jobWait `json:"Wait"`
 	FailedStep *string  `json:"FailedStep"` // name of the entry of which the job dies
+	NotBegun   bool     `json:"NotBegun"`   // the delivery does not count for a rate
 }
 
 // returnRequest is the JSON of ReturnMessage.
@@ -193,7 +194,10 @@ func (m *messageReturn) options(field func(name string) string, clock Node) (*fs
 	if m.Queue != "" && !isQueueName(m.Queue) {
 		return nil, invalid(field("Queue"), "be the name of a queue, %s", queueNameRule)
 	}
-	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue}
+	if m.NotBegun && (m.Handle == "" || m.Error != "" || m.Dead || m.Queue != "" || m.Wait != nil) {
+		return nil, invalid(field("NotBegun"), "be given only with ReceiptHandle, and not with Error, Dead, Queue or Wait")
+	}
+	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue, NotBegun: m.NotBegun}
 	if m.Delay.given {
 		out.DelayS = proto.Uint32(uint32(delay))
 	}

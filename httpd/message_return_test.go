@@ -79,3 +79,21 @@ func TestReturnBatchReportsEachMessage(t *testing.T) {
 	a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, fsm.CodeMessageNotFound)
 	a.expectError(a.do("POST", "/v1/queue/other", `{"Action":"ReturnMessage","ReceiptHandle":"made up"}`), 404, fsm.CodeQueueNotFound)
 }
+
+func TestJobThatHasNotBegunUsesNoRate(t *testing.T) {
+	a := newStateAPI(t)
+	a.must("POST", "/v1/queues", `{"name":"q","max_per_period":1}`)
+	a.node.advance(1e9)
+	_, h := a.startJob("q", "")
+	receipt := fmt.Sprintf(`"ReceiptHandle":%q,`, h)
+	for _, fields := range []string{
+		`"MessageId":"1"`, `"Filter":{"State":"any"}`, receipt + `"Error":"e"`, receipt + `"Dead":true`,
+		receipt + `"Queue":"other"`, receipt + `"Wait":{"Kind":"signal","Name":"n"}`,
+	} {
+		a.rejectsWith(a.action("q", "ReturnMessage", `%s,"NotBegun":true`, fields), 400, fsm.CodeInvalid, "NotBegun must be given only")
+	}
+	a.shows(a.action("q", "ReturnMessage", `%s"NotBegun":true`, receipt), `{"State":"ready"}`)
+	h = handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
+	a.shows(a.action("q", "ReturnMessage", `"ReceiptHandle":%q`, h), `{"State":"ready"}`)
+	a.expect("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`, 200, `{"Messages":[]}`)
+}

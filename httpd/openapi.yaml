@@ -3144,6 +3144,7 @@ components:
         Queue: {$ref: '#/components/schemas/TargetQueue'}
         Wait: {$ref: '#/components/schemas/Wait'}
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
+        NotBegun: {$ref: '#/components/schemas/NotBegun'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
         MaxNumberOfMessages: {$ref: '#/components/schemas/TaskMaximum'}
@@ -3274,6 +3275,7 @@ components:
         Queue: {$ref: '#/components/schemas/TargetQueue'}
         Wait: {$ref: '#/components/schemas/Wait'}
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
+        NotBegun: {$ref: '#/components/schemas/NotBegun'}
     PeekMessage:
       type: object
       additionalProperties: false
@@ -3518,6 +3520,11 @@ components:
       description: A child job. `MessageDeduplicationId` and `IfExists` are rejected.
       properties:
         <<: *messageFields
+    NotBegun:
+      type: boolean
+      description: |
+        Only with `ReceiptHandle`, and without `Error`, `Dead`, `Queue` and `Wait`: the consumer has not begun the job, so this
+        delivery no longer counts for the rates of its queue and group. It needs level 3.
     FailedStep:
       type: string
       description: |

@@ -1074,6 +1074,7 @@ type MessageReturn struct {
 	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                             // move the message to this queue. Empty: see destination in fsm/move.go
 	Wait          *Wait                  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`                               // only with the receipt of a delivery. Absent: none
 	FailedStep    string                 `protobuf:"bytes,7,opt,name=failed_step,json=failedStep,proto3" json:"failed_step,omitempty"` // with dead: the name of the entry of which the job dies
+	NotBegun      bool                   `protobuf:"varint,8,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`      // without an error: the delivery no longer counts for a rate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1155,6 +1156,13 @@ func (x *MessageReturn) GetFailedStep() string {
 		return x.FailedStep
 	}
 	return ""
+}
+
+func (x *MessageReturn) GetNotBegun() bool {
+	if x != nil {
+		return x.NotBegun
+	}
+	return false
 }
 
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
@@ -3830,7 +3838,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\t_progress\"]\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\x81\x02\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xa4\x02\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -3839,7 +3847,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05queue\x18\x05 \x01(\tR\x05queue\x12-\n" +
 	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitB\x04\x88\xb5\x18\x03R\x04wait\x12%\n" +
 	"\vfailed_step\x18\a \x01(\tB\x04\x88\xb5\x18\x03R\n" +
-	"failedStepB\n" +
+	"failedStep\x12!\n" +
+	"\tnot_begun\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\bnotBegunB\n" +
 	"\n" +
 	"\b_delay_s\"\x94\x01\n" +
 	"\x04Wait\x12+\n" +
