@@ -57,6 +57,7 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.Delete
 		if err := s.unsendable(to, f.Message); err != nil {
 			return i, err
 		}
+		s.yieldToNewer(to, f.Message, m)
 		exists, err := s.followUpExists(to, f.Message, m, keys)
 		if err != nil {
 			return i, err

@@ -11,9 +11,10 @@ import (
 // nothing, and REPLACE and UPDATE make sure that the newest payload runs, and runs last:
 //
 //   - An older job that is ready or delayed is cancelled. With UPDATE, the new job gets its time, its position and the turn
-//     of its group, so that a steady stream of changes cannot put the job off, not even in a long queue.
+//     of its group, so that a steady stream of changes cannot put the job off, not even in a long queue. If a return has delayed
+//     the older job, the new one waits at most for its own delay.
 //   - An older job that is leased goes on. The new job is delayed until that lease ends. Unless it ends with a delete, the older
-//     job is cancelled (see stateAfter).
+//     job is cancelled (see stateAfter). Its follow-up jobs cannot replace the new job.
 //   - A job with steps is never replaced, because nobody would undo them. If it gets its first entry after the send, it goes on, and
 //     the new job waits until it ends, dies or moves.
 //
@@ -48,6 +49,17 @@ func replaces(n *fsmpb.NewMessage) bool {
 	return n.GetIfExists() == fsmpb.IfExists_REPLACE || n.GetIfExists() == fsmpb.IfExists_UPDATE
 }
 
+// yieldToNewer turns a follow-up job into a duplicate if it would replace the job that has replaced its parent. That job has
+// the newer payload.
+func (s *state) yieldToNewer(q *queue, n *fsmpb.NewMessage, parent *message) {
+	if parent.replacedBy == 0 || !replaces(n) {
+		return
+	}
+	if holder := s.openJob(q, keyText(q.rec.Settings, n.Group, q.keyOf(n)), parent.number); holder != nil && holder.number == parent.replacedBy {
+		n.IfExists = fsmpb.IfExists_IGNORE
+	}
+}
+
 // takeOver gives a new job its key, and lets it replace the older job if there is one. It returns the time for message.at, which is
 // readyAt unless the older job changes it.
 func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, readyAt int64) int64 {
@@ -57,7 +69,10 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 		m.waitsFor = older.number
 	default:
 		if m.waitsFor = older.waitsFor; how == fsmpb.IfExists_UPDATE {
-			readyAt, m.position = cmp.Or(older.dueMS, older.at), older.ready().number
+			if at := cmp.Or(older.dueMS, older.at); older.deliveries == 0 || at < readyAt {
+				readyAt = at
+			}
+			m.position = older.ready().number
 		}
 		if how == fsmpb.IfExists_UPDATE && older.state == ready {
 			m.readyMS, m.left = s.firstReadyMS(q, older), s.group(q, hashOfGroup(older.group))

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -14,6 +15,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			return err
 		}
 	}
+	c = proto.CloneOf(c) // cannotSend changes the follow-up jobs that must not replace a newer job
 	return m.onceForKey(by.id, q, c.IdempotencyKey, func() (*fsmpb.Result, bool) {
 		x, code := m.named(q, c.Receipts[0])
 		if code != "" {
@@ -44,6 +46,11 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *f
 		}
 		if code := m.unsendable(to, f.Message); code != "" {
 			return i, &fsmpb.Error{Code: code}
+		}
+		if x.replacedBy != 0 && isReplacement(f.Message) {
+			if _, newer := m.existing(to, f.Message, x); newer != nil && newer.number == x.replacedBy {
+				f.Message.IfExists = fsmpb.IfExists_IGNORE
+			}
 		}
 		key := to.keyOf(f.Message)
 		first, older := m.existing(to, f.Message, x)

@@ -94,7 +94,11 @@ func (m *model) replace(q *modelQueue, older, x *modelMessage, how fsmpb.IfExist
 		x.waitsFor = older.number
 	} else {
 		if how == fsmpb.IfExists_UPDATE {
+			own := wait
 			wait, x.position = max(0, cmp.Or(older.dueMS, older.atMS)-m.now), older.inLine()
+			if older.deliveries > 0 { // its delay is not that of a send
+				wait = min(wait, own)
+			}
 		}
 		if how == fsmpb.IfExists_UPDATE && older.place == "ready" { // it also keeps the age, and the turn of its group
 			x.readyMS, x.joined = older.firstReadyMS(), x.group == older.group
