@@ -99,6 +99,9 @@ type ReturnOptions struct {
 	// FailedStep names the failed step, timeout or call of which a job dies. A retry of the job then repeats it, unless
 	// a later step was saved. It needs ByReceipt, Dead and a cluster of version 0.4. Empty means none.
 	FailedStep string
+	// NotBegun says that the job has not begun, so that its delivery no longer counts for the rates of its queue and
+	// group. It needs ByReceipt and a cluster of version 0.4, and no other option but Delay. Work sets it by itself.
+	NotBegun bool
 }
 
 // MaxErrorBytes limits ReturnOptions.Error.
@@ -121,6 +124,11 @@ func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOption
 			return "", err
 		}
 	}
+	if o.NotBegun {
+		if err := c.requireLevel(ctx, jobsLevel, "NotBegun"); err != nil {
+			return "", err
+		}
+	}
 	return c.returnMessage(ctx, queue, m, o)
 }
 
@@ -137,6 +145,9 @@ func (c *Client) returnMessage(ctx context.Context, queue string, m Ref, o Retur
 	}
 	if o.Dead {
 		e = append(e, `,"Dead":true`...)
+	}
+	if o.NotBegun {
+		e = append(e, `,"NotBegun":true`...)
 	}
 	if e, err = e.withText("Queue", o.Queue); err != nil {
 		return "", err

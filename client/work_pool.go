@@ -21,7 +21,7 @@ const (
 var pools atomic.Int64
 
 // pool has the slots that the workers of several queues share. It offers each free slot to one queue at a time,
-// because a job that is fetched in vain counts towards the rate of its queue. Only queues that seem empty share an
+// because a job that is fetched in vain waits while other workers could run it. Only queues that seem empty share an
 // offer. While jobs are so short that all fetched ones begin soon, each worker fetches as if it were alone.
 //
 // Its workers have one mutex, which the callers of all methods hold.

@@ -52,11 +52,16 @@ func (w *worker) returnMessage(j *job, o ReturnOptions) {
 
 // returnUnused returns a message whose job has not begun. A worker with a limit can then receive it again.
 func (w *worker) returnUnused(j *job) {
-	w.requestReturn(j, ReturnOptions{})
+	w.requestReturn(j, j.notBegun(nil))
 	w.mu.Lock()
 	w.left++
 	w.mu.Unlock()
 	w.settled()
+}
+
+// notBegun returns the options for a job that has not begun. Only a cluster that sends MaxAttempts knows NotBegun.
+func (j *job) notBegun(delay *time.Duration) ReturnOptions {
+	return ReturnOptions{Delay: delay, NotBegun: j.MaxAttempts != nil}
 }
 
 func (w *worker) requestReturn(j *job, o ReturnOptions) {

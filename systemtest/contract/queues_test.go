@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -99,6 +100,21 @@ func waitingForASlotUsesNothing(s *scene) {
 	}
 	all[1].isDone("late", "")
 	s.ranOnce("late")
+}
+
+func TestSystemJobThatHasNotBegunUsesNoRate(t *testing.T) {
+	runChecks(t, check{name: "the worker stalls", run: func(s *scene) {
+		s.create(client.QueueSettings{KeepFinished: 3600, MaxPerPeriod: 2, RatePeriod: 3600})
+		s.send("first ok")
+		w := s.start(options{visibility: 8})
+		s.isDone("first", "")
+		time.Sleep(time.Second) // the worker asks for the next job
+		must(s.T, w.Signal(syscall.SIGSTOP))
+		s.send("late ok")
+		time.Sleep(5 * time.Second) // half of its lease is over
+		must(s.T, w.Signal(syscall.SIGCONT))
+		s.isDone("late", "")
+	}})
 }
 
 // Rule 13.
