@@ -6,11 +6,11 @@ import { isDeepStrictEqual } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import { type Channel, final, type Running, stoppedEnding } from "./attempt.js";
 import { childVariable, type FromChild, lifelineFd, retireMs, type Setup, type ToChild } from "./child-protocol.js";
-import { clearTimeout, setTimeout } from "./clock.js";
+import { clearTimeout, nextTurn, setTimeout } from "./clock.js";
 import type { Codec } from "./codec.js";
 import { invalid } from "./errors.js";
 import { killTree } from "./process-tree.js";
-import { type Call, type Cause, type Cell, type Ending, lendProcess, type Pushed, takeBackProcess } from "./protocol.js";
+import { type Call, type Cause, type Cell, type Ending, lendProcess, notBegun, type Pushed, takeBackProcess } from "./protocol.js";
 import { reasonOf } from "./reason.js";
 import { flagsOfChild } from "./start-thread.js";
 import { verdictOf } from "./verdict.js";
@@ -30,6 +30,7 @@ export interface ChildOwner {
 interface Current {
   cell: Cell;
   channel: Channel;
+  codecs: Codecs;
   finish(ending: Ending | undefined): void;
   told?: Cause;
   /** The end that its steps have decided, which holds even if the handler hangs. */
@@ -47,16 +48,16 @@ export class Child {
   /** Why its modules cannot be used. */
   unusable: string | undefined;
   readonly #process: ChildProcess;
-  readonly #codecs: Codecs;
   readonly #owner: ChildOwner;
   #current: Current | undefined;
   #timer: NodeJS.Timeout;
   #uncaught: string | undefined;
+  /** It has got a last attempt, and has not said yet that it begins. */
+  #owesBegin = false;
   #isDismissed = false;
   #hasExited = false;
 
-  constructor(setup: Setup, importMs: number, codecs: Codecs, owner: ChildOwner) {
-    this.#codecs = codecs;
+  constructor(setup: Setup, importMs: number, owner: ChildOwner) {
     this.#owner = owner;
     const { execArgv, NODE_OPTIONS } = flagsOfChild();
     const entry = fileURLToPath(new URL("./child/main.js", import.meta.url));
@@ -69,7 +70,7 @@ export class Child {
     });
     this.#timer = setTimeout(() => {
       const advice = "Remove what blocks at its top level, or raise importTimeout.";
-      this.#reject(`The module ${setup.module} was not imported within ${importMs / 1000} s. ${advice}`);
+      this.#reject(`The module ${modulesOf(setup)} was not imported within ${importMs / 1000} s. ${advice}`);
     }, importMs);
     this.exited = new Promise((resolve) => {
       const onEnd = (how: string) => resolve(this.#onExit(how));
@@ -83,15 +84,17 @@ export class Child {
     lines.on("line", (line) => this.#onProgress(line));
   }
 
-  attempt(message: Pushed, cell: Cell, channel: Channel): Running {
+  /** queue is an index into the queues of the setup. */
+  attempt(queue: number, codecs: Codecs, message: Pushed, cell: Cell, channel: Channel): Running {
     let current: Current;
     return {
       hasReturned: false,
       run: () =>
         new Promise((finish) => {
-          current = this.#current = { cell, channel, finish };
+          current = this.#current = { cell, channel, codecs, finish };
+          this.#owesBegin = Boolean(message.Confirm);
           lendProcess(cell, this.#process.pid as number);
-          this.#send({ fastqueue: "run", number: ++this.jobs, message });
+          this.#send({ fastqueue: "run", number: ++this.jobs, queue, message });
         }),
       tell: (cause) => {
         if (this.#current !== current) return;
@@ -126,6 +129,7 @@ export class Child {
   }
 
   #handle(message: FromChild | null): void {
+    if (message?.fastqueue === "begins") this.#owesBegin = false;
     if (this.#hasExited) return;
     switch (message?.fastqueue) {
       case "ready":
@@ -152,10 +156,11 @@ export class Child {
   }
 
   async #serve(call: Call): Promise<unknown> {
-    const { payload, result } = this.#codecs;
+    if (!this.#current) return undefined;
+    const { payload, result } = this.#current.codecs;
     if (call.type === "decode") return checkCopy(await payload.decode(call.text));
-    if (call.type === "decided" && this.#current) this.#current.decided = call.ending;
-    if (call.type !== "checkResult") return this.#current?.channel(call);
+    if (call.type === "decided") this.#current.decided = call.ending;
+    if (call.type !== "checkResult") return this.#current.channel(call);
     await (call.text === undefined ? result.encode(undefined) : result.decode(call.text));
   }
 
@@ -183,7 +188,7 @@ export class Child {
     }
   }
 
-  #onExit(how: string): void {
+  async #onExit(how: string): Promise<void> {
     this.#kill(); // what the child has started
     this.#hasExited = true;
     clearTimeout(this.#timer);
@@ -193,11 +198,20 @@ export class Child {
     this.#owner.gone(this, current || this.#isDismissed ? undefined : how);
     if (!current) return;
     const cause = takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined);
-    const reason = reasonOf(`child_crashed: The child process ${how}`);
-    if (current.reported) current.finish(current.reported.ending);
+    const reason = reasonOf(`process_died: The child process ${how}`);
+    if (this.#owesBegin) {
+      await nextTurn();
+      await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
+    }
+    if (this.#owesBegin) current.finish(notBegun);
+    else if (current.reported) current.finish(current.reported.ending);
     else if (cause) current.finish(current.decided ?? stoppedEnding(cause));
     else current.finish({ action: "ReturnMessage", fields: { Error: reason }, isUnexpected: true });
   }
+}
+
+export function modulesOf({ queues }: Setup): string {
+  return [...new Set(queues.map(({ module }) => module))].join(" or ");
 }
 
 function describeExit(code: number | null, signal: string | null, uncaught: string | undefined): string {

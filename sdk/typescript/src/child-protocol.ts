@@ -13,23 +13,30 @@ export const retireMs = 1000;
 
 /** The only argument of a child, as JSON. */
 export interface Setup {
+  queues: QueueSetup[];
+  middleware: string | undefined;
+  /** The shortest one of the queues. */
+  leaseMs: number;
+}
+
+export interface QueueSetup {
   queue: string;
   module: string;
-  middleware: string | undefined;
-  leaseMs: number;
   isText: boolean;
   hasPayloadSchema: boolean;
   hasResultSchema: boolean;
 }
 
 export type ToChild =
-  | { fastqueue: "run"; number: number; message: Pushed }
+  | { fastqueue: "run"; number: number; queue: number; message: Pushed }
   | { fastqueue: "tell"; cause: Cause }
   | { fastqueue: "response"; id: number; value?: unknown; thrown?: unknown };
 
 /** Loaders and the handler can send other messages. */
 export type FromChild =
   | { fastqueue: "ready" }
+  /** Only before a last attempt. */
+  | { fastqueue: "begins" }
   | { fastqueue: "unusable"; detail: string }
   | { fastqueue: "uncaught"; reason: string }
   | { fastqueue: "call"; id: number; call: Call }

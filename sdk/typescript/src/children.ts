@@ -1,13 +1,18 @@
-import { Child, type ChildOwner, type Codecs } from "./child-process.js";
+import type { Channel, Running } from "./attempt.js";
+import { Child, type ChildOwner, type Codecs, modulesOf } from "./child-process.js";
 import { childKey, childVariable, type Setup } from "./child-protocol.js";
 import { clearTimeout, setTimeout } from "./clock.js";
 import { invalid } from "./errors.js";
-import type { ChildPlan, Plan } from "./protocol.js";
+import type { Cell, ChildPlan, Plan, Pushed } from "./protocol.js";
 
-/** After the start, the worker fails if each of its children could not be replaced this many times in a row. */
-const maxFailedStarts = 3;
-/** Before a child is replaced that has ended without a job. */
+/** Before a child is replaced that has ended without a job. It grows while no child can start. */
 const restartPauseMs = 1000;
+const longestRestartPauseMs = 10_000;
+
+/** A queue whose jobs run in children. */
+export interface Served extends Codecs {
+  plan: Plan & ChildPlan;
+}
 
 interface Owner {
   log(text: string): void;
@@ -25,12 +30,15 @@ export function rejectInChild(): void {
   throw invalid(detail, "import_failed");
 }
 
-/** Keeps the child processes of one queue at their number. */
+/** Keeps the child processes of one queue, or of all queues that share slots, at their number. */
 export class Children implements ChildOwner {
   /** No child is replaced. */
   isStopping = false;
-  readonly #plan: Plan & ChildPlan;
-  readonly #codecs: Codecs;
+  readonly #queues: Served[];
+  readonly #size: number;
+  readonly #maxJobs: number;
+  readonly #importMs: number;
+  readonly #setup: Setup;
   readonly #owner: Owner;
   readonly #all = new Set<Child>();
   readonly #usable = new Set<Child>();
@@ -39,9 +47,21 @@ export class Children implements ChildOwner {
   #onStarted: (() => void) | undefined;
   #failedStarts = 0;
 
-  constructor(plan: Plan & ChildPlan, codecs: Codecs, owner: Owner) {
-    this.#plan = plan;
-    this.#codecs = codecs;
+  /** It has a child for each slot of the queues, but no more than sharedSlots. */
+  constructor(queues: Served[], sharedSlots: number, owner: Owner) {
+    const plans = queues.map(({ plan }) => plan);
+    const slots = plans.reduce((sum, plan) => sum + plan.concurrency, 0);
+    this.#queues = queues;
+    this.#size = Math.min(slots, sharedSlots);
+    this.#maxJobs = Math.min(...plans.map((plan) => plan.maxJobs));
+    this.#importMs = Math.max(...plans.map((plan) => plan.importMs));
+    this.#setup = {
+      queues: queues.map(({ plan: { queue, module }, payload, result }) => {
+        return { queue, module, isText: payload.isText, hasPayloadSchema: payload.hasSchema, hasResultSchema: result.hasSchema };
+      }),
+      middleware: plans[0]?.middleware,
+      leaseMs: Math.min(...plans.map((plan) => plan.leaseMs)),
+    };
     this.#owner = owner;
   }
 
@@ -58,15 +78,15 @@ export class Children implements ChildOwner {
   start(): Promise<void> {
     return new Promise((resolve) => {
       this.#onStarted = resolve;
-      for (let i = 0; i < this.#plan.concurrency; i++) this.#spawn();
+      for (let i = 0; i < this.#size; i++) this.#spawn();
     });
   }
 
-  /** Needs hasIdle. */
-  take(): Child {
+  /** Gives a job of the queue with this index to a child. Needs hasIdle. */
+  attempt(queue: number, message: Pushed, cell: Cell, channel: Channel): Running {
     const child = this.#idle.values().next().value as Child;
     this.#idle.delete(child);
-    return child;
+    return child.attempt(queue, this.#queues[queue] as Served, message, cell, channel);
   }
 
   /** Resolves when all children have exited. */
@@ -78,7 +98,7 @@ export class Children implements ChildOwner {
   }
 
   idle(child: Child): void {
-    if (child.jobs >= this.#plan.maxJobs) {
+    if (child.jobs >= this.#maxJobs) {
       child.dismiss();
       this.#replace(child, 0);
       return;
@@ -88,7 +108,7 @@ export class Children implements ChildOwner {
     this.#failedStarts = 0;
     this.#usable.add(child);
     this.#owner.changed();
-    if (this.usable < this.#plan.concurrency) return;
+    if (this.usable < this.#size) return;
     this.#onStarted?.();
     this.#onStarted = undefined;
   }
@@ -100,19 +120,32 @@ export class Children implements ChildOwner {
       if (this.#usable.has(child)) this.#replace(child, child.jobs === 0 ? restartPauseMs : 0);
       return;
     }
-    const detail = child.unusable ?? `The module ${this.#plan.module} was not imported, because the child process ${reason}`;
+    const detail = child.unusable ?? `The module ${modulesOf(this.#setup)} was not imported, because the child process ${reason}`;
     // A stop signal for all processes can end a child before it can ignore that.
-    const isFatal = child.isReady || (this.#onStarted && !/by SIG(TERM|INT)\.$/.test(detail));
-    if (!this.isStopping) {
-      if (isFatal || ++this.#failedStarts >= maxFailedStarts * this.#plan.concurrency) this.#owner.fail(invalid(detail, "import_failed"));
-      else this.#owner.log(`a child process has not started, will try again: ${detail}`);
-    }
-    this.#replace(child, restartPauseMs);
+    const isFatal = child.isReady || (this.#onStarted !== undefined && !/by SIG(TERM|INT)\.$/.test(detail));
+    this.#remove(child);
+    this.#startFailed(detail, isFatal);
+  }
+
+  /** A worker that has started goes on with its other children, however long the cause lasts. */
+  #startFailed(detail: string, isFatal: boolean): void {
+    if (this.isStopping) return;
+    if (isFatal) this.#owner.fail(invalid(detail, "import_failed"));
+    else this.#owner.log(`a child process has not started, will try again: ${detail}`);
+    this.#spawnAfter(Math.min(restartPauseMs * Math.ceil(++this.#failedStarts / this.#size), longestRestartPauseMs));
   }
 
   #replace(child: Child, pauseMs: number): void {
+    this.#remove(child);
+    this.#spawnAfter(pauseMs);
+  }
+
+  #remove(child: Child): void {
     this.#idle.delete(child);
     if (this.#usable.delete(child)) this.#owner.changed();
+  }
+
+  #spawnAfter(pauseMs: number): void {
     if (this.isStopping) return;
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
@@ -123,15 +156,11 @@ export class Children implements ChildOwner {
 
   #spawn(): void {
     if (this.isStopping) return;
-    const { queue, module, middleware, leaseMs, importMs } = this.#plan;
-    const { payload, result } = this.#codecs;
-    const schemas = { isText: payload.isText, hasPayloadSchema: payload.hasSchema, hasResultSchema: result.hasSchema };
-    const setup: Setup = { queue, module, middleware, leaseMs, ...schemas };
     try {
-      this.#all.add(new Child(setup, importMs, this.#codecs, this));
+      this.#all.add(new Child(this.#setup, this.#importMs, this));
     } catch (error) {
       const advice = 'If you use a bundler, mark the package "fastqueue" as external.';
-      this.#owner.fail(invalid(`A child process has not started: ${(error as Error).message}. ${advice}`, "import_failed"));
+      this.#startFailed(`A child process has not started: ${(error as Error).message}. ${advice}`, this.#onStarted !== undefined);
     }
   }
 }

@@ -41,6 +41,8 @@ export class Runner {
   /** How many jobs have begun. */
   begun = 0;
   children: Children | undefined;
+  /** Its index among the queues of these children. */
+  childQueue = 0;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -58,7 +60,12 @@ export class Runner {
 
   get hasFreeSlot(): boolean {
     if (this.shared && this.shared.inUse >= this.shared.slots) return false;
-    return this.slotsInUse < (this.children ? this.children.usable : this.plan.concurrency) && this.canBegin;
+    return this.slotsInUse < this.capacity && this.canBegin;
+  }
+
+  /** Its slots, without those whose child processes are starting. */
+  get capacity(): number {
+    return Math.min(this.children?.usable ?? Infinity, this.plan.concurrency);
   }
 
   get canBegin(): boolean {
@@ -301,7 +308,7 @@ export class Dispatcher {
       }
       return progress.write(call.text);
     };
-    const attempt = runner.children ? runner.children.take().attempt(message, offer, channel) : new Attempt(runner.task, message, channel);
+    const attempt = runner.children?.attempt(runner.childQueue, message, offer, channel) ?? new Attempt(runner.task, message, channel);
     runner.begun++;
     offer.attempt = attempt;
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);

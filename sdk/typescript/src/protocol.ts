@@ -132,6 +132,8 @@ export interface ReturnFields {
   DelaySeconds?: number;
   Dead?: boolean;
   FailedStep?: string;
+  /** The delivery then counts for no rate. The stream's thread drops it if the cluster is too old. */
+  NotBegun?: true | undefined;
   Wait?: { Kind: "sleep" | "signal" | "call"; Name: string; Queue?: string; Children?: Entry[] };
 }
 
@@ -139,6 +141,8 @@ export interface ReturnFields {
 export type Ending =
   | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[]; Overflow?: true } }
   | { action: "ReturnMessage"; fields: ReturnFields; isUnexpected?: boolean };
+
+export const notBegun: Ending = { action: "ReturnMessage", fields: { NotBegun: true } };
 
 /** Why a job is told to end. It is the code of the error in job.signal.reason. */
 export type Cause = "lease_lost" | "time_limit" | "worker_stopping";

@@ -27,11 +27,12 @@ export interface HandlerOptions {
   /**
    * The number of child processes, up to 1,000. Each runs one job at a time. The handler must be a module, and the
    * children share no variables with this process. Default: the concurrency for a module, and none for a function.
+   * The queues of a Worker with a concurrency share their children, and each child imports all their modules.
    */
   processes?: number | undefined;
   /** Replaces a child process after this many jobs, against leaks. Each new one imports the module. Default: no limit. */
   jobsPerProcess?: number | undefined;
-  /** Seconds in which a child process must start and import its modules, or the worker fails. Default: 30. */
+  /** Seconds in which a child process must start and import its modules. At its start, the worker otherwise fails. Default: 30. */
   importTimeout?: number | undefined;
 }
 

@@ -9,7 +9,7 @@ import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
 import { FastQueueError, toError } from "./errors.js";
 import { type Middleware, wrap } from "./middleware.js";
 import { importFunction, isModule, moduleUrl } from "./module.js";
-import type { Command, Notice, Plan } from "./protocol.js";
+import type { ChildPlan, Command, Notice, Plan } from "./protocol.js";
 import type { Connection } from "./queue.js";
 import { onStopSignal } from "./signals.js";
 import { startThread } from "./start-thread.js";
@@ -107,7 +107,9 @@ class Run {
     const sharing = concurrency ? { id: ++workers, slots: Math.floor(concurrency), isOrdered: order === "added" } : undefined;
     const shared = sharing && { ...sharing, inUse: 0, runners: [] };
     for (const assignment of assignments) this.#add(assignment, middleware, shared);
-    const pools = this.#members.flatMap(({ runner }) => runner.children ?? []);
+    const withChildren = this.#members.filter(({ runner }) => runner.plan.children);
+    const groups = shared && withChildren.length > 0 ? [withChildren] : withChildren.map((member) => [member]);
+    const pools = groups.map((members) => this.#childrenOf(members, shared?.slots ?? Infinity, assignments));
     try {
       if (pools.length > 0) await Promise.race([Promise.all(pools.map((children) => children.start())), stopped]);
       if (!signal.aborted) await this.#runJobs();
@@ -137,10 +139,24 @@ class Run {
     const runner = new Runner(++workers, { queue, payload, result, handler, context: new AsyncResource("fastqueue.work") }, plan, shared);
     const { logger = connection.logger } = this.#options;
     const log = AsyncResource.bind((text: string) => logger.warn(`fastqueue: queue ${queue}: ${text}`));
-    const owner = { log, changed: () => this.#thread?.resize(runner), fail: (error: Error) => this.#end(error) };
-    if (plan.children) runner.children = new Children({ ...plan, ...plan.children }, assignment, owner);
     shared?.runners.push(runner);
     this.#members.push({ runner, connection, log });
+  }
+
+  #childrenOf(members: Omit<Member, "finish">[], sharedSlots: number, assignments: Assignment[]): Children {
+    const queues = members.map((member) => {
+      const { plan, payload, result } = assignments[this.#members.indexOf(member)] as Assignment;
+      return { plan: { ...plan, ...(plan.children as ChildPlan) }, payload, result };
+    });
+    const children = new Children(queues, sharedSlots, {
+      log: (text) => members[0]?.log(text),
+      changed: () => {
+        for (const { runner } of members) this.#thread?.resize(runner);
+      },
+      fail: (error) => this.#end(error),
+    });
+    for (const [index, { runner }] of members.entries()) [runner.children, runner.childQueue] = [children, index];
+    return children;
   }
 
   async #runJobs(): Promise<void> {
@@ -189,9 +205,9 @@ class StreamThread {
   }
 
   /** A queue fetches no job for a child process that is still starting. */
-  resize({ id, children }: Runner): void {
+  resize({ id, children, capacity }: Runner): void {
     if (!children) return;
-    this.post({ type: "capacity", worker: id, slots: children.usable });
+    this.post({ type: "capacity", worker: id, slots: capacity });
     this.#dispatcher.wake();
   }
 

@@ -1,9 +1,11 @@
 // Handlers in child processes.
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { z } from "zod";
+import { Worker } from "../dist/index.js";
 import { flagsOfChild } from "../dist/start-thread.js";
 import { client, failure, newFolder, newQueue, root, startProcess, startWorker, until } from "./helpers.mjs";
 import { isRunning } from "./modules/actions.mjs";
@@ -97,6 +99,45 @@ test("a crash fails only its attempt, and says why", async (t) => {
   await startProgram(t, queue, actions, { untilEmpty: true }, ["--max-old-space-size=64"]).succeeds();
   t.expect(await jobs.pop().result()).toBeTypeOf("number");
   for (const [i, reason] of Object.values(reasons).entries()) t.expect(await reasonOf(jobs[i])).toMatch(reason);
+  t.expect(await reasonOf(jobs[0])).toMatch(/^process_died: /);
+});
+
+test("a last attempt is not lost with a child that dies before it begins", async (t) => {
+  const queue = await newQueue({ maxAttempts: 1 });
+  startWorker(t, queue, actions);
+  const idle = await (await queue.send({ action: "pid" })).result();
+  process.kill(idle, "SIGSTOP");
+  t.onTestFinished(() => isRunning(idle) && process.kill(idle, "SIGKILL"));
+  const job = await queue.send({ action: "pid" });
+  await until(async () => (await job.status()).state === "leased");
+  await sleep(500); // for the handover, which nothing shows
+  process.kill(idle, "SIGKILL");
+  t.expect(await job.result()).not.toBe(idle);
+});
+
+test("a running worker outlasts imports that fail", async (t) => {
+  const queue = await newQueue();
+  const broken = JSON.stringify(join(newFolder(t), "broken"));
+  const code = `import fs from "node:fs"; if (fs.existsSync(${broken})) throw new Error("no database");
+    export default (job) => { if (job.data) fs.writeFileSync(${broken}, ""); };`;
+  await queue.send(true);
+  const worker = startProgram(t, queue, write(t, "flaky.mjs", code), { jobsPerProcess: 1 });
+  await until(() => worker.stderr.match(/no database/g)?.length >= 3);
+  rmSync(JSON.parse(broken));
+  await (await queue.send(false)).result();
+});
+
+test("queues that share slots share children, and keep their own modules and schemas", async (t) => {
+  const queues = [await newQueue(), await newQueue({}, { payload: z.number().transform((n) => n + 1) }), await newQueue()];
+  const [worker, jobs] = [new Worker({ concurrency: 2, untilEmpty: true }), []];
+  for (const [i, queue] of queues.entries()) {
+    worker.add(queue, write(t, "own.mjs", `export default (job) => [process.pid, ${i}, job.data];`));
+    jobs.push(await queue.send(0));
+  }
+  await worker.run();
+  const results = await Promise.all(jobs.map((job) => job.result()));
+  t.expect(results.map(([, module, data]) => `${module}${data}`)).toEqual(["00", "11", "20"]);
+  t.expect(new Set(results.map(([pid]) => pid)).size).toBeLessThanOrEqual(2);
 });
 
 for (const signal of ["SIGKILL", "SIGSTOP"]) {

@@ -10,6 +10,12 @@ test("bodies that look like jobs add no receipt", (t) => {
   t.expect(parseFrame(text)).toEqual(frameOf(...bodies.map((_, n) => receipt(n))));
 });
 
+test("a frame for steps is skimmed, too", (t) => {
+  const Messages = [{ ...receipt(1), Steps: [{ Kind: "child", MessageId: "id-2" }] }];
+  const text = JSON.stringify({ Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Messages });
+  t.expect(parseFrame(text)).toEqual({ ...frameOf(receipt(1)), MaxAttempts: 5 });
+});
+
 test("unusual frames are parsed whole", (t) => {
   for (const frame of [
     frameOf({ ...receipt(1), Attributes: receipt(9) }),

@@ -3,7 +3,7 @@
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { Attempt, type Task } from "../attempt.js";
-import { childKey, childVariable, type FromChild, retireMs, type Setup, type ToChild } from "../child-protocol.js";
+import { childKey, childVariable, type FromChild, type QueueSetup, retireMs, type Setup, type ToChild } from "../child-protocol.js";
 import { setTimeout } from "../clock.js";
 import { Codec } from "../codec.js";
 import { type Middleware, wrap } from "../middleware.js";
@@ -49,7 +49,7 @@ function ask(call: Call): Promise<unknown> {
 }
 
 /** Schemas cannot pass between processes, so the worker applies them. */
-function codecsOfWorker(): Pick<Task, "payload" | "result"> {
+function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result"> {
   const [payload, result] = [new Codec("payload", setup.isText), new Codec("result", setup.isText)];
   const encode = async (value: unknown) => {
     const text = await result.encode(value);
@@ -62,19 +62,19 @@ function codecsOfWorker(): Pick<Task, "payload" | "result"> {
   };
 }
 
-async function load(): Promise<Task> {
+async function load(one: QueueSetup): Promise<Task> {
   const middleware = setup.middleware ? await importFunction<Middleware>(setup.middleware) : undefined;
-  const module = await importFunction<Task["handler"]>(setup.module);
+  const module = await importFunction<Task["handler"]>(one.module);
   const queue = module.queue as Partial<Queue> | undefined;
-  const { payload, result } = (queue?.name === setup.queue && queue.parts) || codecsOfWorker();
+  const { payload, result } = (queue?.name === one.queue && queue.parts) || codecsOfWorker(one);
   const handler = wrap(module.default, middleware?.default);
-  return { queue: setup.queue, payload, result, handler, context: new AsyncResource("fastqueue.work") };
+  return { queue: one.queue, payload, result, handler, context: new AsyncResource("fastqueue.work") };
 }
 
-function handle(task: Task, message: ToChild): void {
+function handle(tasks: Task[], message: ToChild): void {
   if (message.fastqueue === "run") {
     let progress: Progress | undefined;
-    attempt = new Attempt(task, message.message, (call) => {
+    const next = new Attempt(tasks[message.queue] as Task, message.message, (call) => {
       if (call.type !== "progress") return ask(call);
       if (!progress) {
         progress = new Progress();
@@ -82,10 +82,14 @@ function handle(task: Task, message: ToChild): void {
       }
       return progress.write(call.text);
     });
-    void attempt.run().then((ending) => {
-      attempt = undefined;
-      send({ fastqueue: "end", ending });
-    });
+    const run = () =>
+      void next.run().then((ending) => {
+        attempt = undefined;
+        send({ fastqueue: "end", ending });
+      });
+    attempt = next;
+    if (message.message.Confirm) write({ fastqueue: "begins" }, run);
+    else run();
   } else if (message.fastqueue === "tell") {
     attempt?.tell(message.cause);
   } else {
@@ -96,10 +100,10 @@ function handle(task: Task, message: ToChild): void {
   }
 }
 
-Promise.all([load(), once(watchdog, "message")]).then(
-  ([task]) => {
+Promise.all([Promise.all(setup.queues.map(load)), once(watchdog, "message")]).then(
+  ([tasks]) => {
     watchdog.unref();
-    process.on("message", (message: ToChild) => handle(task, message));
+    process.on("message", (message: ToChild) => handle(tasks, message));
     send({ fastqueue: "ready" });
   },
   (error: Error) => send({ fastqueue: "unusable", detail: error.message.replace("import_failed: ", "") }),

@@ -88,7 +88,7 @@ export class Consumer implements Member, Subscriber, Sharer {
         this.#leases.decide(command.id, command.ending);
         break;
       case "postpone":
-        this.#leases.end(command.id, { action: "ReturnMessage", fields: { DelaySeconds: command.seconds } });
+        this.#leases.end(command.id, { action: "ReturnMessage", fields: { DelaySeconds: command.seconds, NotBegun: true } });
         break;
       case "log":
         this.log(command.text);
@@ -182,7 +182,8 @@ export class Consumer implements Member, Subscriber, Sharer {
     return Math.min(bySlots, Math.max(this.#endedNow, this.#endedBefore), maxAhead);
   }
 
-  deliver(messages: Receipt[], frame: string, leased: number): void {
+  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean): void {
+    this.#leases.knowsNotBegun = hasLevel3;
     const states = new Int32Array(new SharedArrayBuffer((this.#plan.children ? 8 : 4) * messages.length));
     const firstId = nextJobId;
     nextJobId += messages.length;

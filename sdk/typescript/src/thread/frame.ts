@@ -8,10 +8,12 @@ export interface Frame {
   Time: number;
   Results?: { Number: number; Error?: WireError; Lost?: number[] }[];
   Subscription?: number;
+  /** It is there from level 3. */
+  MaxAttempts?: number | undefined;
   Messages?: Receipt[];
 }
 
-const head = /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":\d+,)?"Messages":\[\{"MessageId":/;
+const head = /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?"Messages":\[\{"MessageId":/;
 /** No body can contain this, because its quotes are escaped. An attribute of this name matches only the second part. */
 const receipt = /[[,]\{"MessageId":"([^"\\]+)","ReceiptHandle":"([^"\\]+)"|"ReceiptHandle"/g;
 /** A part of a text keeps the whole text in memory while its job runs. */
@@ -31,5 +33,5 @@ function skimJobs(text: string): Frame | undefined {
     if (!found[1] || !found[2]) return undefined;
     Messages.push({ MessageId: found[1], ReceiptHandle: found[2] });
   }
-  return { Time: Number(start[1]), Subscription: Number(start[2]), Messages };
+  return { Time: Number(start[1]), Subscription: Number(start[2]), MaxAttempts: start[3] ? Number(start[3]) : undefined, Messages };
 }

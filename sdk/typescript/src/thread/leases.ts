@@ -10,6 +10,7 @@ import {
   type Ending,
   leaseLost,
   type Notice,
+  notBegun,
   type Plan,
   State,
   stateOf,
@@ -85,6 +86,8 @@ export class Leases {
   unsettled = 0;
   /** Finished jobs that wait for a full queue. They count as in use. */
   parked = 0;
+  /** The cluster accepts that field in a return. */
+  knowsNotBegun = false;
   readonly #plan: Plan;
   readonly #writes: Writes;
   readonly #owner: Owner;
@@ -246,7 +249,7 @@ export class Leases {
   #returnUnused(job: Lease, state: number): boolean {
     if (!changeState(job, state, State.returned)) return false;
     if (state !== State.offered) this.#owner.notify({ type: "release", id: job.id });
-    this.end(job.id, unused);
+    this.end(job.id, notBegun);
     return true;
   }
 
@@ -361,6 +364,7 @@ export class Leases {
     };
     if (ending.action === "ReturnMessage") {
       if (job.isLost) return void queueMicrotask(finish);
+      if (ending.fields.NotBegun && !this.knowsNotBegun) ending = { ...ending, fields: { ...ending.fields, NotBegun: undefined } };
       if (ending.fields.Error) this.#owner.log(`job ${job.messageId} has failed: ${ending.fields.Error}`);
     }
     const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);

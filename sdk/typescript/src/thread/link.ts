@@ -18,7 +18,7 @@ export interface Subscriber {
   /** Returns the free slots, and how many more jobs can begin soon. */
   demand(): [free: number, ahead: number];
   /** leased is the earliest start of their leases, by performance.now(). */
-  deliver(messages: Receipt[], frame: string, leased: number): void;
+  deliver(messages: Receipt[], frame: string, leased: number, hasLevel3: boolean): void;
   /** The failure is undefined after Unsubscribe, and if the link has ended. */
   unsubscribed(failure: Failure | undefined): void;
 }
@@ -175,7 +175,8 @@ export class Link {
     const subscription = this.#subscriptions.get(frame.Subscription ?? 0);
     if (subscription && frame.Messages) {
       subscription.got += frame.Messages.length;
-      subscription.subscriber.deliver(frame.Messages, text, this.#clock.leased(frame.Time, subscription.since));
+      const leased = this.#clock.leased(frame.Time, subscription.since);
+      subscription.subscriber.deliver(frame.Messages, text, leased, frame.MaxAttempts !== undefined);
     }
     for (const result of frame.Results ?? []) {
       const failure = result.Error && wireFailure(result.Error);

@@ -29,7 +29,7 @@ interface Share {
 }
 
 /**
- * Divides the shared slots of a Worker into credits. A delivery counts towards a rate even if the job returns, so a free
+ * Divides the shared slots of a Worker into credits. A job that is fetched in vain waits while others could run it, so a free
  * slot is offered to one queue at a time. Only queues that seem to be empty get the same slot together.
  */
 export class Pool {
