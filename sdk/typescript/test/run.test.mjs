@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { z } from "zod";
 import { Client, GiveUp } from "../dist/index.js";
@@ -49,4 +50,29 @@ test("middleware can skip a handler and replace its error, but cannot lose its r
   expect((await run(() => 1, 0, { middleware: () => 2 })).result).toBe(2);
   const middleware = (_job, next) => next().catch((error) => Promise.reject(new GiveUp(error)));
   expect((await run(() => Promise.reject("failed"), 0, { middleware })).state).toBe("dead");
+});
+
+test("a job is done if middleware catches its error, but not if it forgets to await it", async ({ expect }) => {
+  const handler = (job) => {
+    job.send("mails", 1);
+    throw new GiveUp();
+  };
+  async function catches(_job, next) {
+    try {
+      return await next();
+    } catch {
+      return "fallback";
+    }
+  }
+  expect(await run(handler, 0, { middleware: catches })).toMatchObject({ state: "done", result: "fallback", followUps: [{ data: 1 }] });
+  expect((await run(handler, 0, { middleware: (_job, next) => next().catch(() => {}) })).state).toBe("done");
+  const late = async (job) => handler(await sleep(20, job));
+  for (const [job, middleware] of [
+    [handler, (_job, next) => next().finally(() => {})],
+    [handler, (_job, next) => void next()],
+    [handler, (_job, next) => next() && sleep(5)],
+    [late, (_job, next) => Promise.race([next(), "early"])],
+  ]) {
+    expect((await run(job, 0, { middleware })).state, String(middleware)).toBe("dead");
+  }
 });
