@@ -80,6 +80,8 @@ func (c *goCall) run(ctx context.Context, api *client.Client) (err error) {
 		for _, r := range results {
 			err = cmp.Or(err, r.Err)
 		}
+	case "signal":
+		_, err = api.Signal(ctx, c.Queue, client.ByID(c.Name), "go", "1")
 	case "wait":
 		_, err = api.Wait(ctx, c.Queue, client.ByID(c.Name), client.WaitOptions{})
 	case "wait_for_set":

@@ -4,6 +4,7 @@ package producers
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -56,6 +57,36 @@ func doubtOutlastsRejection(s *scene) {
 			want = client.NotApplied
 		}
 		s.expect(kind+" after a lost response", pending, want)
+	}
+}
+
+// The second signal is equal to the first, and must not count as its repeat.
+func signalIsStoredOnce(s *scene) {
+	s.start(forever)
+	wait, finish := s.runningJob()
+	signal := call{Call: "signal", Queue: s.queue, Name: wait.Name}
+	loseResponse := func(meanwhile func()) chan result {
+		s.proxy.hold("MessageId")
+		pending := s.begin(signal)
+		until(s.T, "the response to a signal", func() bool { return s.proxy.held.Load() > 0 })
+		meanwhile()
+		s.proxy.show("")
+		return pending
+	}
+	s.expect("signal whose response is lost", loseResponse(func() {}), success)
+	s.hasSignals(signal.Name, 1)
+	s.expect("signal whose job ends before the repeat", loseResponse(finish), success)
+	s.expect("signal for the finished job", s.begin(signal), client.NotApplied)
+	s.hasSignals(signal.Name, 2)
+}
+
+func (s *scene) hasSignals(id string, want int) {
+	s.Helper()
+	job, err := s.admin.PeekOne(s.Context(), s.queue, client.ByID(id))
+	must(s.T, err)
+	isOther := func(e client.StepEntry) bool { return e.Kind != client.KindSignal || e.Name != "go" || e.Value != "1" }
+	if len(job.Steps) != want || slices.ContainsFunc(job.Steps, isOther) {
+		s.Fatalf("the job has the entries %+v, want %d signals", job.Steps, want)
 	}
 }
 

@@ -36,6 +36,7 @@ func TestSystemProducerContract(t *testing.T) {
 	slow.Go(func() { run("repeats end", repeatsEnd) })
 	run("same caller", repeatsAsSameCaller)
 	run("rejected repeat", doubtOutlastsRejection)
+	run("signal", signalIsStoredOnce)
 	run("wrong address", wrongAddressFailsAtOnce)
 	run("pages", pagesAreOutages)
 	run("pages and waits", waitsOutlivePages)

@@ -40,6 +40,7 @@ def begin(call):
         "create": lambda: queue.create(**call["settings"]),
         "send": lambda: queue.send(messages[0].data, **messages[0].options),
         "batch": lambda: queue.send_many(messages),
+        "signal": lambda: queue.job(call["name"]).signal("go", 1),
         "wait": lambda: queue.job(call["name"]).result(),
         "wait_for_set": lambda: client.set(call["name"]).wait(),
     }[call["call"]]()

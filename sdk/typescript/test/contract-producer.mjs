@@ -27,6 +27,7 @@ const calls = {
     return queue.send(data, options);
   },
   batch: (queue, { messages }) => queue.sendMany(messages.map(toMessage)),
+  signal: (queue, { name }) => queue.job(name).signal("go", 1),
   wait: (queue, { name }) => queue.job(name).result(),
   wait_for_set: (_, { name }) => client.set(name).wait(),
 };
