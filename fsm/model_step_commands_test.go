@@ -44,6 +44,9 @@ func (s *speaker) flowCommand(t *rapid.T, queue string) *fsmpb.Command {
 		return s.namedJobCommand(t, queue)
 	}
 	x := one(t, "job", q.messages)
+	if i := slices.IndexFunc(q.messages, awaitsSignal); i >= 0 && n < 2 { // otherwise its deadline mostly comes first
+		x = q.messages[i]
+	}
 	id, receipt := &fsmpb.Receipt{Number: x.number}, &fsmpb.Receipt{Queue: q.id, Number: x.number, Delivery: max(1, x.deliveries)}
 	switch {
 	case n > 29 || x.wait != nil && n < 10:
@@ -67,6 +70,8 @@ func (s *speaker) flowCommand(t *rapid.T, queue string) *fsmpb.Command {
 	}
 	return commandOf(nil, queue, o)
 }
+
+func awaitsSignal(x *modelMessage) bool { return x.wait != nil && x.wait.kind == signalEntry }
 
 func mergedAlone(queue string, o *fsmpb.Operation) *fsmpb.Command {
 	parts := []*fsmpb.Part{{Queue: queue, Operations: []*fsmpb.Operation{o}}}
@@ -109,7 +114,7 @@ func (s *speaker) workOn(t *rapid.T, x *modelMessage, r *fsmpb.Receipt) *fsmpb.O
 			return &fsmpb.Operation{Return: &fsmpb.MessageReturn{Receipt: r, Error: "uncaught", Dead: true, FailedStep: e.Name}}
 		}
 	}
-	work := []string{"call", "save", "signal", "sleep", "call", "save", "fail", "finish"}
+	work := []string{"signal", "call", "save", "sleep", "call", "save", "signal", "fail", "finish"}
 	if x.isAwaited() && draw(t, "child with steps", 0, 4) < 4 {
 		work = []string{"finish", "fail"}
 	}
@@ -127,7 +132,7 @@ func (s *speaker) workOn(t *rapid.T, x *modelMessage, r *fsmpb.Receipt) *fsmpb.O
 	case "sleep":
 		wait.Wait.Kind, wait.DelayS = sleepEntry, one(t, "delay", []*uint32{new(uint32(1)), new(uint32), new(uint32(20)), nil})
 	case "signal":
-		wait.Wait.Kind, wait.DelayS = signalEntry, one(t, "timeout", []*uint32{new(uint32(1)), nil, new(uint32), new(uint32(20))})
+		wait.Wait.Kind, wait.DelayS = signalEntry, one(t, "timeout", []*uint32{new(uint32(20)), new(uint32(1)), nil, new(uint32)})
 	default:
 		s.addChildren(t, x, wait.Wait)
 	}
