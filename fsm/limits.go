@@ -76,7 +76,7 @@ const (
 	MaxStepBytes       = 256 << 10 // value of a step or a signal
 	MaxStepNameBytes   = 128
 	MaxChildren        = 500   // of a call
-	OwnQueueFactor     = 1_000 // children can fill the queue of their parent to this many times its max_length
+	ownQueueFactor     = 1_000 // children can fill the queue of their parent to this many times its max_length
 	maxChildErrorBytes = 512
 	stepOverhead       = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
 

@@ -104,7 +104,7 @@ func (s *state) checkChildren(by *caller, q, to *queue, m *message, w *fsmpb.Wai
 			return err
 		}
 	}
-	switch limit, own := 2*to.maxLength(), OwnQueueFactor*to.maxLength(); {
+	switch limit, own := 2*to.maxLength(), ownQueueFactor*to.maxLength(); {
 	case to == q && to.length()+count > own:
 		return &fsmpb.Error{Code: CodeOwnQueueFull, Count: to.length() + count, Limit: own, Queue: to.rec.Name}
 	case to == q:

@@ -157,6 +157,15 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.blocked: 1, a.server.metrics.waits: 0})
 }
 
+func TestChildrenInTheirParentsQueue(t *testing.T) {
+	a := newQueueAPI(t, `,"max_length":1`)
+	_, h := a.startJob("q", "")
+	call := callOf("q", numbers(1, fsm.MaxChildren, `{"MessageBody":"x"}`))
+	a.shows(a.beginWait(h, call, ""), `{"State":"delayed"}`)
+	h = handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`))
+	a.rejectsWith(a.beginWait(h, call, ""), 400, "invalid_step", "would have 1001 messages, and the limit is 1000")
+}
+
 func TestStepsAndWaitsInBatches(t *testing.T) {
 	a := newQueueAPI(t, "")
 	_, h := a.startJob("q", "")
