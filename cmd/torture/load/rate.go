@@ -3,6 +3,8 @@ package load
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -13,14 +15,14 @@ import (
 const (
 	ratedPrefix = "rated-"               // of the names of queues
 	groupRate   = 4                      // deliveries in a period
-	ratedTime   = 20 * time.Second       // maximum for one queue
+	ratedTime   = time.Minute            // maximum for one queue
 	ratedPause  = 300 * time.Millisecond // maximum time between the steps
 )
 
 // exceedRates creates a queue with a rate for each group, and asks it for more. It goes on after failures, so that
 // the periods span elections and restarts.
 func (w *worker) exceedRates(ctx context.Context) {
-	period := []time.Duration{2 * time.Second, 8 * time.Second, time.Minute}[w.number%3]
+	period := []time.Duration{2 * time.Second, 8 * time.Second, time.Hour}[w.number%3]
 	l := &history.Limits{Queue: fmt.Sprint(ratedPrefix, w.bodies.Add(1)), PerGroup: groupRate, Period: period}
 	settings := client.QueueSettings{
 		VisibilityTimeout: int64(Lease.Seconds()), MaxPerPeriodPerGroup: groupRate, RatePeriod: int64(period.Seconds()),
@@ -33,9 +35,8 @@ func (w *worker) exceedRates(ctx context.Context) {
 	}
 	w.history.SetQueue(l.Queue, history.Queue{Groups: true})
 	w.addQueue(l.Queue)
-	for range groupRate + 1 { // the limit is reached at once, because a failed receive ends the check of the other groups
-		w.sendInGroup(ctx, l.Queue, "loud")
-	}
+	// The limit is reached at once, because a failed receive ends the check of the other groups.
+	w.sendInGroups(ctx, l.Queue, slices.Repeat([]string{"loud"}, groupRate+1))
 	for step := 0; ctx.Err() == nil && time.Since(span.End) < min(ratedTime, 3*period); step++ {
 		w.useRated(ctx, l.Queue, step)
 		nodes.Pause(ctx, w.upTo(ratedPause))
@@ -45,15 +46,14 @@ func (w *worker) exceedRates(ctx context.Context) {
 }
 
 // useRated sends messages and receives all that the rates allow. One group always has too many messages. Others have
-// only one, or run empty after their first one and get too many three steps later. So a fault nearly always meets a
-// group whose earlier delivery must be remembered.
+// only one, or run empty after their first one and get too many when the queue is twice as old. So many groups must
+// remember a delivery from before each fault, however long the fault lasts and however slow the steps are.
 func (w *worker) useRated(ctx context.Context, queue string, step int) {
-	w.sendInGroup(ctx, queue, []string{"loud", fmt.Sprint("single-", step), fmt.Sprint("passing-", step)}[step%3])
-	if step%3 == 2 && step > 3 {
-		for range groupRate {
-			w.sendInGroup(ctx, queue, fmt.Sprint("passing-", step-3))
-		}
+	groups := []string{fmt.Sprint("passing-", step), fmt.Sprint("single-", step)}
+	if step%2 == 1 {
+		groups = append(slices.Repeat([]string{fmt.Sprint("passing-", step/2)}, groupRate), groups[0], "loud")
 	}
+	w.sendInGroups(ctx, queue, groups)
 	for _, d := range w.receive(ctx, queue, receiveOptions{max: client.MaxBatch, lease: Lease}) {
 		if w.random.IntN(8) == 0 { // its next delivery counts, too
 			w.returnMessage(ctx, d, client.ReturnOptions{Error: "torture: failure", Delay: new(time.Duration(0))})
@@ -63,8 +63,13 @@ func (w *worker) useRated(ctx context.Context, queue string, step int) {
 	}
 }
 
-func (w *worker) sendInGroup(ctx context.Context, queue, group string) {
-	s := w.newSend(queue, 0)
-	s.Group = group
-	w.sent(s, w.trySend(ctx, w.api, s, w.how...))
+// sendInGroups sends a message in each group, all at the same time.
+func (w *worker) sendInGroups(ctx context.Context, queue string, groups []string) {
+	var sends sync.WaitGroup
+	defer sends.Wait()
+	for _, group := range groups {
+		s, producer := w.newSend(queue, 0), w.fork()
+		s.Group = group
+		sends.Go(func() { producer.sent(s, producer.trySend(ctx, w.api, s, w.how...)) })
+	}
 }
