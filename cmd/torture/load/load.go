@@ -215,7 +215,7 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Rates, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.exceedRates) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.dieTwice) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
-		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runSteps) }},
+		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runMortalSteps) }},
 		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.newOwner().step) }},
 	}
 	for _, r := range roles {

@@ -18,7 +18,7 @@ const (
 	signalName = "approval"
 	callName   = "parts"
 
-	killEvery = 60 // one of so many moments in a run kills its worker
+	killEvery = 20 // one of so many moments in a run kills its worker
 	stepSlots = 4
 )
 
@@ -33,13 +33,16 @@ var errPlanned = errors.New("torture: failure")
 // stepWorker runs jobs with steps and their children, until its shift ends or it is killed.
 type stepWorker struct {
 	*Load
-	api  *client.Client
-	line *lifeline
-	stop context.CancelFunc
+	mortal bool
+	api    *client.Client
+	line   *lifeline
+	stop   context.CancelFunc
 }
 
+func (w *worker) runMortalSteps(ctx context.Context) { w.runSteps(ctx, true) }
+
 // runSteps runs one stepWorker. A killed one ends in the background, so that the next one begins at once.
-func (w *worker) runSteps(ctx context.Context) {
+func (w *worker) runSteps(ctx context.Context, mortal bool) {
 	line, u := newLifeline(w.base), w.users[0]
 	config := client.Config{
 		URLs: w.cluster.URLs(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
@@ -55,7 +58,7 @@ func (w *worker) runSteps(ctx context.Context) {
 	}
 	ctx, stop := context.WithTimeout(ctx, shift+w.upTo(shift))
 	defer stop()
-	s := &stepWorker{w.Load, api, line, stop}
+	s := &stepWorker{w.Load, mortal, api, line, stop}
 	w.running.Go(func() {
 		defer s.kill()
 		defer api.Close()
@@ -80,7 +83,7 @@ func (s *stepWorker) kill() {
 
 // mayDie sometimes kills the worker. The handler goes on, but nothing that it does reaches a node.
 func (s *stepWorker) mayDie() {
-	if rand.IntN(killEvery) == 0 && s.line.alive.Err() == nil {
+	if s.mortal && rand.IntN(killEvery) == 0 && s.line.alive.Err() == nil {
 		s.history.AddKill()
 		s.kill()
 	}

@@ -26,7 +26,7 @@ func (l *Load) finishFlows(ctx context.Context) {
 	defer stop()
 	for i := range l.o.Steps {
 		w := &worker{Load: l, number: i, random: rand.New(rand.NewPCG(l.o.Seed, uint64(i)))}
-		w.step = w.runSteps
+		w.step = func(ctx context.Context) { w.runSteps(ctx, false) }
 		workers.Go(func() { w.work(working) })
 	}
 	for _, o := range l.owners {
