@@ -27,7 +27,11 @@ func (c *comparison) runFlows(t *rapid.T) {
 		c.say(t, create)
 	}
 	for range draw(t, "steps", 30, 90) {
-		c.say(t, s.flowCommand(t, one(t, "queue", []string{"a", "a", "b"})))
+		command := s.flowCommand(t, one(t, "queue", []string{"a", "a", "b"}))
+		if r := command.GetReturnMessage(); r != nil && draw(t, "with deaths", 0, 3) == 3 { // they share the budget of an entry
+			r.Returns = append(r.Returns, s.deaths(t, r.Queue)...)
+		}
+		c.say(t, command)
 	}
 	c.compare(t, c.any(t))
 }
@@ -69,6 +73,17 @@ func (s *speaker) flowCommand(t *rapid.T, queue string) *fsmpb.Command {
 		return mergedAlone(queue, o)
 	}
 	return commandOf(nil, queue, o)
+}
+
+// deaths lets each leased job with entries die of one.
+func (s *speaker) deaths(t *rapid.T, queue string) (all []*fsmpb.MessageReturn) {
+	for _, x := range s.model.queues[queue].all() {
+		if x.place == "leased" && len(x.entries) > 0 {
+			r := &fsmpb.Receipt{Queue: s.model.queues[queue].id, Number: x.number, Delivery: x.deliveries}
+			all = append(all, &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: one(t, "entry", x.entries).Name})
+		}
+	}
+	return all
 }
 
 func awaitsSignal(x *modelMessage) bool { return x.wait != nil && x.wait.kind == signalEntry }
