@@ -84,8 +84,8 @@ func hostilePages(b *browser) {
 	for _, page := range []string{
 		"/login", "", "/queues", "/queue" + of, "/queue/metrics" + of, "/queue/groups" + of, "/queue/workers" + of, "/queue/settings" + of,
 		"/queue/message" + of, "/send" + of, "/schedules", "/cluster", "/access", "/missing", "/search?q=" + url.QueryEscape(evil),
-		"/workers", "/sets", "/set?name=" + queue, "/queue?q=finished&" + finished, "/queue/message?" + finished, "/queue?" + running, "/dead-letters?q=queue:" + queue,
 		"/queue/message?" + b.hostileRun(queue, evil),
+		"/workers", "/sets", "/set?name=" + queue, "/queue?q=finished&" + finished, "/queue/message?" + finished, "/queue?" + running, "/dead-letters?q=queue:" + queue,
 	} {
 		b.open(page)
 		b.examine(axe, page)

@@ -35,7 +35,7 @@ func runWithSteps(b *browser) {
 	b.open("/queue?name=checkout")
 	b.filter("waits-for:approval")
 	b.sees("1 waits between steps", "1 of 2", "Delayed waits for approval")
-	b.press("j", "\r")
+	b.eval("$('tbody th a').click()")
 	b.click("Open journey")
 	b.sees("Waits for approval until", `Step charge by shop-1 "PAY-1"`)
 	b.click("Send signal")
