@@ -25,8 +25,14 @@ var (
 	address = flag.String("url", "http://127.0.0.1:9080", "address of a node")
 	dir     = flag.String("dir", "docs/images", "directory for the pictures")
 	width   = flag.Int64("width", 1440, "width of the window")
+	height  = flag.Int64("height", 900, "height of the window")
 	theme   = flag.String("theme", "light", "light or dark")
-	pages   = flag.String("pages", "overview= dead-letters=/dead-letters sets=/sets", "list of NAME=PATH")
+	pages   = flag.String("pages", allPages, "list of NAME=PATH; "+firstJob+" after the path of a list opens the page of its first job")
+)
+
+const (
+	firstJob = "#first"
+	allPages = "overview= dead-letters=/dead-letters sets=/sets run=/queue?name=orders.checkout&q=waits-for:delivery&q=size=large" + firstJob
 )
 
 func main() {
@@ -44,7 +50,7 @@ func run() error {
 	defer kill()
 	ctx, closeBrowser := chromedp.NewContext(ctx)
 	defer closeBrowser()
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(*width, 900), chromedp.Navigate(*address+"/console"), chromedp.SendKeys("#username", "admin"),
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(*width, *height), chromedp.Navigate(*address+"/console"), chromedp.SendKeys("#username", "admin"),
 		chromedp.SendKeys("#password", os.Getenv("FASTQUEUE_ADMIN_PASSWORD")+"\r"), chromedp.WaitVisible("#content")); err != nil {
 		return fmt.Errorf("log in: %w", err)
 	}
@@ -56,6 +62,11 @@ func run() error {
 		if err := chromedp.Do(ctx, chromedp.Navigate(*address+"/console"+path)); err != nil {
 			return err
 		}
+		if strings.HasSuffix(path, firstJob) {
+			if err := openFirstJob(ctx); err != nil {
+				return fmt.Errorf("open the first job of %s: %w", path, err)
+			}
+		}
 		picture, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
 		if err != nil {
 			return err
@@ -65,4 +76,12 @@ func run() error {
 		}
 	}
 	return nil
+}
+
+func openFirstJob(ctx context.Context) error {
+	link, err := chromedp.Run(ctx, chromedp.Evaluate[string]("$('tbody th a').href"))
+	if err != nil {
+		return err
+	}
+	return chromedp.Do(ctx, chromedp.Navigate(strings.Replace(link, "/queue?", "/queue/message?", 1)))
 }
