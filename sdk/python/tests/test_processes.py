@@ -4,6 +4,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
@@ -73,6 +74,18 @@ def test_crash_fails_only_its_own_attempt(queue, work):
     assert worker.wait(PATIENCE) == 0 and not is_alive(last)
 
 
+def test_last_attempt_is_not_lost_with_a_child_that_dies_before_it_begins(queue, work):
+    queue.update(max_attempts=1)
+    work()
+    idle = queue.send({"action": "ok"}).result(PATIENCE)
+    os.kill(idle, signal.SIGSTOP)
+    job = queue.send({"action": "ok"})
+    eventually(lambda: job.status().state == "leased")
+    time.sleep(0.5)  # for the handover, which nothing shows
+    os.kill(idle, signal.SIGKILL)
+    assert job.result(PATIENCE) != idle
+
+
 def test_time_limit_kills_the_family_before_the_attempt_ends(queue, work):
     worker = work(time_limit=0.1)
     hung, polite = queue.send_many([{"action": "hold the GIL"}, {"action": "sleep", "argument": "100"}])
@@ -138,6 +151,18 @@ def test_program_works_or_fails_at_the_start(queue, python, tmp_path, module, sc
         assert error in logged.splitlines()[-1] and (worker.returncode, job.status().attempts) == (1, 0)
     else:
         assert job.result(0) != worker.pid and (logged, queue.details()["ready"]) == ("", 1)
+
+
+def test_running_worker_outlasts_imports_that_fail(queue, python, tmp_path):
+    fails = "if 0 < os.path.getsize('starts') < 7: open('starts', 'a').write('.'); 1 / 0\n"
+    breaks = "def handle(job): return open('starts', 'a').write('.')\n"
+    run = "fastqueue._pool._LONGEST_PAUSE = 0; q.work(handle, processes=1, jobs_per_process=1, until_empty=True)"
+    (tmp_path / "starts").touch()
+    (tmp_path / "app.py").write_text(HANDLER + fails + breaks)
+    (tmp_path / "main.py").write_text(f"import fastqueue._pool\nfrom app import *\nif __name__ == '__main__': {run}")
+    jobs, worker = queue.send_many(range(2)), python("main.py")
+    logged = worker.communicate(timeout=3 * PATIENCE)[1]
+    assert (worker.returncode, logged.count("will try again"), [job.result(0) for job in jobs]) == (0, 6, [1, 1])
 
 
 def test_queues_share_the_processes_of_a_worker(queue, fastqueue_client, python, tmp_path):
