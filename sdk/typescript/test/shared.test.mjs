@@ -116,7 +116,7 @@ test("a job knows its failures, its last attempt and where it died, and middlewa
     seen.push([job.lastAttempt, job.failures.map(({ error }) => error), job.diedIn]);
     if (!job.diedIn) throw `failure ${job.attempt}`;
   };
-  const middleware = (_job, next) => next().catch((error) => errors.push(error));
+  const middleware = (_job, next) => next().catch((error) => errors.push(error) && Promise.reject(error));
   await new Worker({ untilEmpty: true, middleware, logger: quiet }).add(dead, handler).add(queue, handler).run();
   t.expect(errors).toEqual(["failure 1", "failure 2"]);
   t.expect(seen).toEqual([
