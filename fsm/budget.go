@@ -23,6 +23,7 @@ type budgets struct {
 	sessionResults, callerKeys, sets      int
 	steps, stepsBytes, signalsBytes       int
 	copiesBytes, subscribers              int
+	stepsAtOnce                           int
 }
 
 var defaultBudgets = budgets{
@@ -32,8 +33,8 @@ var defaultBudgets = budgets{
 	singleDeletes: maxSingleDeletes, firstOfGroup: maxFirst,
 	recordKeys: maxRecordKeys, recordBytes: maxRecordBytes, indexedKeys: MaxIndexedKeys,
 	sessionResults: MaxSessionResults, callerKeys: MaxIdempotencyKeys, sets: MaxSets,
-	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes,
 	copiesBytes: MaxCopiesBytes, subscribers: MaxSubscribers,
+	steps: MaxSteps, stepsBytes: MaxStepsBytes, signalsBytes: MaxSignalsBytes, stepsAtOnce: maxStepsAtOnce,
 }
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.

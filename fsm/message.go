@@ -19,6 +19,9 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	if c.VisibilityTimeoutS != nil {
 		visibility = int64(*c.VisibilityTimeoutS)
 	}
+	if c.Pushed && s.hasLevel(StepsLevel) { // its long poll may have begun at a lower level
+		c.History = true
+	}
 	all := &struct { // one allocation instead of four
 		result   fsmpb.Result
 		value    fsmpb.Result_Receive
@@ -309,7 +312,7 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 	for _, r := range c.Returns {
 		q := s.queues[c.Queue]
 		if p == nil {
-			q = s.byID[r.GetReceipt().GetQueue()]
+			q, r.NotBegun = s.byID[r.GetReceipt().GetQueue()], s.hasLevel(JobsLevel)
 		}
 		if q == nil {
 			result.Messages = append(result.Messages, &fsmpb.ReturnedMessage{Error: reject(CodeMessageNotFound)})
@@ -351,10 +354,15 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	}
 	r.Receipt = id
 	m, err := s.named(q, r.Receipt)
-	to, byID := q, isID(r.Receipt)
+	to, byID, first, searched := q, isID(r.Receipt), s.nextNumber, 0
+	if err == nil && s.searchesSteps(q, &m, r) {
+		searched = m.stepWeight()
+	}
 	switch {
 	case byID && r.Wait != nil:
 		err = reject(CodeInvalid)
+	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
+		err = reject(CodeTooManyMoves)
 	case err == nil && r.Wait != nil && m.received != 0:
 		err = s.beginWait(by, q, &m, r)
 	case err != nil && byID && s.queues[r.Queue] != nil:
@@ -370,14 +378,18 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 		if byID {
 			err = s.returnByID(q, to, &m, r)
 		} else {
+			s.refundRates(q, &m, r)
 			s.leave(q, &m)
 			s.settle(q, to, &m, r)
 		}
 	}
+	if err.GetCode() != CodeTooManyMoves {
+		s.moved += searched
+	}
 	if err != nil {
 		return &fsmpb.ReturnedMessage{Error: err}
 	}
-	returned := &fsmpb.ReturnedMessage{State: m.state}
+	returned := &fsmpb.ReturnedMessage{State: m.state, Children: uint32(s.nextNumber - first)}
 	if to != q {
 		returned.Queue = to.rec.Name
 	}

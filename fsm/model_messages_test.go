@@ -181,7 +181,7 @@ func (m *model) clear(q *modelQueue) {
 	}
 	m.purgeChildren(q)
 	maps.DeleteFunc(m.promises, func(_ uint64, p modelPromise) bool { return p.queue == q })
-	q.finished, q.toTrim = nil, 0
+	q.finished, q.toTrim, q.remains = nil, 0, nil
 	q.messages, q.keys, q.switches.looked = nil, nil, m.sent
 	for place := range q.timers {
 		if place != "rate" && place != "group rates" {
@@ -279,6 +279,10 @@ func (m *model) returnAll(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Res
 	}
 	result := &fsmpb.ReturnResult{}
 	for _, r := range c.Returns {
+		if p == nil { // no consumer has seen the message
+			r = proto.CloneOf(r)
+			r.NotBegun = m.level >= 3
+		}
 		returned := &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: CodeMessageNotFound}}
 		for name, q := range m.queues {
 			if p == nil && q.id == r.Receipt.GetQueue() || p != nil && name == c.Queue {
@@ -305,9 +309,20 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	}
 	x, code := m.named(q, r.Receipt)
 	to, byID := q, r.Receipt.GetDelivery() == 0 && r.Receipt.GetQueue() == 0
+	first, read := m.sent, 0
+	if x != nil && x.mustRead(r, byID) {
+		read = x.weight() - len(x.content)
+	}
+	defer func() {
+		if code != "busy" {
+			m.moved += read
+		}
+	}()
 	switch other := m.queues[r.Queue]; {
 	case byID && r.Wait != nil:
 		code = CodeInvalid
+	case read > 0 && m.moved > 0 && m.moved+read > m.budget.movedBytes:
+		code = "busy"
 	case x == nil && byID && other != nil: // a retry of a move
 		to = other
 		x, code = m.named(other, r.Receipt)
@@ -324,7 +339,7 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	if code != "" {
 		return &fsmpb.ReturnedMessage{Error: &fsmpb.Error{Code: code}}
 	}
-	returned := &fsmpb.ReturnedMessage{State: x.state()}
+	returned := &fsmpb.ReturnedMessage{State: x.state(), Children: uint32(m.sent - first)}
 	if x.place == "delayed" && !x.isEndless() {
 		returned.UntilMs = x.atMS
 	}
@@ -346,7 +361,7 @@ func placeOf(state fsmpb.MessageState) string { return strings.ToLower(state.Str
 func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageReturn, returned bool) (to *modelQueue, code string) {
 	failed, name := r.Error != "", r.Queue
 	if x.isReplaced() {
-		if !failed {
+		if m.refund(q, x, r); !failed {
 			x.attempts--
 		}
 		x.recordFailure(m.now, r.Error)
@@ -362,7 +377,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if !died && x.progress == 0 && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
 		return nil, CodeInvalid
 	}
-	if !failed {
+	if m.refund(q, x, r); !failed {
 		x.attempts--
 		if x.attempts == 0 {
 			x.firstMS = 0

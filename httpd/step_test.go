@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,11 @@ func TestJobWithEveryKindOfEntry(t *testing.T) {
 	}
 	m := a.server.metrics
 	expectCounts(t, map[prometheus.Counter]float64{m.stepsSaved: 1, m.stepsFailed: 1, m.waits: 4, m.signals: 1, m.failed: 1, m.sent: 3})
+
+	for _, h := range slices.Repeat([]string{next()}, 2) { // only the failed child is sent again, and only once
+		a.shows(a.beginWait(h, callOf("kids", `{"MessageBody":"x"},{"MessageBody":"y"}`), ""), `{"State":"delayed"}`)
+	}
+	expectCounts(t, map[prometheus.Counter]float64{m.sent: 4})
 }
 
 func TestJobWithoutStepsHasNoNewFields(t *testing.T) {
@@ -149,6 +155,15 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 	a.expectStored("q", 1)
 	a.expectStored("small", 1)
 	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.blocked: 1, a.server.metrics.waits: 0})
+}
+
+func TestChildrenInTheirParentsQueue(t *testing.T) {
+	a := newQueueAPI(t, `,"max_length":1`)
+	_, h := a.startJob("q", "")
+	call := callOf("q", numbers(1, fsm.MaxChildren, `{"MessageBody":"x"}`))
+	a.shows(a.beginWait(h, call, ""), `{"State":"delayed"}`)
+	h = handle(t, a.action("q", "ReceiveMessage", `"Worker":"w"`))
+	a.rejectsWith(a.beginWait(h, call, ""), 400, "invalid_step", "would have 1001 messages, and the limit is 1000")
 }
 
 func TestStepsAndWaitsInBatches(t *testing.T) {

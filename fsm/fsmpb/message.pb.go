@@ -1074,6 +1074,7 @@ type MessageReturn struct {
 	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                             // move the message to this queue. Empty: see destination in fsm/move.go
 	Wait          *Wait                  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`                               // only with the receipt of a delivery. Absent: none
 	FailedStep    string                 `protobuf:"bytes,7,opt,name=failed_step,json=failedStep,proto3" json:"failed_step,omitempty"` // with dead: the name of the entry of which the job dies
+	NotBegun      bool                   `protobuf:"varint,8,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`      // without an error: the delivery no longer counts for a rate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1155,6 +1156,13 @@ func (x *MessageReturn) GetFailedStep() string {
 		return x.FailedStep
 	}
 	return ""
+}
+
+func (x *MessageReturn) GetNotBegun() bool {
+	if x != nil {
+		return x.NotBegun
+	}
+	return false
 }
 
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
@@ -2000,6 +2008,7 @@ type ReturnedMessage struct {
 	State         MessageState           `protobuf:"varint,2,opt,name=state,proto3,enum=fastqueue.fsm.MessageState" json:"state,omitempty"`
 	UntilMs       int64                  `protobuf:"varint,3,opt,name=until_ms,json=untilMs,proto3" json:"until_ms,omitempty"` // when the delay expires; 0: the message is not delayed, or waits without a deadline
 	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"`                     // where the message is now. Empty: it has not moved
+	Children      uint32                 `protobuf:"varint,5,opt,name=children,proto3" json:"children,omitempty"`              // that this return has sent
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2060,6 +2069,13 @@ func (x *ReturnedMessage) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *ReturnedMessage) GetChildren() uint32 {
+	if x != nil {
+		return x.Children
+	}
+	return 0
 }
 
 // Scope is a list of stored results. It belongs to a session, or to the idempotency keys of a user or an API key.
@@ -3940,7 +3956,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\t_progress\"]\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\x81\x02\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xa4\x02\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -3949,7 +3965,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05queue\x18\x05 \x01(\tR\x05queue\x12-\n" +
 	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitB\x04\x88\xb5\x18\x03R\x04wait\x12%\n" +
 	"\vfailed_step\x18\a \x01(\tB\x04\x88\xb5\x18\x03R\n" +
-	"failedStepB\n" +
+	"failedStep\x12!\n" +
+	"\tnot_begun\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\bnotBegunB\n" +
 	"\n" +
 	"\b_delay_s\"\x94\x01\n" +
 	"\x04Wait\x12+\n" +
@@ -4030,12 +4047,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\"J\n" +
 	"\fReturnResult\x12:\n" +
-	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\xa1\x01\n" +
+	"\bmessages\x18\x01 \x03(\v2\x1e.fastqueue.fsm.ReturnedMessageR\bmessages\"\xc3\x01\n" +
 	"\x0fReturnedMessage\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.fastqueue.fsm.MessageStateR\x05state\x12\x19\n" +
 	"\buntil_ms\x18\x03 \x01(\x03R\auntilMs\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\x86\x02\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12 \n" +
+	"\bchildren\x18\x05 \x01(\rB\x04\x88\xb5\x18\x03R\bchildren\"\x86\x02\n" +
 	"\x05Scope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +

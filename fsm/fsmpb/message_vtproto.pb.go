@@ -862,6 +862,16 @@ func (m *MessageReturn) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.NotBegun {
+		i--
+		if m.NotBegun {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x40
+	}
 	if len(m.FailedStep) > 0 {
 		i -= len(m.FailedStep)
 		copy(dAtA[i:], m.FailedStep)
@@ -1747,6 +1757,11 @@ func (m *ReturnedMessage) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.Children != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Children))
+		i--
+		dAtA[i] = 0x28
 	}
 	if len(m.Queue) > 0 {
 		i -= len(m.Queue)
@@ -3716,6 +3731,9 @@ func (m *MessageReturn) SizeVT() (n int) {
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
+	if m.NotBegun {
+		n += 2
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -4060,6 +4078,9 @@ func (m *ReturnedMessage) SizeVT() (n int) {
 	l = len(m.Queue)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
+	}
+	if m.Children != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.Children))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7137,6 +7158,26 @@ func (m *MessageReturn) UnmarshalVT(dAtA []byte) error {
 			}
 			m.FailedStep = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 8:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field NotBegun", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.NotBegun = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -9340,6 +9381,25 @@ func (m *ReturnedMessage) UnmarshalVT(dAtA []byte) error {
 			}
 			m.Queue = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Children", wireType)
+			}
+			m.Children = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Children |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -109,6 +109,7 @@ func (q *queue) add(other *queue) {
 	q.names = append(q.names, other.Name)
 	q.Delayed, q.Ready, q.Leased, q.Dead = q.Delayed+other.Delayed, q.Ready+other.Ready, q.Leased+other.Leased, q.Dead+other.Dead
 	q.In, q.Out, q.Failed, q.Died = q.In+other.In, q.Out+other.Out, q.Failed+other.Failed, q.Died+other.Died
+	q.Waiting += other.Waiting
 	q.Idle, q.Wait, q.IsLate = q.Idle+other.Idle, max(q.Wait, other.Wait), q.IsLate || other.IsLate
 }
 
@@ -202,13 +203,16 @@ func (q *queue) Life() []stage {
 	life := []stage{
 		{Name: "sent", Number: rate(q.In), Unit: "/s", Note: short(all.sum(sent)) + during},
 		{Name: "delayed", Number: number(q.Delayed), Note: "for a retry or for later"},
-		{Name: "ready", Number: number(q.Ready), Note: "nothing waits"},
+		{Name: "ready", Number: number(q.Ready), Note: "no backlog"},
 		{Name: "leased", Number: number(q.Leased), Note: plural(q.Idle, "worker is idle", "workers are idle")},
 		{Name: "done", Number: rate(q.Out), Unit: "/s", Note: short(all.sum(deleted)) + during},
 		{Name: "dead", Number: number(q.Dead), Note: number(q.Died) + " in the last minute"},
 	}
 	if q.workers != nil {
 		life[3].Note = q.workers.note(q.Idle)
+	}
+	if q.Waiting > 0 {
+		life[1].Note = plural(q.Waiting, "waits", "wait") + " between steps"
 	}
 	if q.Ready > 0 {
 		life[2].Note = "oldest waits " + span(q.Wait)

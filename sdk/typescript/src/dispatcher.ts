@@ -4,17 +4,20 @@ import { clearTimeout, nextTurn, performance, setTimeout } from "./clock.js";
 import { Gate } from "./gate.js";
 import { Progress } from "./progress.js";
 import {
+  type Call,
   type Cause,
   type Cell,
   type Command,
   changeState,
   type Ending,
   fromWall,
+  leaseLost,
   type Notice,
   type Plan,
   type Pushed,
   type Sharing,
   State,
+  type Unsaved,
 } from "./protocol.js";
 
 /** Jobs that never wait give the event loop a turn after this time, for the application's timers, sockets and signals. */
@@ -38,6 +41,8 @@ export class Runner {
   /** How many jobs have begun. */
   begun = 0;
   children: Children | undefined;
+  /** Its index among the queues of these children. */
+  childQueue = 0;
   /** Jobs with the state "done" that the other thread has not been told of. */
   done: number[] = [];
   /** The moving average of the time of a job. */
@@ -55,7 +60,12 @@ export class Runner {
 
   get hasFreeSlot(): boolean {
     if (this.shared && this.shared.inUse >= this.shared.slots) return false;
-    return this.slotsInUse < (this.children ? this.children.usable : this.plan.concurrency) && this.canBegin;
+    return this.slotsInUse < this.capacity && this.canBegin;
+  }
+
+  /** Its slots, without those whose child processes are starting. */
+  get capacity(): number {
+    return Math.min(this.children?.usable ?? Infinity, this.plan.concurrency);
   }
 
   get canBegin(): boolean {
@@ -72,7 +82,7 @@ interface Offer extends Cell {
   isActive: boolean;
   /** Only while it runs. */
   attempt: Running | undefined;
-  /** It has finished, and waits until its follow-up jobs fit. */
+  /** It has finished, and waits until its follow-up jobs or children fit. */
   isParked?: boolean;
   timer: NodeJS.Timeout | undefined;
 }
@@ -83,6 +93,8 @@ export class Dispatcher {
   readonly #runners: Runner[] = [];
   readonly #withSlot = new Map<number, Offer>();
   readonly #confirmed: Offer[] = [];
+  /** The steps that wait for the other thread, by number. */
+  readonly #saves = new Map<number, { runner: Runner; resolve(unsaved: Unsaved | undefined): void }>();
   readonly #gate = new Gate<Offer>({
     oldest: () => {
       let oldest = Infinity;
@@ -105,6 +117,7 @@ export class Dispatcher {
       this.wake();
     },
   });
+  #lastSave = 0;
   #turn = 0;
   #yielded = 0;
   #isDispatching = false;
@@ -125,13 +138,16 @@ export class Dispatcher {
       offer.attempt?.tell("lease_lost");
       this.#release(offer);
     }
+    for (const [number, save] of this.#saves) if (save.runner === runner) this.saved(number, leaseLost);
   }
 
   offer(runner: Runner, { frame, firstId, states, leased }: Notice & { type: "jobs" }): void {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    (JSON.parse(frame).Messages as Pushed[]).forEach((message, index) => {
+    const { Messages, MaxAttempts }: { Messages: Pushed[]; MaxAttempts?: number } = JSON.parse(frame);
+    Messages.forEach((message, index) => {
+      message.MaxAttempts = MaxAttempts;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined };
       if (!message.Alone) runner.waiting.push(offer);
@@ -149,6 +165,11 @@ export class Dispatcher {
     offer.beginBy = fromWall(leased) + offer.runner.plan.leaseMs / 2;
     this.#confirmed.push(offer);
     void this.#dispatch();
+  }
+
+  saved(number: number, unsaved: Unsaved | undefined): void {
+    this.#saves.get(number)?.resolve(unsaved);
+    this.#saves.delete(number);
   }
 
   tell(id: number, cause: Cause): void {
@@ -277,19 +298,29 @@ export class Dispatcher {
     const { id, runner, message } = offer;
     let progress: Progress | undefined;
     const channel: Channel = (call) => {
-      if (call.type !== "progress") return;
+      if (call.type === "isStopping") return runner.isStopping;
+      if (call.type === "save") return this.#save(offer, call);
+      if (call.type === "decided") return this.#post({ ...call, worker: runner.id, id });
+      if (call.type !== "progress") return undefined;
       if (!progress) {
         progress = new Progress();
         this.#post({ type: "progress", worker: runner.id, id, memory: progress.memory });
       }
-      progress.write(call.text);
+      return progress.write(call.text);
     };
-    const attempt = runner.children ? runner.children.take().attempt(message, offer, channel) : new Attempt(runner.task, message, channel);
+    const attempt = runner.children?.attempt(runner.childQueue, message, offer, channel) ?? new Attempt(runner.task, message, channel);
     runner.begun++;
     offer.attempt = attempt;
     if (runner.plan.timeLimitMs < Infinity) offer.timer = setTimeout(() => attempt.tell("time_limit"), runner.plan.timeLimitMs);
     void attempt.run().then((ending) => this.#end(offer, ending, performance.now() - began));
     return attempt;
+  }
+
+  async #save({ id, runner }: Offer, call: Call & { type: "save" }): Promise<Unsaved | undefined> {
+    if (!this.#withSlot.has(id)) return leaseLost;
+    const number = ++this.#lastSave;
+    this.#post({ ...call, worker: runner.id, id, number });
+    return new Promise((resolve) => this.#saves.set(number, { runner, resolve }));
   }
 
   #end(offer: Offer, ending: Ending | undefined, tookMs: number): void {
@@ -305,7 +336,10 @@ export class Dispatcher {
     // Such a job keeps its slot until its write has a result, so that a crash in the next job cannot make it dead.
     const { Alone, Confirm } = offer.message;
     const keepsSlot = Boolean(
-      Alone || (ending?.action === "ReturnMessage" ? Confirm && !ending.isUnexpected : Confirm || ending?.fields.Send),
+      Alone ||
+        (ending?.action === "ReturnMessage"
+          ? (Confirm && !ending.isUnexpected) || ending.fields.Wait?.Children
+          : Confirm || ending?.fields.Send),
     );
     if (ending || keepsSlot) {
       ending ??= { action: "DeleteMessage", fields: {} };
