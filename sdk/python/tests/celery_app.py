@@ -1,5 +1,6 @@
 """The application of test_celery.py. Its queues have the prefix in PREFIX."""
 
+import ctypes
 import json
 import os
 import time
@@ -60,6 +61,14 @@ def make(prefix, **settings):
         if how == "exit":
             os._exit(1)
         raise Ignore if how == "ignore" else Reject("not for me")
+
+    @app.task(shared=False, name="mark")
+    def mark(path, seconds_with_gil=0):
+        with open(path, "a") as runs:
+            runs.write("x")
+        ctypes.PyDLL(None).sleep(seconds_with_gil)
+
+    app.task(shared=False, name="mark_late", acks_late=True)(mark.run)
 
     return app
 

@@ -45,6 +45,7 @@ class Assignment:
     time_limit: float
     drain_time: float
     pool: Pool | None = None  # its own child processes
+    slots: type[Slots] = Slots
 
 
 class Worker:
@@ -215,7 +216,7 @@ class Worker:
                 stream = latest[settings] = Stream(settings)
                 streams.append(stream)
             fail = partial(self._fail, queue=one.queue.name)
-            slots = Slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, share)
+            slots = one.slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, share)
             slots.runner = one.runner(slots, loop)
             stream.add(slots, one.visibility)
             all_slots.append(slots)

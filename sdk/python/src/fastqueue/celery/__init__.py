@@ -18,7 +18,7 @@ from kombu.transport import TRANSPORT_ALIASES
 
 from ._backend import Backend
 from ._cluster import SCHEMES, become_worker
-from ._consumer import watch_failures
+from ._request import watch
 from ._transport import Transport
 
 __all__ = ["Backend", "Transport"]
@@ -27,4 +27,4 @@ TRANSPORT_ALIASES.update(dict.fromkeys(SCHEMES, "fastqueue.celery:Transport"))
 BACKEND_ALIASES.update(dict.fromkeys(SCHEMES, "fastqueue.celery:Backend"))
 signals.worker_init.connect(become_worker)
 signals.beat_init.connect(become_worker)
-signals.task_received.connect(watch_failures)
+signals.task_received.connect(watch)

@@ -26,6 +26,10 @@ def become_worker(**_: object) -> None:
     _is_worker = True
 
 
+def is_worker() -> bool:
+    return _is_worker
+
+
 class Cluster:
     """Reads URLs like fastqueue://:KEY@HOST:PORT/PREFIX. Without a host or a key, the variables of the library apply."""
 

@@ -4,13 +4,10 @@ import asyncio
 import math
 import sys
 import threading
-import weakref
 from collections.abc import Callable
-from typing import Any
+from concurrent.futures import Future
+from typing import Any, cast
 
-from billiard.einfo import ExceptionWithTraceback
-from billiard.exceptions import Terminated, WorkerLostError
-from celery.exceptions import Ignore, Reject, Retry
 from kombu import Message
 from kombu.utils import json
 
@@ -24,6 +21,7 @@ from .._reason import describe
 from .._slots import Slots
 from .._worker import Assignment, Worker
 from . import _cluster, _envelope
+from ._prefetch import PrefetchSlots
 
 _MAX_PREFETCH = 1000  # for Celery's "no limit"
 _COPY_KEY = "failed:"  # marks the copy of a failed task. A body that an operator sends again has no key, so it runs
@@ -40,6 +38,11 @@ class TaskMessage(Message):
         self.delivery_info["redelivered"] = lease.job.attempt > 1
         self.reason = f"invalid_payload: {describe(self.errors[0][1])}" if self.errors else None
         """Why the task has failed."""
+        self.is_watched = False
+        """Celery has made a request of it, which claims it before the task begins."""
+        self.has_begun = False
+        self.deletion: Future[bool] | None = None
+        """The claim of a task without acks_late."""
         self._is_deleted = False
         self._lock = threading.Lock()  # in the pool "threads", a task can fail while the main thread acknowledges it
 
@@ -50,6 +53,13 @@ class TaskMessage(Message):
             self.reason = f"invalid_payload: {describe(error)}"
             raise
 
+    def claim(self, deletes: bool) -> Future[bool]:
+        """Finds out whether the task may begin."""
+        claim = self.consumer.slots.claim(self.lease, deletes)
+        if deletes:
+            self.deletion, self._is_deleted = claim, True
+        return claim
+
     def fail(self, reason: str) -> bool:
         """Returns False if it is too late, because the message is deleted."""
         with self._lock:
@@ -58,7 +68,7 @@ class TaskMessage(Message):
 
     def after_ack(self) -> Outcome:
         with self._lock:
-            self._is_deleted = not self.reason
+            self._is_deleted |= not self.reason
             return failure(self.reason, Dead=True) if self.reason else DELETE
 
     def after_reject(self, requeue: bool) -> Outcome:
@@ -68,35 +78,6 @@ class TaskMessage(Message):
         if isinstance(cause, KeyError) and cause.args == (self.headers.get("task"),):
             return failure(f"NotRegistered: the worker has no task {cause}", Dead=True)
         return failure(self.reason or describe(cause or "rejected: Celery has rejected the message"), Dead=True)
-
-
-def watch_failures(request: Any, **_: object) -> None:
-    """Lets the message of a task learn why it has failed. The signal task_failure fires in a child process, which lacks the message."""
-    message = request.message
-    if not isinstance(message, TaskMessage):
-        return
-    weak = weakref.ref(request)  # a cycle would keep every task's arguments until the next collection
-
-    def on_failure(info: Any, *args: Any, **options: Any) -> Any:
-        own = weak()
-        assert own is not None
-        error = info.exception.exc if isinstance(info.exception, ExceptionWithTraceback) else info.exception
-        if not _is_handled(own, error):
-            message.consumer.note_failure(message, describe_failure(error, info.traceback), is_expected=isinstance(error, own.task.throws))
-        return type(own).on_failure(own, info, *args, **options)
-
-    request.on_failure = on_failure
-
-
-def describe_failure(error: BaseException, traceback: str | None) -> str:
-    head = f"{type(error).__name__}: {error}"[:500]
-    return head + "\n" + (traceback or "").encode(errors="replace")[len(head.encode(errors="replace")) - 4000 :].decode(errors="ignore")
-
-
-def _is_handled(request: Any, error: BaseException) -> bool:
-    if isinstance(error, WorkerLostError) and getattr(request.task, "retry_on_worker_lost", False):
-        return bool(request.task.max_retries is None or request.request_dict.get("retries", 0) < request.task.max_retries)
-    return isinstance(error, Retry | Ignore | Terminated) or (isinstance(error, Reject) and error.requeue)
 
 
 class Consumer:
@@ -110,16 +91,23 @@ class Consumer:
         self._keeps_failed = keeps_failed
         self._wake_loop = wake_loop
         self._prefetch = min(prefetch or _MAX_PREFETCH, _MAX_PREFETCH)
-        self._slots: Slots | None = None
+        self._slots: PrefetchSlots | None = None
         self._worker = Worker()
-        self._worker._assignments.append(Assignment(queue, self._attach, False, self._prefetch, visibility, math.inf, math.inf))
+        self._worker._assignments.append(
+            Assignment(queue, self._attach, False, self._prefetch, visibility, math.inf, math.inf, slots=PrefetchSlots)
+        )
         self.ended = self._worker._start(None)
         self.ended.add_done_callback(lambda _: wake_loop())
 
     def _attach(self, slots: Slots, loop: asyncio.AbstractEventLoop | None) -> "Consumer":
         with gate.lock:
-            self._slots, slots.concurrency = slots, self._prefetch
+            self._slots, slots.concurrency = cast(PrefetchSlots, slots), self._prefetch
         return self
+
+    @property
+    def slots(self) -> PrefetchSlots:
+        assert self._slots is not None
+        return self._slots
 
     def wake(self, times: int) -> None:
         self.is_woken = True
@@ -140,9 +128,8 @@ class Consumer:
 
     def next_message(self, channel: object) -> TaskMessage | None:
         """Call it only if is_woken. A job that is no message of Celery becomes a dead letter."""
-        assert self._slots is not None
         self.is_woken = False
-        if (lease := self._slots.take(is_woken=True)) is None:
+        if (lease := self.slots.take(is_woken=True)) is None:
             return None
         try:
             envelope = json.loads(lease.job._message["Body"])
@@ -158,8 +145,28 @@ class Consumer:
         return message
 
     def finish(self, lease: Lease, outcome: Outcome) -> None:
-        assert self._slots is not None
-        self._slots.finish(lease, outcome, takes_next=False)
+        self.slots.finish(lease, outcome, takes_next=False)
+
+    def end_late(self, message: TaskMessage, has_succeeded: bool) -> None:
+        """Ends a job that has outlasted its lease. Its receipt is useless once the job has been delivered again."""
+        if not (has_succeeded or message.reason) or not self.slots.has_lost(message.lease):
+            return
+        api, id = self._queue._api, message.lease.job.id
+        fields = {"Action": "DeleteMessage"} if has_succeeded else {"Action": "ReturnMessage", "Dead": True}
+        self.slots.note_late_end(message.lease, DELETE if has_succeeded else failure(message.reason or "", Dead=True))
+        try:
+            api.run(api.request("POST", f"/v1/queue/{self._queue.name}", {**fields, "MessageId": id}))
+        except FastQueueError as error:
+            if error.code not in ("message_not_found", "forbidden"):  # an ID needs the right manage
+                log.warning("The task %s has outlasted its lease, and can run again: %s", message.headers.get("id"), error)
+
+    def restore(self, message: TaskMessage) -> None:
+        """Sends a task again that was deleted for a run that never began."""
+        priority = int(message.lease.job._system("Priority") or 0)
+        try:
+            _cluster.send(self._queue, _envelope.to_entry(message.envelope, priority, None), {})
+        except FastQueueError as error:
+            log.error("The task %s is lost, because the worker has stopped just before it: %s", message.headers.get("id"), error)
 
     def note_failure(self, message: TaskMessage, reason: str, is_expected: bool) -> None:
         """Makes a failed task a dead letter. By default, Celery has deleted its message before the run, so a copy takes its place."""

@@ -4,6 +4,7 @@ import concurrent.futures
 import math
 import selectors
 import socket
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
@@ -38,6 +39,7 @@ class Channel(virtual.Channel):
         self._subscribed: dict[str, tuple[Consumer, Callable[[TaskMessage], None], bool]] = {}  # by tag, with callback and no_ack
         self._stopped: list[Consumer] = []
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
+        self._calls: deque[Callable[[], None]] = deque()
 
     def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
         """A queue is created by its first message or worker."""
@@ -113,6 +115,8 @@ class Channel(virtual.Channel):
     def deliver_some(self) -> bool:
         """Gives Celery one message of each queue, while it has room. Returns False if there is nothing more to do."""
         has_tried = False
+        while self._calls:
+            self._calls.popleft()()
         for tag, (consumer, callback, no_ack) in list(self._subscribed.items()):
             if consumer.ended.done():
                 consumer.ended.result()
@@ -124,6 +128,12 @@ class Channel(virtual.Channel):
                 self._deliver(message, callback, no_ack)
         return has_tried
 
+    def call_soon(self, call: Callable[[], None]) -> None:
+        """Makes a call in the event loop, unless the channel closes first. Any thread can ask for it."""
+        self._calls.append(call)
+        if transport := self.connection:
+            transport.wake()
+
     def _deliver(self, message: TaskMessage, callback: Callable[[TaskMessage], None], no_ack: bool) -> None:
         self._held[message.delivery_tag] = message
         self.connection.delivered += 1
@@ -131,6 +141,8 @@ class Channel(virtual.Channel):
             self.basic_ack(message.delivery_tag)
         try:
             callback(message)
+            if not message.is_watched and message.delivery_tag in self._held:
+                message.claim(deletes=False)
         except FastQueueError:
             raise
         except Exception as error:  # such as a missing header. It would end one worker after the other
@@ -148,8 +160,13 @@ class Channel(virtual.Channel):
             message.consumer.finish(message.lease, message.after_reject(requeue))
             self._resume()
 
+    def forget(self, message: TaskMessage) -> None:
+        """Makes room for another message, after a claim has failed."""
+        self._held.pop(message.delivery_tag, None)
+        self._resume()
+
     def _resume(self) -> None:
-        if any(consumer.is_woken for consumer, _, _ in self._subscribed.values()):
+        if any(consumer.is_woken for consumer, _, _ in list(self._subscribed.values())):
             self.connection.wake()
 
     def basic_recover(self, requeue: bool = False) -> None:
@@ -161,9 +178,14 @@ class Channel(virtual.Channel):
         """Returns the messages that Celery has not acknowledged."""
         for tag in list(self._subscribed):
             self.basic_cancel(tag)
+        self._calls.clear()
+        unbegun = [message for message in list(self._held.values()) if message.deletion and not message.has_begun]
         self.basic_recover()
         stopped, self._stopped = self._stopped, []
         concurrent.futures.wait([consumer.ended for consumer in stopped], _CLOSE_SECONDS)
+        for message in unbegun:
+            if message.deletion and message.deletion.done() and message.deletion.result() and not message.has_begun:
+                message.consumer.restore(message)
         super().close()
 
 

@@ -1,0 +1,105 @@
+"""The slots of a worker whose jobs wait in Celery's buffer before they begin."""
+
+import math
+from concurrent.futures import Future
+from functools import partial
+from typing import Any
+
+from .. import _clock as time
+from .._calls import log
+from .._errors import FastQueueError
+from .._gate import gate
+from .._lease import Lease
+from .._outcome import DELETE, Outcome, not_begun
+from .._slots import _SETTLE_TIME, Slots, _is_gone
+from . import _cluster
+
+_MAX_ENDED_LATE = 1000
+_UNCONFIRMED = "Unconfirmed"  # replaces Confirm in a message, so that take does not confirm it
+
+
+class PrefetchSlots(Slots):
+    """A job that Celery has taken keeps its lease, but may begin only after `claim`.
+
+    A renewal would make a last attempt count, so such a job returns to its queue after half of its lease.
+    """
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies
+        self._claims: set[Future[bool]] = set()
+
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+        for message in messages:
+            is_task = _cluster.is_worker() and "task" in message.get("Attributes", ())
+            if is_task and "Alone" not in message and message.pop("Confirm", None):
+                message[_UNCONFIRMED] = True
+        return super().deliver(messages, leased, max_attempts)
+
+    def _check(self, lease: Lease, now: float) -> bool:
+        if not (lease.began and _UNCONFIRMED in lease.job._message and lease.leased < math.inf):
+            return super()._check(lease, now)
+        if now > lease.renew_at:
+            self._settle(lease, not_begun(lease.job))
+        return True
+
+    def has_lost(self, lease: Lease) -> bool:
+        return lease.leased == math.inf or time.monotonic() > lease.leased + self._visibility
+
+    def note_late_end(self, lease: Lease, outcome: Outcome) -> None:
+        """The next delivery of the job gets this outcome instead of a run. A dead job can be retried after one lease."""
+        with gate.lock:
+            self._ended_late[lease.job.id] = (outcome, math.inf if outcome is DELETE else time.monotonic() + self._visibility)
+            if len(self._ended_late) > _MAX_ENDED_LATE:
+                del self._ended_late[next(iter(self._ended_late))]
+
+    def claim(self, lease: Lease, deletes: bool) -> Future[bool]:
+        """Reports whether the job may begin. If not, it needs no finish."""
+        claim: Future[bool] = Future()
+        with gate.lock:
+            now = time.monotonic()
+            is_lost = lease.is_over or self.has_lost(lease)
+            if is_lost:
+                if not lease.is_over:
+                    self._settle(lease, None if lease.leased == math.inf else not_begun(lease.job))
+            elif (ended := self._ended_late.pop(lease.job.id, None)) and now < ended[1]:
+                is_lost = True
+                self._settle(lease, ended[0])
+            elif deletes:
+                lease.is_over = True
+                self._free(lease)
+                self._claims.add(claim)
+                self._write(lease, DELETE.action, "", now + _SETTLE_TIME, partial(self._deleted, lease, claim))
+                self.start_next()
+                return claim
+            elif (is_last := lease.job._message.pop(_UNCONFIRMED, False)) or now > lease.leased + self._visibility / 2:
+                lease.is_last |= is_last
+                self._claims.add(claim)
+                done = partial(self._confirmed_at, now, lease, claim)
+                self._write(lease, "RenewLease", f',"VisibilityTimeout":{self._visibility}', now + self._visibility / 2, done)
+                return claim
+        claim.set_result(not is_lost)
+        return claim
+
+    def _deleted(self, lease: Lease, claim: Future[bool], error: FastQueueError | None) -> None:
+        if error and not _is_gone(error):
+            log.warning("Job %s in %s does not begin, because no node has confirmed its delete: %s", lease.job.id, self.queue, error)
+        with gate.lock:
+            self.held -= 1
+            self._claims.discard(claim)
+        claim.set_result(error is None)
+
+    def _confirmed_at(self, asked: float, lease: Lease, claim: Future[bool], error: FastQueueError | None) -> None:
+        with gate.lock:
+            self._claims.discard(claim)
+            is_late = time.monotonic() > asked + self._visibility / 2
+            if may_begin := not (error or is_late or lease.is_over or lease.leased == math.inf):
+                lease.leased, lease.renew_at = asked, asked + self._visibility / 2
+            elif not lease.is_over:
+                self._settle(lease, None if error and _is_gone(error) else not_begun(lease.job))
+        claim.set_result(may_begin)
+
+    def close(self) -> None:
+        super().close()
+        while self._claims:
+            self._claims.pop().set_result(False)

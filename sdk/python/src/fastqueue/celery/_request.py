@@ -1,0 +1,114 @@
+"""Follows a task through a worker. Celery has no signals for these moments in the process that holds the message."""
+
+import sys
+import time
+import weakref
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any
+
+from billiard.einfo import ExceptionWithTraceback
+from billiard.exceptions import Terminated, WorkerLostError
+from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError
+
+from .._calls import log
+from .._gevent import current_hub
+from ._consumer import TaskMessage
+
+
+def watch(sender: Any, request: Any, **_: object) -> None:
+    """Handles the signal task_received, whose sender is Celery's consumer."""
+    message = request.message
+    if not isinstance(message, TaskMessage):
+        return
+    message.is_watched = True
+    if sender.task_buckets.get(request.task.name):  # under a rate limit, a last attempt would always return before its turn
+        message.claim(deletes=False)
+    hooks = _Hooks(request, message, sender)
+    request.on_accepted, request.on_success, request.on_failure = hooks.on_accepted, hooks.on_success, hooks.on_failure
+    if hooks.has_children:
+        request.execute_using_pool = hooks.execute_using_pool
+
+
+class _Hooks:
+    """Methods that wrap those of a request. The pool prefork reports a start afterwards, and the others just before."""
+
+    def __init__(self, request: Any, message: TaskMessage, consumer: Any) -> None:
+        self.has_children = bool(consumer.pool.uses_semaphore)
+        self._weak = weakref.ref(request)  # a cycle would keep every task's arguments until the next collection
+        self._message = message
+        self._consumer = consumer
+        self._acks_late = bool(request.task.acks_late)
+
+    @property
+    def _request(self) -> Any:
+        return self._weak()
+
+    def execute_using_pool(self, pool: Any, **options: Any) -> None:
+        """The task keeps its slot of the pool during the claim, and the event loop goes on."""
+        request, claim = self._request, self._message.claim(deletes=not self._acks_late)
+
+        def execute() -> None:
+            if not self._wait_for(claim):
+                self._drop()
+                raise TaskRevokedError(request.id)
+            type(request).execute_using_pool(request, pool, **options)
+
+        def execute_later() -> None:
+            try:
+                execute()
+            except TaskRevokedError:
+                self._consumer.controller.semaphore.release()
+
+        if self._consumer.hub is None or (claim.done() and claim.result()):
+            execute()
+        else:
+            call_soon: Callable[[Callable[[], None]], None] = self._message.channel.call_soon
+            claim.add_done_callback(lambda _: call_soon(execute_later))
+
+    def on_accepted(self, *args: Any, **options: Any) -> None:
+        request = self._request
+        if not self.has_children and not self._wait_for(self._message.claim(deletes=not self._acks_late)):
+            self._drop()
+            raise sys.modules["greenlet"].GreenletExit if self._consumer.pool.is_green else TaskRevokedError(request.id)
+        self._message.has_begun = True
+        type(request).on_accepted(request, *args, **options)
+
+    def on_success(self, ending: tuple[Any, Any, Any], **options: Any) -> None:
+        """Celery calls it for a task that has raised an error, too."""
+        request = self._request
+        type(request).on_success(request, ending, **options)
+        if self._acks_late:
+            self._message.consumer.end_late(self._message, has_succeeded=not ending[0])
+
+    def on_failure(self, info: Any, *args: Any, **options: Any) -> Any:
+        request, message = self._request, self._message
+        error = info.exception.exc if isinstance(info.exception, ExceptionWithTraceback) else info.exception
+        if not _is_handled(request, error):
+            reason = describe_failure(error, info.traceback)
+            message.consumer.note_failure(message, reason, is_expected=isinstance(error, request.task.throws))
+        return type(request).on_failure(request, info, *args, **options)
+
+    def _wait_for(self, claim: Future[bool]) -> bool:
+        while current_hub() is not None and not claim.done():  # the locks of gevent do not work between threads
+            time.sleep(0.001)
+        return claim.result()
+
+    def _drop(self) -> None:
+        from celery.worker.state import task_ready  # producers do not need the modules of the worker
+
+        request = self._request
+        log.info("The task %s does not begin here, because its message is deleted or back in its queue", request.id)
+        task_ready(request)
+        self._message.channel.forget(self._message)
+
+
+def describe_failure(error: BaseException, traceback: str | None) -> str:
+    head = f"{type(error).__name__}: {error}"[:500]
+    return head + "\n" + (traceback or "").encode(errors="replace")[len(head.encode(errors="replace")) - 4000 :].decode(errors="ignore")
+
+
+def _is_handled(request: Any, error: BaseException) -> bool:
+    if isinstance(error, WorkerLostError) and getattr(request.task, "retry_on_worker_lost", False):
+        return bool(request.task.max_retries is None or request.request_dict.get("retries", 0) < request.task.max_retries)
+    return isinstance(error, Retry | Ignore | Terminated) or (isinstance(error, Reject) and error.requeue)
