@@ -7,13 +7,17 @@ import time
 
 from celery import Celery
 from celery.exceptions import Ignore, Reject
+from kombu import Queue
+from kombu.common import Broadcast
 
 import fastqueue.celery  # noqa: F401
 
 
 def make(prefix, **settings):
     app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
-    app.conf.update(accept_content=["json", "pickle"], broker_transport_options={"lease_time": 2}, **settings)
+    app.conf.update({"accept_content": ["json", "pickle"], "broker_transport_options": {"lease_time": 2}} | settings)
+    if app.conf.get("has_broadcast"):
+        app.conf.task_queues = [Queue("celery"), Broadcast("all")]
 
     @app.task(shared=False, name="add")
     def add(a, b):

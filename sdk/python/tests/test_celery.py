@@ -262,8 +262,6 @@ def test_results_need_keys_that_stay(node):
 
 def test_what_cannot_work_says_so(node, no_node):
     with make("other") as app:
-        with pytest.raises(NotImplementedError, match="remote control"):
-            app.control.revoke("id")
         with pytest.raises(InvalidError, match="routing key"):
             app.tasks["now"].apply_async(exchange="nowhere", routing_key="x", exchange_type="topic")
         app.tasks["now"].delay()

@@ -4,11 +4,13 @@ import fastqueue.celery
 app = Celery("shop", broker="fastqueue://127.0.0.1:9080", backend="fastqueue://127.0.0.1:9080")
 
 broker_transport_options and result_backend_transport_options take fastqueue.ClientOptions. In workers and beat,
-the default of `retry_timeout` is 120. A misspelt option has no effect. The broker also takes these:
+the default of `retry_timeout` is 120. Both take `global_keyprefix`, which begins the names of their queues.
+The broker warns of options that have no effect, and also takes these:
 
 - `lease_time`: seconds until others get the tasks of a worker that has died, from 2.
   The option visibility_timeout is ignored. Default: 30.
 - `redis_priorities`: runs priority 0 first, as Redis does, instead of 9. Set it in producers and workers. Default: False.
+- `queue_order_strategy`: "priority" or "sorted" make a worker prefer earlier queues, as on Redis. Default: "round_robin".
 - `keep_failed`: keeps failed tasks as dead letters, which stay until you delete them. Default: True.
 """
 

@@ -6,7 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, cast
 from urllib.parse import unquote, urlsplit
 
-from .._calls import Api
+from .. import _clock as time
+from .._calls import Api, log
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, invalid
 from .._queue_settings import QueueSettings
@@ -16,8 +17,12 @@ SCHEMES = {"fastqueue": "http", "fastqueues": "https"}
 
 _MAX_LENGTH = 100_000_000  # the largest that a queue allows; applications for Redis expect no limit
 _WORKER_RETRY_SECONDS = 120
+_CONNECT_SECONDS = 3  # then Celery logs the error, looks for a signal to stop, and tries again
+_LONGEST_NAME = 80
+_NOT_ALLOWED = re.compile(r"[^A-Za-z0-9_.-]")
 
 _is_worker = False
+_warned: set[str] = set()
 
 
 def become_worker(**_: object) -> None:
@@ -30,12 +35,24 @@ def is_worker() -> bool:
     return _is_worker
 
 
+def connect_deadline() -> float:
+    """Returns the deadline for a request with which a worker prepares its queues."""
+    return time.monotonic() + _CONNECT_SECONDS if _is_worker else math.inf
+
+
+def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
+    for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"} - _warned):
+        _warned.add(name)
+        log.warning('The transport option "%s" has no effect with FastQueue.', name)
+
+
 class Cluster:
     """Reads URLs like fastqueue://:KEY@HOST:PORT/PREFIX. Without a host or a key, the variables of the library apply."""
 
     def __init__(self, urls: Sequence[str], options: Mapping[str, Any]) -> None:
         own = {name: value for name, value in options.items() if name in ClientOptions.__annotations__}  # the others are for Celery
         self._has_retry_timeout = "retry_timeout" in own
+        self._names: dict[str, str] = {}  # of queues, beyond ASCII
         self._prefix, addresses = "", []
         for url in urls:
             parts = urlsplit(url.strip())
@@ -50,16 +67,67 @@ class Cluster:
                 addresses.append(f"{SCHEMES[parts.scheme]}://{host}" + ("" if parts.port or parts.scheme == "fastqueues" else ":9080"))
             if prefix := parts.path.strip("/"):
                 self._prefix = prefix + "."
+        self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
 
-    def queue(self, name: str) -> Queue[str, str]:
-        """Celery allows any name, such as "mail:high". Characters that FastQueue does not allow become "-"."""
+    @property
+    def api(self) -> Api:
         if _is_worker and not self._has_retry_timeout:
             self._api.settings.retry_timeout = _WORKER_RETRY_SECONDS
-        return Queue(self._api, re.sub(r"[^A-Za-z0-9_.-]", "-", self._prefix + name), None, None, text=True)
+        return self._api
+
+    @property
+    def longest_name(self) -> int:
+        """For a name in ASCII, after the prefix."""
+        return _LONGEST_NAME - len(_escaped(self._prefix))
+
+    def queue(self, name: str) -> Queue[str, str]:
+        """Celery allows any name, such as "mail:high"."""
+        name = self._prefix + name
+        return Queue(self.api, _escaped(name) if name.isascii() else self._beyond_ascii(name), None, None, text=True)
+
+    def _beyond_ascii(self, name: str) -> str:
+        """Version 0.3 wrote only "-" for such characters. A queue that it has created keeps its name."""
+        if name not in self._names:
+            old = _NOT_ALLOWED.sub("-", name)
+            try:
+                Queue(self.api, old, None, None, text=True).details()
+                self._names[name] = old
+            except FastQueueError as error:
+                if error.code not in ("queue_not_found", "forbidden"):
+                    raise
+                self._names[name] = _escaped(name)
+        return self._names[name]
+
+    def check(self) -> None:
+        """Raises an error unless a node responds and accepts the key."""
+        self._api.run(self._api.request("GET", "/v1/cluster", effect="none", deadline=time.monotonic() + _CONNECT_SECONDS))
 
     def close(self) -> None:
         self._api.close()
+
+
+def _escaped(name: str) -> str:
+    """A character that FastQueue does not allow becomes "-". Beyond ASCII, its number follows."""
+    return _NOT_ALLOWED.sub(lambda found: "-" if found[0].isascii() else f"-{ord(found[0]):04x}", name)
+
+
+def purge(queue: Queue[str, str]) -> int:
+    """Deletes the ready and delayed messages, and returns their number. A purge in the API would delete dead letters, too."""
+    api, known, deleted = queue._api, queue.details(), 0
+    for state in ("delayed", "ready"):
+        if not known["delayed"] and not known[state]:  # a delayed message can become ready in the meantime
+            continue
+        fields = {"Action": "DeleteMessage", "Filter": {"State": state}}
+        id = api.run(api.request("POST", f"/v1/queue/{queue.name}", fields, effect="keyed", expect="TaskId"))["TaskId"]
+        while True:
+            tasks = api.run(api.request("GET", f"/v1/tasks?queue={queue.name}", effect="none", expect="tasks"))["tasks"]
+            task = next((task for task in tasks if task["id"] == id), {"status": "", "done": 0})
+            if task["status"] != "running":
+                break
+            time.sleep(0.1)
+        deleted += task["done"]
+    return deleted
 
 
 def create(queue: Queue[str, str], settings: QueueSettings) -> None:

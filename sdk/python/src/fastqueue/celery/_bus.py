@@ -1,0 +1,199 @@
+"""Topics for broadcasts, and temporary queues for the commands, replies and events of one process.
+
+All their names begin with celery.bus, so one right covers them.
+"""
+
+import hashlib
+import math
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from .. import _clock as time
+from .._calls import Api, Call, log
+from .._client import Queue
+from .._errors import FastQueueError, UpgradeError, too_old
+from . import _cluster
+
+Kind = Literal["commands", "replies", "events", "results", "tasks"]
+
+IDLE_SECONDS = 60
+LONGEST_IDLE = 7 * 86400
+
+_START = "celery.bus."
+_MAX_LENGTH = 100_000  # then a listener that has stopped reading misses messages
+_TRUST_SECONDS = 5  # kombu declares a private queue before every use
+_LOOK_SECONDS = 10  # between two looks for the listeners of events
+_BRIEF_SECONDS = 2  # for requests that nobody needs, and that would hold up the event loop
+
+_has_warned = False
+_commanded = -math.inf
+
+
+def note_command() -> None:
+    """A listener of events announces itself with a command, so workers look for listeners again."""
+    global _commanded
+    _commanded = time.monotonic()
+
+
+def is_refusal(error: FastQueueError) -> bool:
+    return isinstance(error, UpgradeError) or error.code == "forbidden"
+
+
+@dataclass
+class Private:
+    """A temporary queue, which this process reads."""
+
+    queue: Queue[str, str]
+    kind: Kind
+    idle: int
+    topics: set[str] = field(default_factory=set)
+    filters: set[str] = field(default_factory=set)  # regular expressions for routing keys; none: all
+    refusal: str = ""  # why it does not exist
+    declared: float = -math.inf
+    owner: int = field(default_factory=os.getpid)
+
+    def create(self, api: Api, deadline: float = math.inf) -> Call[None]:
+        fields = {"delete_when_idle": self.idle, "topics": sorted(self.topics), "max_length": _MAX_LENGTH}
+        try:
+            yield from create(api, self.queue.name, fields, deadline)
+        except FastQueueError as error:
+            if error.code != "queue_not_found":
+                raise
+            for topic in self.topics:
+                yield from create(api, topic, {"topic": True}, deadline)
+            yield from create(api, self.queue.name, fields, deadline)
+
+
+def create(api: Api, name: str, fields: dict[str, Any], deadline: float = math.inf) -> Call[None]:
+    try:
+        yield from api.request("POST", "/v1/queues", {"name": name, **fields}, expect="name", deadline=deadline)
+    except FastQueueError as error:
+        if error.code != "queue_exists":
+            raise
+
+
+class Bus:
+    """It belongs to one connection of kombu."""
+
+    def __init__(self, cluster: _cluster.Cluster) -> None:
+        self.privates: dict[str, Private] = {}  # by their names in kombu
+        self._cluster = cluster
+        self._has_topics = False
+        self._looked = -math.inf
+        self._is_heard = False
+
+    def queue(self, name: str) -> Queue[str, str]:
+        room = self._cluster.longest_name - len(_START)
+        if len(name) > room or not name.isascii():
+            digest = hashlib.sha256(name.encode(errors="surrogatepass")).hexdigest()[:16]
+            name = name.encode("ascii", "replace").decode()[: max(room - len(digest), 0)] + digest
+        return self._cluster.queue(_START + name)
+
+    def declare(self, name: str, kind: Kind, exchange: str = "", idle: int = IDLE_SECONDS) -> Private:
+        """Creates a private queue. Workers with the same host name must each get all commands, so they get different queues."""
+        if not (private := self.privates.get(name)):
+            own = f"{name}.{os.urandom(4).hex()}" if kind == "commands" else name
+            private = self.privates[name] = Private(self.queue(own), kind, idle)
+        topics = {self.queue(exchange).name} - private.topics if exchange else set()
+        if topics or time.monotonic() - private.declared > _TRUST_SECONDS:
+            has_existed = bool(private.topics)
+            private.topics |= topics
+            api = private.queue._api
+            private.refusal = self.attempt(lambda: api.run(private.create(api, _cluster.connect_deadline())))
+            private.declared = time.monotonic()
+            if topics and has_existed and not private.refusal:
+                self.subscribe(private.queue, exchange)
+        return private
+
+    def delete(self, private: Private) -> None:
+        """If it fails, the cluster deletes the queue later."""
+        exists, private.declared = private.declared > -math.inf and not private.refusal, -math.inf
+        if exists and private.owner == os.getpid():
+            api, deadline = private.queue._api, time.monotonic() + _BRIEF_SECONDS
+            with suppress(FastQueueError):
+                api.run(api.request("DELETE", f"/v1/queues/{private.queue.name}", deadline=deadline))
+
+    def subscribe(self, queue: Queue[str, str], exchange: str) -> None:
+        """Binds a queue to a fanout exchange."""
+        api, topic = queue._api, self.queue(exchange).name
+
+        def add() -> None:
+            if topic not in (topics := _cluster.details(queue, {}, _cluster.connect_deadline()).get("topics") or []):
+                api.run(create(api, topic, {"topic": True}))
+                api.run(api.request("PATCH", f"/v1/queues/{queue.name}", {"topics": [*topics, topic]}))
+
+        self.attempt(add)
+
+    def attempt(self, action: Callable[[], object]) -> str:
+        """Does something that needs level 3 and rights. Returns why it cannot be done, or ""."""
+        try:
+            if not self._has_topics:
+                api = self._cluster.api
+                level = api.request("GET", "/v1/cluster", effect="none", expect="level", deadline=_cluster.connect_deadline())
+                if api.run(level)["level"] < 3:  # older nodes would ignore the settings
+                    raise too_old("topics")
+                self._has_topics = True
+            action()
+        except FastQueueError as error:
+            if not is_refusal(error):
+                raise
+            return self._explain(error)
+        return ""
+
+    def _explain(self, error: FastQueueError) -> str:
+        global _has_warned
+        advice = error.detail if isinstance(error, UpgradeError) else f'The API key needs the right "manage {self.queue("").name}*".'
+        text = f"Celery's remote control, events, Broadcast queues and rpc:// do not work. {advice}"
+        if not _has_warned:
+            _has_warned = True
+            log.warning("%s Tasks work as usual.", text)
+        return text
+
+    def broadcast(self, exchange: str, entry: dict[str, Any]) -> None:
+        topic = self.queue(exchange)
+
+        def send() -> None:
+            if not _send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
+                topic._api.run(create(topic._api, topic.name, {"topic": True}))
+
+        if refusal := self.attempt(send):
+            raise NotImplementedError(refusal)
+
+    def reply(self, name: str, entry: dict[str, Any]) -> None:
+        """Sends to the private queue of another process, which may have ended."""
+        self.attempt(lambda: _send_if_exists(self.queue(name), entry))
+
+    def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
+        """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them."""
+        topic, now = self.queue(exchange), time.monotonic()
+        api, deadline = topic._api, now + _BRIEF_SECONDS
+        try:
+            if _commanded > self._looked or now - self._looked > (_LOOK_SECONDS if is_heartbeat or self._is_heard else 1):
+                self._looked, self._is_heard = now, False
+                details = api.run(api.request("GET", f"/v1/queues/{topic.name}", effect="none", deadline=deadline))
+                self._is_heard = bool(details.get("subscribers"))
+            if self._is_heard:
+                fields = {"Action": "SendMessage", **entry}
+                api.run(api.request("POST", f"/v1/queue/{topic.name}", fields, effect="keyed", deadline=deadline))
+        except FastQueueError as error:
+            if error.code == "forbidden":
+                self._explain(error)
+            elif error.code != "queue_not_found":
+                log.info("An event was not sent: %s", error)
+            if error.status not in (400, 404, 413):
+                self._looked, self._is_heard = time.monotonic() + _LOOK_SECONDS, False
+
+
+def _send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
+    try:
+        (sent,) = queue._api.run(queue._send_batch([entry]))
+    except FastQueueError as error:
+        if error.code == "queue_not_found":
+            return False
+        raise
+    if isinstance(sent, FastQueueError):
+        raise sent
+    return True

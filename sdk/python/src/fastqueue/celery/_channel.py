@@ -1,0 +1,237 @@
+"""A channel of kombu: its consumers, and the messages that Celery has not acknowledged."""
+
+import concurrent.futures
+import math
+import re
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from kombu import Message
+from kombu.utils import json
+
+from .._calls import log
+from .._client import Queue
+from .._errors import FastQueueError, NotFoundError, UnavailableError
+from .._message import seconds
+from .._outcome import UNUSED, failure
+from .._reason import describe
+from . import _cluster, _envelope, _revoked
+from ._bus import Private, note_command
+from ._consumer import Consumer, TaskMessage
+from ._listener import Listener
+from ._order import Order
+from ._routes import RoutingChannel
+
+_CLOSE_SECONDS = 10  # for the last acknowledgements
+
+Callback = Callable[[Any], None]
+
+
+class Channel(RoutingChannel):
+    do_restore = False
+
+    def __init__(self, connection: Any, **options: Any) -> None:
+        super().__init__(connection, **options)
+        self._options = connection.client.transport_options
+        self._prefetch = 0
+        self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
+        self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
+        self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
+        self._stopped: list[Consumer] = []
+        self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
+        self._held: dict[str, TaskMessage] = {}  # by delivery tag
+        self._fetched: dict[str, Queue[str, str]] = {}  # where the messages of basic_get are from, by delivery tag
+        self._calls: deque[Callable[[], None]] = deque()
+        self._knows_revoked = False
+
+    def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
+        self._prefetch = prefetch_count
+        for consumer, _, _ in self._subscribed.values():
+            consumer.set_prefetch(prefetch_count)
+        self.connection.wake()
+
+    def basic_consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str, **_: Any) -> None:
+        own, private = self._queue(queue), self._bus.privates.get(queue)
+        self.connection.listen()
+        if private and private.refusal:
+            if private.kind == "results":
+                raise NotImplementedError(private.refusal)
+            return
+        if private and private.kind != "tasks":
+            self._listeners[consumer_tag] = (Listener(own, private.create, self.connection.wake), callback, private)
+            return
+        if private:
+            self._broadcasts[consumer_tag] = private
+        else:
+            _cluster.details(own, {}, _cluster.connect_deadline())
+        if _cluster.is_worker() and not self._knows_revoked:  # after its subscription to commands, so that it misses none
+            _revoked.recall(self._bus)
+            self._knows_revoked = True
+        visibility = min(max(math.ceil(seconds("lease_time", self._options.get("lease_time", 30))), 2), 43_200)
+        keeps_failed = self._options.get("keep_failed", True) and not private
+        consumer = Consumer(own, self._prefetch, visibility, keeps_failed, self.connection.wake)
+        self._subscribed[consumer_tag] = (consumer, callback, no_ack)
+        self._order.add(consumer_tag, queue)
+
+    def basic_cancel(self, consumer_tag: str) -> None:
+        if entry := self._subscribed.pop(consumer_tag, None):
+            self._order.remove(consumer_tag)
+            entry[0].stop()
+            self._stopped.append(entry[0])
+        elif listening := self._listeners.pop(consumer_tag, None):
+            listener, _, private = listening
+            listener.stop()
+            if private.kind != "results":  # rpc:// cancels after each result, while others are on their way
+                self._bus.delete(private)
+
+    def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
+        """The backend rpc:// reads states in this way."""
+        if not (private := self._bus.privates.get(queue)):
+            raise NotImplementedError("FastQueue pushes messages, so use a Consumer.")
+        if private.refusal:
+            raise NotImplementedError(private.refusal)
+        received = _act(private.queue, Action="ReceiveMessage").get("Messages")
+        if not received:
+            return None
+        self._fetched[received[0]["ReceiptHandle"]] = private.queue
+        if no_ack:
+            self.basic_ack(received[0]["ReceiptHandle"])
+        return self._as_message(received[0])
+
+    def _as_message(self, received: dict[str, Any]) -> Message:
+        return Message(channel=self, delivery_tag=received["ReceiptHandle"], **_envelope.unwrap(json.loads(received["Body"])))
+
+    def message_to_python(self, message: Message) -> Message:
+        return message
+
+    @property
+    def is_full(self) -> bool:
+        return 0 < self._prefetch <= len(self._held)
+
+    def deliver_some(self) -> bool:
+        """Gives Celery one message of each queue, while it has room. Returns False if there is nothing more to do."""
+        has_tried = False
+        while self._calls:
+            self._calls.popleft()()
+        for listener, callback, private in list(self._listeners.values()):
+            if received := listener.take():
+                has_tried = True
+                self._pass_on(received, callback, private)
+        for tag in list(self._order.tags):
+            if tag not in self._subscribed:
+                continue
+            consumer, callback, no_ack = self._subscribed[tag]
+            self._check(tag, consumer)
+            if self.is_full:
+                continue
+            if consumer.is_woken:
+                has_tried, message = True, consumer.next_message(self)
+                self._order.note_turn(tag, may_have_more=not message or 0 < self._prefetch <= len(self._held) + 1)
+                if message:
+                    self._deliver(message, callback, no_ack)
+                if self._order.is_strict:
+                    break
+            elif self._order.waits_for(tag):
+                break
+        return has_tried
+
+    def _check(self, tag: str, consumer: Consumer) -> None:
+        try:
+            if consumer.ended.done():
+                consumer.ended.result()
+        except NotFoundError as error:
+            if tag in self._broadcasts:  # Celery then connects again, and declares it
+                raise UnavailableError("The cluster has deleted the idle Broadcast queue of this worker.", code=error.code) from error
+            raise
+
+    def _pass_on(self, received: dict[str, Any], callback: Callback, private: Private) -> None:
+        try:
+            message = self._as_message(received)
+        except Exception as error:
+            log.warning("Message %s in %s is not from Celery: %s", received["MessageId"], private.queue.name, describe(error))
+            return
+        key = message.delivery_info.get("routing_key") or ""
+        if private.filters and not any(re.match(pattern, key) for pattern in private.filters):
+            return
+        if private.kind == "commands":
+            note_command()
+        self.connection.delivered += 1
+        callback(message)
+
+    def call_soon(self, call: Callable[[], None]) -> None:
+        """Makes a call in the event loop, unless the channel closes first. Any thread can ask for it."""
+        self._calls.append(call)
+        if transport := self.connection:
+            transport.wake()
+
+    def _deliver(self, message: TaskMessage, callback: Callback, no_ack: bool) -> None:
+        self._held[message.delivery_tag] = message
+        self.connection.delivered += 1
+        if no_ack:
+            self.basic_ack(message.delivery_tag)
+        try:
+            callback(message)
+            if not message.is_watched and message.delivery_tag in self._held:
+                message.claim(deletes=False)
+        except FastQueueError:
+            raise
+        except Exception as error:  # such as a missing header. It would end one worker after the other
+            log.exception("Message %s is dead, because Celery cannot take it", message.lease.job.id)
+            if self._held.pop(message.delivery_tag, None):
+                message.consumer.finish(message.lease, failure(f"invalid_payload: {describe(error)}", Dead=True))
+
+    def basic_ack(self, delivery_tag: str, multiple: bool = False) -> None:
+        if message := self._held.pop(delivery_tag, None):
+            message.consumer.finish(message.lease, message.after_ack())
+            self._resume()
+        elif queue := self._fetched.pop(delivery_tag, None):
+            _act(queue, Action="DeleteMessage", ReceiptHandle=delivery_tag)
+
+    def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
+        if message := self._held.pop(delivery_tag, None):
+            message.consumer.finish(message.lease, message.after_reject(requeue))
+            self._resume()
+        elif queue := self._fetched.pop(delivery_tag, None):
+            _act(queue, Action="ReturnMessage" if requeue else "DeleteMessage", ReceiptHandle=delivery_tag)
+
+    def forget(self, message: TaskMessage) -> None:
+        """Makes room for another message, after a claim has failed."""
+        self._held.pop(message.delivery_tag, None)
+        self._resume()
+
+    def _resume(self) -> None:
+        if any(consumer.is_woken for consumer, _, _ in list(self._subscribed.values())):
+            self.connection.wake()
+
+    def basic_recover(self, requeue: bool = False) -> None:
+        while self._held:
+            message = self._held.popitem()[1]
+            message.consumer.finish(message.lease, UNUSED)
+
+    def close(self) -> None:
+        """Returns the messages that Celery has not acknowledged."""
+        for tag in [*self._subscribed, *self._listeners]:
+            self.basic_cancel(tag)
+        self._calls.clear()
+        unbegun = [message for message in list(self._held.values()) if message.deletion and not message.has_begun]
+        self.basic_recover()
+        stopped, self._stopped = self._stopped, []
+        concurrent.futures.wait([consumer.ended for consumer in stopped], _CLOSE_SECONDS)
+        gone = [private.queue.name for private in self._broadcasts.values()]
+        while self._broadcasts:
+            self._bus.delete(self._broadcasts.popitem()[1])
+        for message in unbegun:
+            if message.lease.job.queue in gone:
+                continue
+            if message.deletion and message.deletion.done() and message.deletion.result() and not message.has_begun:
+                message.consumer.restore(message)
+        super().close()
+
+
+def _act(queue: Queue[str, str], **fields: str) -> dict[str, Any]:
+    with suppress(NotFoundError):
+        response: dict[str, Any] = queue._api.run(queue._api.request("POST", f"/v1/queue/{queue.name}", fields))
+        return response
+    return {}

@@ -1,0 +1,127 @@
+"""Takes commands, replies and events from a private queue. They are no jobs, so a job that runs alone does not hold them up."""
+
+import asyncio
+import json
+import math
+import os
+import socket
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import Any
+
+from .. import _clock as time
+from .._calls import Api, Call, log
+from .._client import Queue
+from .._errors import FastQueueError
+from .._gevent import start_real_thread
+from .._stream import Stream, Write
+
+_BUFFER = 200  # messages
+_LEASE = 30  # seconds, like the following
+_HEARTBEAT = 20
+_STEP = 0.5
+_STOP_TIME = 3
+
+
+class Listener:
+    """A subscriber with a stream and a thread of its own. A message is deleted when Celery takes it."""
+
+    pool = ""
+
+    def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Callable[[], None]) -> None:
+        self._name = f'"QueueName":"{queue.name}"'
+        worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
+        self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
+        self.wants_jobs = True
+        self._queue = queue
+        self._create = create
+        self._wake_loop = wake_loop
+        self._messages: OrderedDict[str, dict[str, Any]] = OrderedDict()  # by ID, because a lease can expire in here
+        self._open: set[Write] = set()
+        self._stream: Stream | None = None
+        self._is_missing = False
+        self._error: Exception | None = None
+        self._stopped = math.inf
+        start_real_thread(lambda: asyncio.run(self._serve()), "fastqueue-listener")
+
+    def take(self) -> dict[str, Any] | None:
+        if self._error:
+            raise self._error
+        if not (message := self._oldest()):
+            return None
+        self._settle("DeleteMessage", message)
+        return message
+
+    def stop(self) -> None:
+        """Returns at once. The messages that Celery has not taken go back to the queue."""
+        self._stopped, self.wants_jobs = time.monotonic(), False
+        self._return_all()
+        if self._stream:
+            self._stream.wake()
+
+    def room(self) -> tuple[int, int]:
+        return _BUFFER - len(self._messages), 0
+
+    def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
+        self._messages.update((message["MessageId"], message) for message in messages)
+        if self._stopped < math.inf:
+            self._return_all()
+        self._wake_loop()
+        return True
+
+    def fail(self, error: FastQueueError) -> None:
+        self.wants_jobs = False
+        self._is_missing = error.code == "queue_not_found"
+        if not self._is_missing:
+            log.warning("This process gets no more messages from %s: %s", self._queue.name, error)
+
+    def _oldest(self) -> dict[str, Any] | None:
+        try:
+            return self._messages.popitem(last=False)[1]
+        except KeyError:
+            return None
+
+    def _return_all(self) -> None:
+        while message := self._oldest():
+            self._settle("ReturnMessage", message)
+
+    def _settle(self, action: str, message: dict[str, Any]) -> None:
+        assert self._stream is not None
+        fields = f'{self._name},"ReceiptHandle":"{message["ReceiptHandle"]}"'
+        write: Write = Write(action, fields, time.monotonic() + _LEASE, lambda _: self._open.discard(write))
+        self._open.add(write)
+        self._stream.write(write)
+
+    async def _serve(self) -> None:
+        time.unfreeze_loop()
+        self._stream = stream = Stream(self._queue._api.settings)
+        stream.add(self, _LEASE)
+        connection, beaten = asyncio.create_task(stream.run()), time.monotonic()
+        while not (await asyncio.wait([connection], timeout=_STEP))[0]:
+            now = time.monotonic()
+            stream.check(now)
+            if now >= self._stopped:
+                if now > self._stopped + _STOP_TIME or not (self._open or stream.is_subscribed()):
+                    return
+            elif self._is_missing:
+                await self._create_again(stream)
+            elif now - beaten >= _HEARTBEAT:
+                beaten = now
+                stream.heartbeat(f'{self._name},"ReceiptHandles":[]', lambda _: None)
+        if isinstance(error := connection.exception(), Exception):
+            self._error = error
+            self._wake_loop()
+
+    async def _create_again(self, stream: Stream) -> None:
+        """The cluster deletes the queue of a process that was frozen or cut off for too long."""
+        api = Api(self._queue._api.settings)
+        try:
+            await api.run_async(self._create(api))
+        except FastQueueError as error:
+            log.warning("The queue %s is gone, and cannot be created yet: %s", self._queue.name, error)
+            await asyncio.sleep(_HEARTBEAT)
+        else:
+            self._is_missing, self.wants_jobs = False, self._stopped == math.inf
+            stream.wake()
+        finally:
+            await api.close_async()

@@ -1,0 +1,172 @@
+"""Exchanges and bindings. They exist only in the process, and come from declarations and from Celery's task_queues."""
+
+import re
+from contextlib import suppress
+from typing import Any
+
+from celery._state import _get_active_apps
+from celery.events.event import EVENT_EXCHANGE_NAME
+from kombu.exceptions import OperationalError
+from kombu.transport import virtual
+
+from .._client import Queue
+from .._errors import NotFoundError, QueueFullError, UnavailableError, invalid
+from . import _cluster, _envelope, _revoked
+from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus
+
+_UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+
+
+def is_mailbox(exchange: str) -> bool:
+    return exchange.endswith(".pidbox")
+
+
+def is_for_replies(exchange: str) -> bool:
+    return exchange.startswith("reply.") and is_mailbox(exchange)
+
+
+class RoutingChannel(virtual.Channel):
+    """Tells Celery's private queues from those of tasks, which are permanent even with auto_delete or expires."""
+
+    def __init__(self, connection: Any, **options: Any) -> None:
+        super().__init__(connection, **options)
+        self._cluster: _cluster.Cluster = connection.cluster
+        self._bus: Bus = connection.bus
+        self._client = connection.client
+        self._auto_delete: set[str] = set()
+        self._known_queues = 0
+
+    def _apps(self) -> list[Any]:
+        """Kombu does not tell a transport which application it serves, so this finds those with the same broker."""
+
+        def has_broker(app: Any) -> bool:
+            given = (app.conf.broker_write_url or "", app.conf.broker_read_url or "")
+            urls = [url for some in given for url in (some.split(";") if isinstance(some, str) else some)]
+            prefixes = ((one or {}).get("global_keyprefix") for one in (app.conf.broker_transport_options, self._client.transport_options))
+            return self._client.hostname in urls and len(set(prefixes)) == 1
+
+        return [app for app in list(_get_active_apps()) if "amqp" in vars(app) and has_broker(app)]
+
+    def _is_for_events(self, exchange: str) -> bool:
+        return exchange == EVENT_EXCHANGE_NAME or any(exchange == app.conf.event_exchange for app in self._apps())
+
+    def _is_for_results(self, queue: str) -> bool:
+        """The backend rpc:// names its queue by a UUID."""
+        return bool(_UUID.fullmatch(queue)) and not any(queue in app.amqp.queues for app in self._apps())
+
+    def _learn_bindings(self) -> None:
+        """A producer declares only the queue that it has in mind, and a retry not even that one."""
+        queues = [queue for app in self._apps() for queue in list(app.amqp.queues.values())]
+        if len(queues) == self._known_queues:
+            return
+        self._known_queues = len(queues)
+        for queue in queues:
+            for binding in (queue, *queue.bindings):
+                if (exchange := binding.exchange) and exchange.name:
+                    if exchange.name not in self.state.exchanges:
+                        self.exchange_declare(exchange.name, exchange.type, exchange.durable, exchange.auto_delete, exchange.arguments)
+                    if exchange.type != "fanout":
+                        super().queue_bind(queue.name, exchange.name, binding.routing_key or "")
+
+    def prepare_queue_arguments(self, arguments: dict[str, Any], expires: float | None = None, **_: Any) -> dict[str, Any]:
+        return {**arguments, "expires": expires}
+
+    def queue_declare(self, queue: str | None = None, passive: bool = False, **options: Any) -> Any:
+        """A queue for tasks is created by its first message or worker."""
+        if passive:
+            return super().queue_declare(queue, passive, **options)
+        if queue and options.get("auto_delete"):
+            self._auto_delete.add(queue)
+            if self._is_for_results(queue):
+                expires = (options.get("arguments") or {}).get("expires") or LONGEST_IDLE
+                self._declare_results(queue, min(max(int(expires), IDLE_SECONDS), LONGEST_IDLE))
+        return virtual.base.queue_declare_ok_t(queue, 0, 0)
+
+    def _declare_results(self, queue: str, idle: int) -> None:
+        try:
+            self._bus.declare(queue, "results", idle=idle)
+        except UnavailableError as error:  # Celery would retry this forever, before it sends a task
+            raise OperationalError(str(error)) from error
+
+    def queue_bind(self, queue: str, exchange: str | None = None, routing_key: str = "", arguments: Any = None, **options: Any) -> None:
+        name = exchange or ""
+        kind = self.typeof(name)
+        if is_for_replies(name):
+            if refusal := self._bus.declare(queue, "replies").refusal:
+                raise NotImplementedError(refusal)
+        elif kind.type == "fanout" and is_mailbox(name):
+            self._bus.declare(queue, "commands", name)
+        elif self._is_for_events(name):
+            private = self._bus.declare(queue, "events", name)
+            if kind.type == "topic":
+                private.filters.add(kind.key_to_pattern(routing_key))
+        elif kind.type != "fanout":
+            super().queue_bind(queue, exchange, routing_key, arguments, **options)
+        elif queue in self._auto_delete and _UUID.search(queue):  # a Broadcast, unless its workers share a named queue
+            self._bus.declare(queue, "tasks", name)
+        else:
+            self._bus.subscribe(self._cluster.queue(queue), name)
+
+    def queue_delete(self, queue: str, *arguments: Any, **options: Any) -> None:
+        if private := self._bus.privates.get(queue):
+            self._bus.delete(private)
+        else:
+            super().queue_delete(queue, *arguments, **options)
+
+    def _queue(self, name: str) -> Queue[str, str]:
+        private = self._bus.privates.get(name)
+        return private.queue if private else self._cluster.queue(name)
+
+    def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
+        message["properties"]["delivery_info"].update(exchange=exchange, routing_key=routing_key)
+        envelope, priority = _envelope.wrap(message), self._get_message_priority(message)
+        if self._client.transport_options.get("redis_priorities"):
+            priority = -priority
+        entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope))
+        try:
+            self._route(message, entry, exchange or "", routing_key)
+        except (UnavailableError, QueueFullError) as error:  # applications expect this class. A retry by kombu could store a task twice
+            raise OperationalError(str(error)) from error
+
+    def _route(self, message: dict[str, Any], entry: dict[str, Any], exchange: str, routing_key: str) -> None:
+        is_task = "task" in message["headers"]
+        if not exchange:
+            if not is_task and message["properties"].get("correlation_id") and self._is_for_results(routing_key):
+                self._bus.reply(routing_key, entry)
+            else:
+                _cluster.send(self._cluster.queue(routing_key), entry, {})
+        elif is_for_replies(exchange):
+            self._bus.reply(f"{routing_key}.{exchange}", entry)
+        elif not is_task and self._is_for_events(exchange):
+            self._bus.send_event(exchange, entry, is_heartbeat=routing_key == "worker.heartbeat")
+        else:
+            self._learn_bindings()
+            if self.typeof(exchange).type == "fanout":
+                if is_mailbox(exchange):  # first, so that a worker that is starting gets one of the two
+                    _revoked.remember(self._bus, message)
+                self._bus.broadcast(exchange, entry)
+                return
+            queues = self._lookup(exchange, routing_key)
+            if not queues and is_task:
+                raise invalid(f'No queue in task_queues has the exchange "{exchange}" and the routing key "{routing_key}".')
+            for queue in sorted(queues):
+                _cluster.send(self._cluster.queue(queue), entry, {})
+
+    def _has_queue(self, queue: str, **_: Any) -> bool:
+        with suppress(NotFoundError):
+            return bool(self._queue(queue).details())
+        return False
+
+    def _size(self, queue: str) -> int:
+        with suppress(NotFoundError):
+            details = self._queue(queue).details()
+            return int(details["ready"] + details["delayed"])
+        return 0
+
+    def _purge(self, queue: str) -> int:
+        with suppress(NotFoundError):
+            return _cluster.purge(self._queue(queue))
+        return 0
+
+    def _delete(self, queue: str, *_: Any, **__: Any) -> None:
+        self._cluster.queue(queue).delete()

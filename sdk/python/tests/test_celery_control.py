@@ -1,0 +1,101 @@
+"""Celery's remote control, events, Broadcast queues and rpc://, on topics and temporary queues."""
+
+import json
+import signal
+
+import pytest
+from celery.exceptions import TaskRevokedError
+from celery_app import make
+from conftest import PATIENCE, eventually
+from test_celery import node, worker  # noqa: F401
+
+# ruff: noqa: F811
+
+SETTINGS = {"has_broadcast": True, "result_backend": "rpc://"}
+
+
+def temporary_queues(node, prefix):
+    api = node.client()._api
+    queues = api.run(api.request("GET", f"/v1/queues?temporary=true&details=true&prefix={prefix}."))["queues"]
+    return [queue["name"] for queue in queues if queue.get("delete_when_idle")]
+
+
+@pytest.fixture(scope="module")
+def app(node):
+    with worker(node, "bus", "--concurrency", "1", "-E", "-n", "one@test", SETTINGS=json.dumps(SETTINGS)), make("bus", **SETTINGS) as app:
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+        yield app
+
+
+def test_ping_and_inspect(app, node):
+    assert app.control.ping(["one@test"], timeout=PATIENCE) == [{"one@test": {"ok": "pong"}}]
+    assert "add" in app.control.inspect(["one@test"], timeout=PATIENCE).registered()["one@test"]
+    assert not [name for name in temporary_queues(node, "bus") if "reply" in name]
+
+
+def test_rpc_results_in_any_order(app):
+    first, second, third = (app.tasks["add"].delay(i, i) for i in range(3))
+    assert second.get(PATIENCE) == 2
+    eventually(lambda: third.state == "SUCCESS")
+    assert (first.get(PATIENCE), third.get(PATIENCE)) == (0, 4)
+
+
+def test_events_reach_a_listener_by_their_routing_key(app, node):
+    seen = []
+
+    def note(event):
+        seen.append(event["type"])
+        receiver.should_stop = len(seen) == 2
+        app.tasks["now"].delay()
+
+    with app.connection() as connection:
+        receiver = app.events.Receiver(connection, handlers={"*": note}, routing_key="worker.#")
+        receiver.capture(timeout=PATIENCE)
+    assert seen == ["worker-heartbeat"] * 2
+    assert not [name for name in temporary_queues(node, "bus") if "celeryev" in name]
+
+
+def test_worker_gets_commands_after_its_queue_was_deleted(app, node):
+    (name,) = (name for name in temporary_queues(node, "bus") if "one-test" in name)
+    node.client().queue(name).delete()
+    eventually(lambda: app.control.ping(["one@test"]))
+
+
+def test_broadcast_runs_in_each_worker_whose_queues_end_with_it(app, node, tmp_path):
+    before = set(temporary_queues(node, "bus"))
+    with worker(node, "bus", "--pool", "solo", "-n", "two@test", SETTINGS=json.dumps(SETTINGS)) as process:
+        eventually(lambda: app.control.ping(["two@test"]))
+        (tmp_path / "runs").touch()
+        app.tasks["mark"].apply_async([str(tmp_path / "runs")], queue="all")
+        eventually(lambda: (tmp_path / "runs").read_text() == "xx")
+        process.send_signal(signal.SIGTERM)
+        assert process.wait(PATIENCE) == 0
+    assert set(temporary_queues(node, "bus")) == before
+
+
+def test_revoke_holds_for_a_worker_that_starts_later(node, tmp_path):
+    with make("revoke") as app:
+        early = app.tasks["mark"].delay(str(tmp_path / "runs"))
+        early.revoke()
+        with worker(node, "revoke", "--concurrency", "1"):
+            with pytest.raises(TaskRevokedError):
+                early.get(PATIENCE)
+            running = app.tasks["until"].delay(str(tmp_path / "never"))
+            eventually(lambda: running.state == "PROGRESS")
+            running.revoke(terminate=True)
+            with pytest.raises(TaskRevokedError):
+                running.get(PATIENCE)
+    assert not (tmp_path / "runs").exists()
+
+
+def test_key_without_manage_runs_tasks_with_one_warning(node, key_with, tmp_path):
+    node.client().queue("plain.celery").create()
+    key, log = key_with("send plain.celery*", "receive plain.celery*"), tmp_path / "log"
+    settings = {"task_ignore_result": True, "broker_url": f"fastqueue://:{key}@/plain"}
+    with make("plain", **settings) as app, worker(node, "plain", "-P", "solo", "-E", "-f", str(log), SETTINGS=json.dumps(settings)):
+        app.tasks["mark"].delay(str(tmp_path / "runs"))
+        eventually((tmp_path / "runs").exists)
+        for command in (lambda: app.control.revoke("id"), app.control.ping):
+            with pytest.raises(NotImplementedError, match=r"manage plain\.celery\.bus\.\*"):
+                command()
+    assert log.read_text().count("remote control") == 1
