@@ -154,6 +154,11 @@ func TestFieldsOfLevel3DuringAnUpgrade(t *testing.T) {
 		{`POST /v1/queues {"name":"b","max_per_period":5,"rate_period":1,"keep_finished":9}`, `["max_per_period","rate_period"]`},
 		{`POST /v1/queues {"name":"c","rate_period":0,"freshAttempts":true}`, `["freshAttempts","rate_period"]`},
 		{`PATCH /v1/queues/q {"max_length":99}`, ``},
+		{`POST /v1/queues {"name":"d","topic":false,"topics":[],"delete_when_idle":0}`, ``},
+		{`POST /v1/queues {"name":"e","topic":true}`, `["topic"]`},
+		{`POST /v1/queues {"name":"f","topics":["e"],"delete_when_idle":1}`, `["delete_when_idle","topics"]`},
+		{`PATCH /v1/queues/q {"topics":[],"remove_subscribers":["f"]}`, `["remove_subscribers","topics"]`},
+		{`GET /v1/queues?temporary=false`, ``},
 		{`PATCH /v1/queues/q {"max_per_period_per_group":1,"fresh_attempts":false}`, `["fresh_attempts","max_per_period_per_group"]`},
 		{send + `"MessageDeduplicationId":"k","IfExists":"replace","KeepSeconds":5}`, `["IfExists"]`},
 		{send + `"IfExists":"ignore"}`, `["IfExists"]`},
@@ -182,6 +187,7 @@ func TestFieldsOfLevel3DuringAnUpgrade(t *testing.T) {
 		finish + `"ReceiptHandle":"$H","Send":[{"Queue":"q",` + unique + `}]}`,
 		`POST /v1/schedules {"name":"s","cron":"0 0 * * *","queue":"q","message":{` + unique + `}}`,
 		`GET /v1/jobs?key=k`,
+		`GET /v1/queues?temporary=true`,
 	} {
 		a.expectError(try(request), 409, fsm.CodeUpgradeUnfinished)
 	}
@@ -190,7 +196,7 @@ func TestFieldsOfLevel3DuringAnUpgrade(t *testing.T) {
 }
 
 func TestSettingsHaveTheirLevels(t *testing.T) {
-	levels := since.Fields{}
+	levels := since.Fields{"remove_subscribers": fsm.TopicsLevel} // only in an update
 	fields := (&fsmpb.QueueSettings{}).ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
 		if level, _ := proto.GetExtension(fields.Get(i).Options(), fsmpb.E_Level).(uint32); level > 1 {

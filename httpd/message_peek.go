@@ -119,6 +119,7 @@ type peekedMessage struct {
 	Key        string     `json:"MessageDeduplicationId,omitempty"`
 	Failures   []failure  `json:"Failures"`
 	Source     string     `json:"DeadLetterQueueSource,omitempty"`
+	Topic      string     `json:"Topic,omitempty"` // from which it is a copy
 
 	Keep     uint32     `json:"KeepSeconds,omitzero"`
 	Set      string     `json:"Set,omitempty"`
@@ -231,7 +232,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (peekedMessage, error) {
 		Finished: finished, Result: m.GetResult(), Queue: m.GetQueue(),
 		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
 		StepCount: m.GetStepCount(), Steps: stepsOf(m.GetSteps()),
-		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()),
+		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()), Topic: m.GetMessage().GetTopic(),
 	}, nil
 }
 

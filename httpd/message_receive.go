@@ -84,6 +84,7 @@ type receivedMessage struct {
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // if requested
 	Steps            []stepView        `json:"Steps,omitempty"`
+	Topic            string            `json:"Topic,omitempty"` // from which it is a copy
 
 	// Only with History.
 	LastAttempt bool      `json:"LastAttempt,omitzero"`
@@ -245,6 +246,7 @@ func receivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			ReceiptHandle: receipts.Encode(receiptOf(received, d)),
 
 			SystemAttributes: systemAttributes(system, d),
+			Topic:            d.GetMessage().GetTopic(),
 			LastAttempt:      d.GetLast(), Failures: failuresOf(d.GetFailures()), Steps: stepsOf(d.GetSteps()),
 		})
 		out.MaxAttempts = received.MaxAttempts

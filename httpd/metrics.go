@@ -174,7 +174,7 @@ func (m *Metrics) countRejection(by auth.Method, e *fsm.Error) {
 	if c := m.rejected[e.PublicCode()]; c != nil {
 		c.Inc()
 	}
-	if e.Code == fsm.CodeQueueFull && e.FollowUp > 0 || e.Code == codeChildrenBlocked {
+	if e.FollowUp > 0 && e.PublicCode() == fsm.CodeQueueFull || e.Code == codeChildrenBlocked {
 		m.blocked.Inc()
 	}
 	if e.Code == codeBodyUnreadable && errors.Is(e, os.ErrDeadlineExceeded) {

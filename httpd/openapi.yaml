@@ -543,10 +543,11 @@ paths:
               example: {name: jobs, message_count: 0, max_length: 1000, visibility_timeout: 30}
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
+        '404': {$ref: '#/components/responses/QueueNotFound'}
         '409':
           description: |
             - `queue_exists`: There is already a queue with this name.
-            - `limit_reached`: The cluster has 100,000 queues.
+            - `limit_reached`: The cluster has 100,000 queues, or there would be too many topics or subscribers.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     get:
@@ -566,6 +567,10 @@ paths:
           in: query
           description: List only the queues whose dead messages move to this queue.
           schema: {type: string, pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'}
+        - name: temporary
+          in: query
+          description: With `true`, the list also has the queues with `delete_when_idle`.
+          schema: {type: string, enum: ['true', 'false'], default: 'false'}
         - name: details
           in: query
           description: With `true`, each queue has the fields that `GET /v1/queues/{name}` returns.
@@ -583,6 +588,10 @@ paths:
               example: {queues: [{name: jobs, message_count: 0, max_length: 1000, visibility_timeout: 30}]}
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
+        '409':
+          description: |
+            - `upgrade_unfinished`: Some nodes are too old for `temporary`.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/queues/{name}:
@@ -627,6 +636,9 @@ paths:
                 keep_finished: 0
                 max_finished: 1000000
                 fresh_attempts: false
+                topic: false
+                delete_when_idle: 0
+                topics: []
                 tags: {team: payments}
                 sqs_attributes: {}
                 ready: 1
@@ -667,6 +679,10 @@ paths:
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `limit_reached`: There would be too many tags, topics or subscribers.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteQueue
@@ -677,6 +693,10 @@ paths:
         '400': {$ref: '#/components/responses/InvalidRequest'}
         '401': {$ref: '#/components/responses/Unauthenticated'}
         '404': {$ref: '#/components/responses/QueueNotFound'}
+        '409':
+          description: |
+            - `queue_in_use`: The queue is a topic with permanent subscribers, and stays.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/queues/{name}/if-empty:
@@ -697,6 +717,7 @@ paths:
         '409':
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
+            - `queue_in_use`: The queue is a topic with permanent subscribers, and stays.
             - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content:
             application/json:
@@ -719,7 +740,7 @@ paths:
         '409':
           description: |
             - `queue_not_empty`: The queue has messages, and stays.
-            - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, so it stays.
+            - `queue_in_use`: Another queue, a schedule, a set or a task sends to the queue, or it has permanent subscribers. It stays.
             - `upgrade_unfinished`: Some nodes are too old for this request. The queue stays.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         default: {$ref: '#/components/responses/Error'}
@@ -1600,7 +1621,7 @@ paths:
             - `invalid_step`: The job cannot have this step or wait, because of a limit, a repeated name or its children. A retry
               does not help.
             - `invalid_json`: The body is not a valid JSON object.
-            - `message_too_long`: The messages of the request have more than 1 MiB.
+            - `message_too_long`: The messages of the request have more than 1 MiB, or the copies for a topic more than 16 MiB.
             - `body_unreadable`: The connection broke before the body was complete.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '401': {$ref: '#/components/responses/Unauthenticated'}
@@ -1630,7 +1651,8 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
         '429':
           description: |
-            - `queue_full`: The queue has `max_length` messages. Delete messages or raise `max_length`.
+            - `queue_full`: The queue, or a blocking subscriber of the topic, has `max_length` messages. Delete messages or raise
+              `max_length`.
             - `busy`: Too many messages are moving to other queues. Retry later.
           headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
@@ -2151,7 +2173,7 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     QueueNotFound:
       description: |
-        - `queue_not_found`: There is no queue with this name.
+        - `queue_not_found`: There is no queue with this name, or one of its `topics` does not exist.
       content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     APIKeyNotFound:
       description: |
@@ -2526,6 +2548,14 @@ components:
           keep_finished: {$ref: '#/components/schemas/KeepFinished'}
           max_finished: {$ref: '#/components/schemas/MaxFinished'}
           fresh_attempts: {$ref: '#/components/schemas/FreshAttempts'}
+          topics:
+            type: array
+            maxItems: 1000
+            description: |
+              Up to 100 topics, of whose later messages the queue gets copies. The list replaces the previous one. A new
+              subscription needs the right `receive` on its topic. It is blocking if the caller also has `manage` on the
+              topic, and the queue is not temporary.
+            items: {type: string}
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         fifo:
@@ -2533,6 +2563,19 @@ components:
           description: |
             With `true`, each message needs a `MessageGroupId`, and consumers receive each group in order, one message after
             the other. This cannot change later. The default is `false`.
+        topic:
+          type: boolean
+          description: |
+            With `true`, the queue stores nothing, and each subscriber gets a copy of each message. Only `fifo`,
+            `max_message_bytes`, `tags` and the settings for deduplication can differ from their defaults. This cannot change
+            later. The default is `false`.
+        delete_when_idle:
+          type: integer
+          minimum: 0
+          maximum: 604800
+          description: |
+            The queue is deleted with its messages when it has had no consumer for this many seconds, at least 10. This cannot
+            change later. The default is 0, which means never.
     QueueChange:
       type: object
       properties:
@@ -2542,7 +2585,14 @@ components:
           maxItems: 1000
           description: The names of tags to remove.
           items: {type: string}
+        remove_subscribers:
+          type: array
+          maxItems: 1000
+          description: Only for a topic. The names of the queues whose subscriptions end.
+          items: {type: string}
         fifo: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
+        topic: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
+        delete_when_idle: {type: integer, description: 'An error, because only a new queue can have this setting.'}
     MaxLength:
       type: integer
       minimum: 1
@@ -2788,6 +2838,7 @@ components:
          dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased, max_leased_per_group,
          max_per_second, max_per_period, max_per_period_per_group, rate_period, fifo, deduplication_window,
          deduplicate_content, deduplicate_per_group, keep_finished, max_finished, fresh_attempts, tags, sqs_attributes,
+         topic, topics, delete_when_idle,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified]
       properties:
         name: {type: string}
@@ -2816,6 +2867,9 @@ components:
         keep_finished: {type: integer, description: Seconds for which finished jobs stay.}
         max_finished: {type: integer, description: The maximum number of finished jobs.}
         fresh_attempts: {type: boolean, description: Whether dead letters that arrive here begin with their first attempt.}
+        topic: {type: boolean, description: Whether it gives copies of its messages to subscribers and stores nothing.}
+        topics: {type: array, items: {type: string}, description: 'The topics to which it subscribes, sorted.'}
+        delete_when_idle: {type: integer, description: Seconds without a consumer after which it is deleted. 0 means never.}
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         ready: {type: integer, description: Messages that consumers can receive now.}
@@ -2829,13 +2883,31 @@ components:
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         needed_by:
           type: object
-          description: Counts what will send to this queue, including what you cannot see. It is missing if nothing does.
-          required: [queues, schedules, sets, tasks]
+          description: Counts what needs this queue, including what you cannot see. It is missing if nothing does.
+          required: [queues, schedules, sets, tasks, subscribers]
           properties:
             queues: {type: integer, description: Queues that have it as their dead-letter queue.}
             schedules: {type: integer, description: 'Its schedules, including paused ones.'}
             sets: {type: integer, description: Its sets that have not ended.}
             tasks: {type: integer, description: 'Tasks that move messages to it, or return those of its dead-letter queue.'}
+            subscribers: {type: integer, description: Permanent queues that subscribe to this topic.}
+        published: {type: integer, description: Only for a topic. The messages that it has accepted.}
+        unheard: {type: integer, description: Only for a topic. Those of them that found no subscriber.}
+        subscribers:
+          type: array
+          description: Only for a topic, sorted by name. It is missing in lists, and if there are none.
+          items:
+            type: object
+            required: [queue, blocking, temporary]
+            properties:
+              queue: {type: string}
+              blocking: {type: boolean, description: Whether a send to the topic fails if this queue cannot take its copy.}
+              temporary: {type: boolean, description: Whether the queue has `delete_when_idle`.}
+        blocks_topics:
+          type: array
+          description: Only for a subscriber. The topics whose sends fail if this queue cannot take its copy.
+          items: {type: string}
+        missed: {type: integer, description: Only for a subscriber. The messages of its other topics that it could not take.}
         long_polls: {type: integer, description: Receives that wait for a message. It is missing with `consistency=stale`.}
         warning: {$ref: '#/components/schemas/Warning'}
 
@@ -3015,6 +3087,7 @@ components:
           description: The requested system attributes. Times are in milliseconds since 1970. Only kept jobs have `KeepSeconds`.
           additionalProperties: {type: string}
         Steps: {$ref: '#/components/schemas/Steps'}
+        Topic: {type: string, description: 'The topic from which the message is a copy, if any.'}
         LastAttempt: {type: boolean, enum: [true], description: Only with `History`. The message dies if this attempt fails.}
         Failures:
           type: array
@@ -3431,6 +3504,7 @@ components:
           description: The last 10 failed attempts, from oldest to newest.
           items: {$ref: '#/components/schemas/Failure'}
         DeadLetterQueueSource: {type: string, description: 'The queue in which the message died, if it has moved here.'}
+        Topic: {type: string, description: 'The topic from which the message is a copy, if any.'}
         KeepSeconds: {type: integer, description: 'How long the job stays when it is finished, if it is kept.'}
         Set: {type: string, description: 'The set that the job has joined, if any.'}
         Progress: {type: string, description: What the worker of a leased job has reported last.}

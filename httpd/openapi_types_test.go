@@ -42,10 +42,11 @@ var responseTypes = map[string]any{
 	"Step": stepView{}, "Waiting": waitingView{}, "Parent": parentView{}, "SignalledMessage": signalledMessage{},
 }
 
-// detailsType returns a struct with the fields of queueDetails. Those that only the leader knows are optional.
+// detailsType returns a struct with the fields of queueDetails. Those that not every queue has are optional.
 func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
-	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32)}}.object()
+	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), Topics: &fsmpb.QueueTopics{}}}.object()
+	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := len(always); i < len(all); i++ {
 		all[i].name += ",omitempty"
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -118,6 +119,11 @@ func (s *Server) listQueues(ctx context.Context, r *request) (any, error) {
 	filter, err := queueFilter(p)
 	if err != nil {
 		return nil, err
+	}
+	if filter.WithTemporary {
+		if err := s.checkLevel(fsm.TopicsLevel); err != nil {
+			return nil, err
+		}
 	}
 	queues, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.QueueInfo, bool, error) {
 		page := proto.CloneOf(filter)

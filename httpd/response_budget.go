@@ -82,6 +82,9 @@ func jsonSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 		if d.GetSource() != "" {
 			text += sourceOverhead
 		}
+		if topic := d.GetMessage().GetTopic(); topic != "" {
+			text += int64(len(`,"Topic":""`) + len(topic))
+		}
 		if d.GetKeepS() > 0 || d.GetMember() {
 			text += keepOverhead
 		}

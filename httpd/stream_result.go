@@ -119,6 +119,9 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 			separator = ','
 		})
 		b = append(b, '}')
+		if topic := d.GetMessage().GetTopic(); topic != "" {
+			b = appendText(append(b, `,"Topic":`...), topic)
+		}
 		if d.GetConfirm() {
 			b = append(b, `,"Confirm":true`...)
 		}

@@ -44,6 +44,8 @@ func TestStream(t *testing.T) {
 		{"many follow-up jobs", (*rig).manyFollowUps},
 		{"replaced job", (*rig).replacedJob},
 		{"steps", (*rig).steps},
+		{"topics", (*rig).topics},
+		{"large batch for a topic", (*rig).largeBatchForATopic},
 		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
 		{"processes", (*rig).processes},
 		{"metrics", (*rig).countedOperations},

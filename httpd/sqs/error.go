@@ -156,7 +156,11 @@ func translate(e *fsm.Error, c *call) *Error {
 		return &Error{Type: "ReceiptHandleIsInvalid", Status: http.StatusNotFound, Message: "The receipt handle is not valid for this queue."}
 	case fsm.CodeTooManyTags:
 		return invalidParameter("Too many tags added for queue %s.", c.queue)
-	case fsm.CodeQueueFull, fsm.CodeTargetFull, fsm.CodeSubscriberFull:
+	case fsm.CodeCopyTooLong, fsm.CodeCopiesTooLarge:
+		return invalidParameter("%s", c.explain(e))
+	case fsm.CodeSubscriberFull:
+		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: c.explain(e)}
+	case fsm.CodeQueueFull, fsm.CodeTargetFull:
 		return &Error{Type: "OverLimit", Status: http.StatusForbidden, Message: fmt.Sprintf("The queue has %d messages, and its max_length is %d.", e.Count, e.Limit)}
 	}
 	switch e.PublicCode() {
