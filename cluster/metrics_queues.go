@@ -24,7 +24,7 @@ type queueCollector struct {
 	match func(queue string) bool // nil: all
 
 	messages, oldest, maxLength, longPolls, taskIdle, paused, expired, schedules *prometheus.Desc
-	finished, trimmed, waiting                                                   *prometheus.Desc
+	finished, trimmed, waiting, published, unheard, missed                       *prometheus.Desc
 }
 
 func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
@@ -41,6 +41,9 @@ func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
 		trimmed:   desc("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished or low disks.", "queue"),
 		taskIdle:  desc("queue_task_idle_seconds", "Time since the running task of the queue made progress. Leader only.", "queue"),
 		schedules: desc("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue"),
+		published: desc("queue_published_messages_total", "Messages that the topic has accepted. Topics only.", "queue"),
+		unheard:   desc("queue_unheard_messages_total", "Published messages that found no subscriber. Topics only.", "queue"),
+		missed:    desc("queue_missed_messages_total", "Messages of its topics that the queue could not take. Subscribers only.", "queue"),
 	}
 }
 
@@ -52,13 +55,21 @@ func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector 
 
 // Describe implements prometheus.Collector.
 func (c *queueCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules, c.finished, c.trimmed, c.waiting} {
+	for _, d := range []*prometheus.Desc{
+		c.messages, c.oldest, c.maxLength, c.longPolls, c.taskIdle, c.paused, c.expired, c.schedules, c.finished, c.trimmed, c.waiting,
+		c.published, c.unheard, c.missed,
+	} {
 		out <- d
 	}
 }
 
 // queueSum holds the values of one queue or the sum of several.
-type queueSum struct{ delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting uint64 }
+type queueSum struct {
+	delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting uint64
+
+	published, unheard, missed uint64
+	hasTopic, hasSubscriber    bool
+}
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.ready += q.GetReady()
@@ -71,6 +82,11 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 	s.finished += q.GetFinished()
 	s.trimmed += q.GetTrimmed()
 	s.waiting += q.GetWaiting()
+	s.published += q.GetTopics().GetPublished()
+	s.unheard += q.GetTopics().GetUnheard()
+	s.missed += q.GetTopics().GetMissed()
+	s.hasTopic = s.hasTopic || q.GetSettings().GetTopic() != 0
+	s.hasSubscriber = s.hasSubscriber || len(q.GetSettings().GetTopics()) > 0
 }
 
 // Collect implements prometheus.Collector.
@@ -134,6 +150,13 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, c.finished, float64(s.finished), queue)
 	gauge(out, c.waiting, float64(s.waiting), queue)
 	out <- prometheus.MustNewConstMetric(c.trimmed, prometheus.CounterValue, float64(s.trimmed), queue)
+	if s.hasTopic {
+		out <- prometheus.MustNewConstMetric(c.published, prometheus.CounterValue, float64(s.published), queue)
+		out <- prometheus.MustNewConstMetric(c.unheard, prometheus.CounterValue, float64(s.unheard), queue)
+	}
+	if s.hasSubscriber || s.missed > 0 { // from 0, so that an alert sees the first increase
+		out <- prometheus.MustNewConstMetric(c.missed, prometheus.CounterValue, float64(s.missed), queue)
+	}
 	if leads {
 		gauge(out, c.longPolls, float64(s.longPolls), queue)
 	}

@@ -63,6 +63,37 @@ fastqueue_queue_messages{queue="orders",state="ready"} 2
 	})
 }
 
+func TestTopicMetrics(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 1, measured, func(c *virtualCluster) {
+		create := func(name string, s *fsmpb.QueueSettings) {
+			s.DeduplicationWindowS = 300
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}})
+		}
+		c.createQueue(0, "plain")
+		create("events", &fsmpb.QueueSettings{Topic: 1, MaxLength: 10_000})
+		c.send(0, "events", "unheard")
+		create("mail", &fsmpb.QueueSettings{Topics: []string{"events"}, MaxLength: 9})
+		create("cache", &fsmpb.QueueSettings{Topics: []string{"events"}, MaxLength: 1, DeleteWhenIdleS: 3_600})
+		c.send(0, "events", "a")
+		c.send(0, "events", "b")
+		want := `# HELP fastqueue_queue_missed_messages_total Messages of its topics that the queue could not take. Subscribers only.
+# TYPE fastqueue_queue_missed_messages_total counter
+fastqueue_queue_missed_messages_total{queue="mail"} 0
+# HELP fastqueue_queue_published_messages_total Messages that the topic has accepted. Topics only.
+# TYPE fastqueue_queue_published_messages_total counter
+fastqueue_queue_published_messages_total{queue="events"} 3
+# HELP fastqueue_queue_unheard_messages_total Published messages that found no subscriber. Topics only.
+# TYPE fastqueue_queue_unheard_messages_total counter
+fastqueue_queue_unheard_messages_total{queue="events"} 1
+`
+		if err := testutil.GatherAndCompare(c.nodes[0].registry(), strings.NewReader(want), "fastqueue_queue_missed_messages_total",
+			"fastqueue_queue_published_messages_total", "fastqueue_queue_unheard_messages_total"); err != nil {
+			c.t.Error(err)
+		}
+	})
+}
+
 // TestLongPollMetrics checks that the leader counts long polls, whichever node has the client's
 // connection.
 func TestLongPollMetrics(t *testing.T) {

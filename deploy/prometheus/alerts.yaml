@@ -171,9 +171,9 @@ groups:
 
   - name: fastqueue-queues
     rules:
-      # Nobody receives the results of Celery. They become ready just before they expire.
+      # Nobody receives the results and chords of Celery. Results become ready just before they expire.
       - alert: FastQueueQueueOldestMessage
-        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds{queue!~".*celery[.]results"}) > 3600
+        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds{queue!~".*celery[.](results|chords)"}) > 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -195,7 +195,7 @@ groups:
       # If all workers are busy, the queue has leased messages and no long polls. A subscription with a free slot counts as a long poll.
       - alert: FastQueueNoConsumers
         expr: |
-          max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.]results"}) > 0
+          max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.](results|chords)"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_messages{state="leased"}) == 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_long_polls) == 0
         for: 10m
@@ -235,14 +235,22 @@ groups:
           description: Consumers receive nothing from a paused queue. Perhaps someone forgot to resume it.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuepaused
 
-      # The results of Celery are meant to expire.
+      # The results and chords of Celery are meant to expire.
       - alert: FastQueueMessagesExpired
-        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total{queue!~".*celery[.]results"}[15m])) > 0
+        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total{queue!~".*celery[.](results|chords)"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} messages in {{ $labels.queue }} expired within 15 minutes"
           description: No worker has finished these messages before the end of their retention, and they were deleted.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuemessagesexpired
+
+      - alert: FastQueueMessagesMissed
+        expr: max by (job, queue) (increase(fastqueue_queue_missed_messages_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.queue }} missed {{ $value | humanize }} messages of its topics within 15 minutes"
+          description: The queue was full, or its settings rejected the messages. It will never get them.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuemessagesmissed
 
       # Paused tasks have no such metric.
       - alert: FastQueueTaskStalled

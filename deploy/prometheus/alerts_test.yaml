@@ -299,7 +299,22 @@ tests:
           - {labels: '{alertname="FastQueueMessagesExpired",queue="forgotten",severity="warning"}', value: 1}
           - {labels: '{alertname="FastQueueQueuePaused",queue="forgotten",severity="warning"}', value: 1}
 
-  - name: results of Celery that expire all the time
+  - name: a subscriber that misses its first message, one that has missed some long ago, and a topic without subscribers
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_missed_messages_total{job="fastqueue",instance="n1",queue="full"}', values: '0x20 1x30'}
+      - {series: 'fastqueue_queue_missed_messages_total{job="fastqueue",instance="n2",queue="full"}', values: '0x20 1x30'}
+      - {series: 'fastqueue_queue_missed_messages_total{job="fastqueue",instance="n1",queue="drained"}', values: '9x50'}
+      - {series: 'fastqueue_queue_unheard_messages_total{job="fastqueue",instance="n1",queue="events"}', values: '0+60x50'}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 15m, exp_samples: []}
+      - expr: sum by (alertname, queue, severity) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="FastQueueMessagesMissed",queue="full",severity="warning"}', value: 1}
+      - {expr: ALERTS, eval_time: 45m, exp_samples: []}
+
+  - name: results and chords of Celery that expire all the time
     interval: 1m
     input_series:
       - {series: 'fastqueue_queue_messages{job="fastqueue",instance="n1",queue="shop.celery.results",state="ready"}', values: '7x30'}
@@ -307,6 +322,11 @@ tests:
       - {series: 'fastqueue_queue_long_polls{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '0x30'}
       - {series: 'fastqueue_queue_oldest_message_age_seconds{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '86399x30'}
       - {series: 'fastqueue_queue_expired_messages_total{job="fastqueue",instance="n1",queue="shop.celery.results"}', values: '0+420x30'}
+      - {series: 'fastqueue_queue_messages{job="fastqueue",instance="n1",queue="shop.celery.chords",state="ready"}', values: '7x30'}
+      - {series: 'fastqueue_queue_messages{job="fastqueue",instance="n1",queue="shop.celery.chords",state="leased"}', values: '0x30'}
+      - {series: 'fastqueue_queue_long_polls{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '0x30'}
+      - {series: 'fastqueue_queue_oldest_message_age_seconds{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '86399x30'}
+      - {series: 'fastqueue_queue_expired_messages_total{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '0+420x30'}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
 
