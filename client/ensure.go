@@ -17,6 +17,7 @@ import (
 // right on it is enough. Its settings do not change, and Queue.Warning names the given ones that differ. Use
 // UpdateQueue to change them.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
+	s.Topics = slices.Compact(slices.Sorted(slices.Values(s.Topics))) // as the cluster stores them
 	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
 	if err != nil {
 		return Queue{}, fmt.Errorf("request: %w", err)

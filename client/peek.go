@@ -47,6 +47,7 @@ type Peeked struct {
 	Failures []Failure  `json:"Failures"` // the last 10, from oldest to newest
 
 	DeadLetterQueueSource string `json:"DeadLetterQueueSource,omitempty"` // queue in which it died before it moved
+	Topic                 string `json:"Topic,omitempty"`                 // from which it is a copy
 
 	KeepSeconds int64      `json:"KeepSeconds,omitzero"` // how long the job stays after its end
 	Set         string     `json:"Set,omitempty"`

@@ -23,13 +23,22 @@ type Queue struct {
 	Warning string `json:"warning,omitzero"`
 }
 
-// QueueNeeds counts what will send to a queue, including what the caller cannot see. Nodes before
+// QueueNeeds counts what needs a queue, including what the caller cannot see. Nodes before
 // version 0.4 report nothing.
 type QueueNeeds struct {
 	Queues    int64 `json:"queues"`    // that have it as their dead-letter queue
 	Schedules int64 `json:"schedules"` // including paused ones
 	Sets      int64 `json:"sets"`      // that have not ended
 	Tasks     int64 `json:"tasks"`     // that move messages to it, or return those of its dead-letter queue
+
+	Subscribers int64 `json:"subscribers"` // of a topic, without temporary queues
+}
+
+// Subscriber is a queue that gets the messages of a topic.
+type Subscriber struct {
+	Queue     string `json:"queue"`
+	Blocking  bool   `json:"blocking"`  // a send to the topic fails if the queue cannot take its copy
+	Temporary bool   `json:"temporary"` // the queue has DeleteWhenIdle
 }
 
 // QueueDetails has all settings of a queue and the states of its messages. MessageCount is the sum
@@ -62,6 +71,16 @@ type QueueDetails struct {
 	RatePeriod           int64 `json:"rate_period"`
 	FreshAttempts        bool  `json:"fresh_attempts"`
 
+	Topic          bool     `json:"topic"`
+	Topics         []string `json:"topics"` // sorted
+	DeleteWhenIdle int64    `json:"delete_when_idle"`
+
+	Published    int64        `json:"published,omitzero"`      // messages that a topic has accepted
+	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
+	Subscribers  []Subscriber `json:"subscribers,omitempty"`   // of a topic, by name; not from EachQueue
+	BlocksTopics []string     `json:"blocks_topics,omitempty"` // those of Topics whose sends fail if the queue cannot take its copy
+	Missed       int64        `json:"missed,omitzero"`         // messages of the other ones that it could not take
+
 	NeededBy QueueNeeds `json:"needed_by,omitzero"`
 
 	Ready            int64     `json:"ready"`
@@ -75,11 +94,12 @@ type QueueDetails struct {
 	Modified         time.Time `json:"modified"` // last update of the settings
 }
 
-// QueueFilter selects queues. The zero value selects all of them.
+// QueueFilter selects queues. The zero value selects all permanent ones.
 type QueueFilter struct {
 	DeadLetterQueue string // only queues whose dead messages move to this queue
 	Prefix          string // beginning of the names
 	Tag             string // NAME=VALUE, or NAME for any value
+	Temporary       bool   // also queues with DeleteWhenIdle; needs a cluster of version 0.4
 }
 
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and
@@ -154,6 +174,18 @@ type QueueSettings struct {
 	// MaxFinished is the number of finished jobs that stay, up to 100,000,000. Above it, the oldest ones are deleted
 	// early. Default: 1,000,000.
 	MaxFinished int64 `json:"max_finished,omitzero"`
+	// Topic makes the queue store nothing, and give a copy of each message to each queue that has it in Topics. Only
+	// FIFO, MaxMessageBytes, Tags and the settings for deduplication can then differ from their defaults. This setting
+	// can never change. It needs a cluster of version 0.4, like the next two. Default: false.
+	Topic bool `json:"topic,omitzero"`
+	// Topics are up to 100 existing topics, of whose later messages the queue gets copies. Each needs the right receive.
+	// If the caller also manages the topic and the queue is permanent, the subscription is blocking: a send to the topic
+	// fails while the queue is full. Otherwise the queue misses that message. QueueDetails.BlocksTopics names the
+	// blocking ones. Default: none.
+	Topics []string `json:"topics,omitempty"`
+	// DeleteWhenIdle makes the queue temporary: it is deleted with its messages when it has had no consumer for this
+	// many seconds, from 10 to 604,800. This setting can never change. Default: the queue is permanent.
+	DeleteWhenIdle int64 `json:"delete_when_idle,omitzero"`
 	// Tags are up to 50 names and values by which QueueFilter finds the queue. Default: none.
 	Tags map[string]string `json:"tags,omitempty"`
 	// SQSAttributes have an effect only for clients of Amazon SQS. Default: none.
@@ -189,6 +221,9 @@ type QueueUpdate struct {
 	MaxPerPeriodPerGroup *int64 `json:"max_per_period_per_group,omitzero"` // the same for each group; 0: no limit
 	RatePeriod           *int64 `json:"rate_period,omitzero"`              // seconds for which a delivery counts
 	FreshAttempts        *bool  `json:"fresh_attempts,omitzero"`           // messages that die in other queues get all attempts here
+
+	Topics            []string `json:"topics,omitzero"`              // replaces all subscriptions; an empty list that is not nil ends them
+	RemoveSubscribers []string `json:"remove_subscribers,omitempty"` // of a topic: queues whose subscriptions end
 }
 
 // withZeros writes negative numbers as 0, because a field with 0 is left out.
@@ -214,7 +249,7 @@ func (c *Client) CreateQueue(ctx context.Context, name string, s QueueSettings) 
 	return q, err
 }
 
-// Queues returns all queues in one response. For clusters with many queues, use EachQueue.
+// Queues returns all permanent queues in one response. For clusters with many queues, use EachQueue.
 func (c *Client) Queues(ctx context.Context) ([]Queue, error) {
 	var list struct {
 		Queues []Queue `json:"queues"`
@@ -235,11 +270,24 @@ func (c *Client) EachQueue(ctx context.Context, f QueueFilter) iter.Seq2[QueueDe
 	if f.Tag != "" {
 		query.Set("tag", f.Tag)
 	}
-	return pages(ctx, c, "/queues", query, func(p *struct {
+	if f.Temporary {
+		query.Set("temporary", "true")
+	}
+	all := pages(ctx, c, "/queues", query, func(p *struct {
 		Queues []QueueDetails `json:"queues"`
 	}) []QueueDetails {
 		return p.Queues
 	}, func(q QueueDetails) string { return q.Name })
+	if !f.Temporary {
+		return all
+	}
+	return func(yield func(QueueDetails, error) bool) {
+		if err := c.requireLevel(ctx, jobsLevel, "temporary queues"); err != nil {
+			yield(QueueDetails{}, err)
+			return
+		}
+		all(yield)
+	}
 }
 
 // Queue returns one queue with the state of its messages.
@@ -271,7 +319,7 @@ func (c *Client) PurgeQueue(ctx context.Context, name string) (Queue, error) {
 }
 
 // DeleteQueue deletes a queue and its messages. It fails with CodeQueueNotFound if the queue does
-// not exist.
+// not exist, and with CodeQueueInUse if it is a topic with permanent subscribers.
 func (c *Client) DeleteQueue(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: http.MethodDelete, path: queuePath(name)})
 }

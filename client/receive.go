@@ -18,6 +18,9 @@ type Delivery struct {
 
 	SystemAttributes map[string]string `json:"SystemAttributes,omitempty"` // only with ReceiveOptions.SystemAttributes
 
+	// Topic is the topic from which the message is a copy. It is empty if the message was sent to its queue.
+	Topic string `json:"Topic,omitempty"`
+
 	// LastAttempt is true if the job is dead when this attempt fails, and Failures has its last 10 failed attempts,
 	// from oldest to newest. A job of Work has both, and Receive needs ReceiveOptions.History. Before version 0.4,
 	// a cluster gives no failures, and LastAttempt only on the stream. After a Step, use IsLastAttempt.

@@ -79,6 +79,9 @@ func (j *pushedJob) read(r *quickjson.Reader, last *[]string) bool {
 		r.Expect(":")
 		j.SystemAttributes[name] = text()
 	}
+	if r.Skip(`,"Topic":`) {
+		j.Topic = text()
+	}
 	j.Confirm, j.Alone = r.Skip(`,"Confirm":true`), r.Skip(`,"Alone":true`)
 	return r.Skip("}")
 }

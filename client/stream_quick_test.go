@@ -13,6 +13,7 @@ func TestBothDecodersOfFramesAgree(t *testing.T) {
 	for _, whole := range []string{
 		`{"Time":7}`,
 		`{"Time":7,"Subscription":3,"MaxAttempts":0,"Messages":[` + job + `}]}`,
+		`{"Time":7,"Subscription":3,"Messages":[` + job + `,"Topic":"t"},` + job + `,"Topic":"u","Confirm":true},` + job + `}]}`,
 		`{"Time":7,"Subscription":3,"MaxAttempts":12,"Messages":[` + job + `,"Steps":[{"Kind":"child","Name":"a","Index":0}]}]}`,
 		`{"Time":7,"Results":[{"Number":1,"MessageId":"1"},{"Number":2},{"Number":3,"MessageId":"2","Duplicate":true},{"Number":4,"Error":{"code":"}"}}]}`,
 		`{"Time":7,"Subscription":3,"Messages":[` + job + `},` + job + `,"Confirm":true,"Alone":true},` + job + `,"New":1},` +

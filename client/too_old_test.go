@@ -30,6 +30,22 @@ func TestNewFeaturesHaveNoEffectOnOlderNodes(t *testing.T) {
 			_, err := c.UpdateQueue(ctx, "q", QueueUpdate{FreshAttempts: new(true)})
 			return err
 		}},
+		{"topic", func(c *Client) error { _, err := c.CreateQueue(ctx, "q", QueueSettings{Topic: true}); return err }},
+		{"delete_when_idle", func(c *Client) error {
+			_, err := c.EnsureQueue(ctx, "q", QueueSettings{DeleteWhenIdle: 60})
+			return err
+		}},
+		{"topics", func(c *Client) error { _, err := c.UpdateQueue(ctx, "q", QueueUpdate{Topics: []string{}}); return err }},
+		{"remove_subscribers", func(c *Client) error {
+			_, err := c.UpdateQueue(ctx, "q", QueueUpdate{RemoveSubscribers: []string{"s"}})
+			return err
+		}},
+		{"temporary queues", func(c *Client) error {
+			for _, err := range c.EachQueue(ctx, QueueFilter{Temporary: true}) {
+				return err
+			}
+			return nil
+		}},
 		{"worker processes", func(c *Client) error { _, err := c.WorkerProcesses(ctx); return err }},
 		{"find a job", func(c *Client) error {
 			for _, err := range c.Find(ctx, ByKey("k")) {
