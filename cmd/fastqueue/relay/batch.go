@@ -78,7 +78,7 @@ func (b *batch) send(ctx context.Context, rows []*row) error {
 		} else {
 			valid = append(valid, r)
 		}
-		if b.inOrder() && r.group != "" && (r.rejection != "" || r.mayFailAlone(&b.queue)) {
+		if b.inOrder() && r.group != "" && (r.rejection != "" || r.mayFailAlone(&b.queue) || r.mayNotFitSubscribers(&b.queue)) {
 			last[r.group] = true
 		}
 	}
@@ -119,7 +119,7 @@ func (b *batch) note(rows []*row, results []client.EntryResult) (temporary error
 		switch reason := rejectionOf(results[i].Err); {
 		case results[i].Err == nil:
 			r.confirmed = true
-		case reason != "" && (!b.inOrder() || r.mayFailAlone(&b.queue)):
+		case reason != "" && (!b.inOrder() || r.mayFailAlone(&b.queue) || strings.HasPrefix(reason, fsm.CodeMessageTooLong)):
 			b.reject(r, reason)
 		case temporary == nil:
 			temporary = results[i].Err

@@ -12,13 +12,17 @@ import (
 
 // fakeCluster fails a whole request or one entry if a message has a certain body.
 type fakeCluster struct {
-	fifo           bool
+	fifo, topic    bool
 	request, entry map[string]*client.Error
 	stored         []string
 }
 
 func (f *fakeCluster) Queue(_ context.Context, name string) (client.QueueDetails, error) {
-	return client.QueueDetails{Queue: client.Queue{Name: name}, FIFO: f.fifo, DeduplicationWindow: 300, MaxMessageBytes: 10}, nil
+	q := client.QueueDetails{Queue: client.Queue{Name: name}, FIFO: f.fifo, DeduplicationWindow: 300, MaxMessageBytes: 10}
+	if q.Topic = f.topic; q.Topic {
+		q.MaxMessageBytes = 1 << 20
+	}
+	return q, nil
 }
 
 func (f *fakeCluster) SendBatch(_ context.Context, _ string, messages []client.Message, _ ...client.SendOption) ([]client.EntryResult, error) {
@@ -82,6 +86,23 @@ func TestResultsOfRows(t *testing.T) {
 		}
 		if got != tc.want || (err != nil) != tc.temporary || !slices.Equal(confirmed, cluster.stored) {
 			t.Errorf("%+v: got %s and %v, and the queue has %q", tc, got, err, cluster.stored)
+		}
+	}
+}
+
+// The settings of a topic do not show what its subscribers reject.
+func TestRowsForAFIFOTopicStayInOrder(t *testing.T) {
+	large := strings.Repeat("x", 2000)
+	for code, isRejected := range map[string]bool{"message_too_long": true, client.CodeInvalid: false, client.CodeQueueFull: false} {
+		cluster := &fakeCluster{fifo: true, topic: true, entry: map[string]*client.Error{large: {Code: code, Outcome: client.NotApplied}}}
+		b, err := newBatch(t.Context(), cluster, "events")
+		if err != nil {
+			t.Fatal(err)
+		}
+		rows := []*row{{body: "a1", group: "a"}, {body: large, group: "a"}, {body: "a2", group: "a"}, {body: "b1", group: "b"}}
+		err = b.send(t.Context(), rows)
+		if (rows[1].rejection != "") != isRejected || (err == nil) != isRejected || !slices.Equal(cluster.stored, []string{"a1", "b1"}) {
+			t.Errorf("%s: the rejection is %q, the error %v, and the topic got %q", code, rows[1].rejection, err, cluster.stored)
 		}
 	}
 }

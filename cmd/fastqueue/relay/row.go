@@ -79,3 +79,9 @@ func parseAttributes(text []byte) (map[string]client.Attribute, error) {
 func (r *row) mayFailAlone(q *client.QueueDetails) bool {
 	return r.group == "" || r.priority != 0 || r.delaySeconds != nil || int64(len(r.body)+len(r.attributes)) > q.MaxMessageBytes
 }
+
+// mayNotFitSubscribers is like mayFailAlone for the limits that the settings of a topic do not show: the max_message_bytes of
+// its subscribers, and the size of all copies.
+func (r *row) mayNotFitSubscribers(q *client.QueueDetails) bool {
+	return q.Topic && int64(len(r.body)+len(r.attributes)) > fsm.QueueSettingOf("max_message_bytes").Min
+}
