@@ -23,11 +23,12 @@ func allSettings(update bool) settingValues {
 	text := strconv.FormatBool(update)
 	all := settingValues{
 		"dead_letter_queue": "dead-" + text, "tags": map[string]string{"team": text}, "sqs_attributes": map[string]string{"Policy": text},
+		"topics": []string{"topic-" + text},
 	}
 	for i, s := range fsm.QueueSettings {
 		n := min(s.Min+100+2*int64(i), s.Max-1)
 		switch {
-		case s.Fixed && update:
+		case s.Fixed && update, s.Name == "topic": // a topic cannot have the others; see TestTopics
 		case s.Switch:
 			all[s.Name] = !update
 		case update:
@@ -83,18 +84,28 @@ func (f fieldTest) wantSettings(want settingValues) {
 	}
 }
 
+// createTopics creates the topics of allSettings.
+func (f fieldTest) createTopics() {
+	for _, name := range []string{"topic-false", "topic-true"} {
+		f.done(f.api.EnsureQueue(f.Context(), name, client.QueueSettings{Topic: true, FIFO: true}))
+	}
+}
+
 func (f fieldTest) queueSettings() {
+	f.createTopics()
 	var settings client.QueueSettings
 	for name := range f.fill(&settings, allSettings(false)) {
-		f.Errorf("this test needs a value for %s of client.QueueSettings", name)
+		if name != "topic" {
+			f.Errorf("this test needs a value for %s of client.QueueSettings", name)
+		}
 	}
 	f.done(f.api.CreateQueue(f.Context(), f.name, settings))
 	f.wantSettings(allSettings(false))
-	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings())
+	f.wantFilled(f.stored(&fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: f.name}}}).GetQueue().GetSettings(), "topic")
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" {
+		if name != "remove_tags" && name != "remove_subscribers" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}
@@ -105,6 +116,7 @@ func (f fieldTest) queueSettings() {
 }
 
 func (f fieldTest) queueCommand() {
+	f.createTopics()
 	for _, verb := range []string{"create", "update"} {
 		want := allSettings(verb == "update")
 		delete(want, "sqs_attributes") // only for clients of Amazon SQS
@@ -113,6 +125,8 @@ func (f fieldTest) queueCommand() {
 		for name, value := range want {
 			if tags, ok := value.(map[string]string); ok {
 				name, value = "tag", "team="+tags["team"]
+			} else if list, ok := value.([]string); ok {
+				value = strings.Join(list, ",")
 			}
 			args = append(args, fmt.Sprintf("--%s=%v", strings.ReplaceAll(name, "_", "-"), value))
 		}
@@ -123,10 +137,12 @@ func (f fieldTest) queueCommand() {
 
 // applyQueue creates a queue from a file, and changes it with another.
 func (f fieldTest) applyQueue() {
+	f.createTopics()
 	want := settingValues{}
 	for _, update := range []bool{false, true} {
 		maps.Copy(want, allSettings(update))
-		want["paused"] = true // only an operator resumes
+		delete(want, "delete_when_idle") // files have no temporary queues
+		want["paused"] = true            // only an operator resumes
 		want["dead_letter_queue"] = fmt.Sprint(f.name, "-", update)
 		entry := maps.Clone(want)
 		entry["name"] = f.name

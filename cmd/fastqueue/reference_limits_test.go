@@ -47,6 +47,9 @@ var limitRows = map[string]string{
 	"One of `sqs_attributes`":   "MaxAttributeBytes MaxSQSAttributeBytes",
 	"Chain":                     "MaxDeadLetterChain",
 	"Filter":                    "MaxTaskFilterBytes",
+	"Topics of":                 "MaxTopics MaxSubscribers",
+	"Copies of":                 "MaxCopiesBytes minCopyBytes",
+	"Idle time":                 "MinIdle delete_when_idle.Max",
 	"Queues;":                   "MaxQueues MaxSchedules",
 	"Sets;":                     "MaxSets MaxTasks",
 	"Listing":                   "SetLifetime=TaskLifetime",
@@ -155,6 +158,7 @@ func limitValues(t *testing.T) (values map[string]int64, public []string) {
 			}
 		}
 	}
+	values["delete_when_idle.Max"] *= figureUnits["s"]
 	values["MaxAPIKeyDays"] *= figureUnits["days"]
 	values["MaxJoinKeySeconds"] *= figureUnits["s"]
 	for path, names := range map[string]string{

@@ -179,7 +179,7 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
-	b.WriteString(Labelled("replaced by job", shortID(m.ReplacedBy)))
+	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
 	if p := m.Parent; p != nil {
 		fmt.Fprintf(&b, "child %d of job %s in queue %s\n", p.Index, shortID(p.MessageID), p.Queue)
 	}

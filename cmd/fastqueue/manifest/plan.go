@@ -104,9 +104,10 @@ type planner struct {
 	token    string // of the caller
 	kind     *kind  // that is compared now
 
-	reviewer bool             // see isReviewer
-	foreign  []string         // names of the current kind that --prune leaves to other teams
-	sources  map[string]int64 // how many of the visible queues have a queue as their dead-letter queue
+	reviewer    bool             // see isReviewer
+	foreign     []string         // names of the current kind that --prune leaves to other teams
+	sources     map[string]int64 // how many of the visible queues have a queue as their dead-letter queue
+	subscribers map[string]int64 // how many of them subscribe to a topic
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why

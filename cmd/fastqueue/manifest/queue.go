@@ -23,6 +23,9 @@ func queueKind() *kind {
 func queueFields() []field {
 	fields := []field{{name: "name", required: true, help: "The name of the queue."}}
 	for _, s := range fsm.QueueSettings {
+		if s.Name == "delete_when_idle" { // a temporary queue belongs to its consumer
+			continue
+		}
 		f := field{name: s.Name, form: number, min: s.Min, max: s.Max, initial: s.Default, ownRule: s.Fixed || s.Name == "paused"}
 		switch {
 		case s.Switch:
@@ -39,6 +42,7 @@ func queueFields() []field {
 	}
 	return append(fields,
 		field{name: "dead_letter_queue", initial: "", help: "The queue to which messages move when they die. By default, they stay."},
+		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
 		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
 		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
 }
@@ -79,8 +83,10 @@ func planQueue(p *planner, e *entry) {
 	changes, lines := differences(queues.fields, have, e.object)
 	if have != nil {
 		lines = p.pause(e, have, changes, lines)
-		if have.on("fifo") != e.on("fifo") {
-			p.problems.add(e.at("fifo"), "the queue %s exists with fifo: %t, which cannot change: use another name", e.name, have.on("fifo"))
+		for _, fixed := range []string{"fifo", "topic"} {
+			if have.on(fixed) != e.on(fixed) {
+				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
+			}
 		}
 	}
 	if changes["retry_delay"] != nil { // the file decides, and not the node
@@ -95,6 +101,11 @@ func planQueue(p *planner, e *entry) {
 	}
 	if target := changes.text("dead_letter_queue"); target != "" {
 		p.checkDeadLetterQueue(e, target)
+	}
+	p.checkSubscriptions(e, have)
+	if e.on("topic") {
+		wave = -1 // before its subscribers
+		p.requireLevel(since.Setting["topic"], e.at("topic"), "topic")
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		p.requireLevel(since.Setting[name], e.at(name), name)
@@ -133,8 +144,30 @@ func (p *planner) checkDeadLetterQueue(e *entry, name string) {
 	}
 	if target := p.queueAfter(name); target == nil {
 		p.problems.add(at, "there is no queue %s in the file or in the cluster: correct the name, or add the queue", name)
+	} else if target.on("topic") {
+		p.problems.add(at, "%s is a topic, so it cannot be a dead-letter queue: name a queue", name)
 	} else if target.on("fifo") != e.on("fifo") {
 		p.problems.add(at, "the queue %s and its dead-letter queue %s must have the same value of fifo", e.name, name)
+	}
+}
+
+// checkSubscriptions checks the topics to which a queue does not subscribe yet. have is nil for a new queue.
+func (p *planner) checkSubscriptions(e *entry, have object) {
+	at := e.at("topics")
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(e.list("topics")))) {
+		if slices.Contains(have.list("topics"), name) || !p.require(at, fsmpb.Verb_RECEIVE, name) {
+			continue
+		}
+		switch topic := p.queueAfter(name); {
+		case topic == nil:
+			p.problems.add(at, "there is no topic %s in the file or in the cluster: correct the name, or add a queue with topic: true", name)
+		case !topic.on("topic"):
+			p.problems.add(at, "%s is a queue and not a topic: name a queue with topic: true", name)
+		case topic.on("fifo") != e.on("fifo"):
+			p.problems.add(at, "the queue %s and its topic %s must have the same value of fifo", e.name, name)
+		case !p.may(fsmpb.Verb_MANAGE, name):
+			p.note(e.name, "will miss messages of %s while it is full. A blocking subscription needs the right %q", name, "manage "+name)
+		}
 	}
 }
 
@@ -176,6 +209,9 @@ func updateQueue(ctx context.Context, api *client.Client, have, changes object) 
 func exportQueue(x *exporter, q object) object {
 	if target := q.text("dead_letter_queue"); target != "" && x.find(queues, target) == nil && x.may(fsmpb.Verb_LOOK, target) {
 		x.note("The dead-letter queue of %s is left out, because there is no queue %s.", q.text("name"), target)
+		delete(q, "dead_letter_queue")
+	} else if x.find(queues, target).on("topic") { // it was created after the setting
+		x.note("The dead-letter queue of %s is left out, because %s is a topic.", q.text("name"), target)
 		delete(q, "dead_letter_queue")
 	}
 	return q

@@ -15,9 +15,12 @@ func isOfCelery(name string) bool { return slices.Contains(strings.Split(name, "
 
 // loadNeeds completes what the list of queues says about their needs.
 func (p *planner) loadNeeds(ctx context.Context) error {
-	p.sources = map[string]int64{}
+	p.sources, p.subscribers = map[string]int64{}, map[string]int64{}
 	for _, q := range p.lists[queues] {
 		p.sources[q.text("dead_letter_queue")]++
+		for _, topic := range q.list("topics") {
+			p.subscribers[topic]++
+		}
 	}
 	if p.level < fsm.ResultsLevel || p.level >= fsm.NeedsLevel {
 		return nil
@@ -44,6 +47,8 @@ func (p *planner) reasonToKeep(q object) string {
 		return "it belongs to Celery"
 	case needs.number("queues") > p.sources[name]:
 		return "it is the dead-letter queue of a queue that the caller cannot see"
+	case needs.number("subscribers") > p.subscribers[name]:
+		return "a queue that the caller cannot see subscribes to it"
 	case needs.number("sets") > 0:
 		return "it has a set that has not ended"
 	case needs.number("tasks") > 0:
@@ -52,11 +57,14 @@ func (p *planner) reasonToKeep(q object) string {
 	return ""
 }
 
-// neededQueues returns the queues to which something sends after the run, with the reason.
+// neededQueues returns the queues to which something sends or subscribes after the run, with the reason.
 func (p *planner) neededQueues() map[string]string {
 	needed := map[string]string{}
 	keepChain := func(name string) {
 		for {
+			for _, topic := range p.queueAfter(name).list("topics") {
+				needed[topic] = "the queue " + name + " subscribes to it"
+			}
 			next := p.queueAfter(name).text("dead_letter_queue")
 			if next == "" || needed[next] != "" {
 				return
@@ -111,6 +119,9 @@ func pruneQueue(p *planner, q object) {
 		wave := 0 // before its dead-letter queue, which must stay if a message arrives
 		for next := q; next != nil && wave >= -fsm.MaxDeadLetterChain; next = p.queueAfter(next.text("dead_letter_queue")) {
 			wave--
+		}
+		if q.on("topic") {
+			wave = 0 // after its subscribers
 		}
 		p.add("delete", name, details, wave, func(ctx context.Context) error { return p.deleteQueue(ctx, q) })
 	}

@@ -114,7 +114,7 @@ func (p *planner) checkMessage(e *entry) {
 	q := p.queueAfter(e.text("queue"))
 	if q == nil {
 		p.problems.add(e.at("queue"), "there is no queue %s in the file or in the cluster: correct the name, or add the queue", e.text("queue"))
-	} else if err := httpd.CheckSchedule(e.json(), q.only("name", "fifo", "retention", "max_message_bytes").json()); err != nil {
+	} else if err := httpd.CheckSchedule(e.json(), q.only("name", "topic", "fifo", "retention", "max_message_bytes").json()); err != nil {
 		p.problems.add(e.at("message"), "the queue %s rejects this message: %v", e.text("queue"), err)
 	}
 }

@@ -48,14 +48,20 @@ last one is deleted.
 
 The key of a message names a job. While the key is taken, a second send with it stores no message. By default, this protects from
 repeated sends for 5 minutes. With --deduplication-window 0, the key is taken while the message exists, so that a job is never in the
-queue twice.`,
+queue twice.
+
+A queue with --topic stores nothing. Each queue that names it in --topics gets a copy of each later message. If you manage the topic and
+the subscriber is permanent, the subscription is blocking: sends to the topic fail while the subscriber is full. Other subscribers miss
+such messages.`,
 		Example: `  fastqueue queue create jobs
   fastqueue queue create jobs --max-attempts 5 --retry-delay 30s
   fastqueue queue create jobs --max-attempts 5 --dead-letter-queue failed-jobs
   fastqueue queue create webhooks --max-leased-per-group 40 --tag team=payments
   fastqueue queue create reports --deduplication-window 0
   fastqueue queue create resize --keep-finished 24h
-  fastqueue queue create orders --fifo --retention 14d`,
+  fastqueue queue create orders --fifo --retention 14d
+  fastqueue queue create orders.paid --topic
+  fastqueue queue create invoices --topics orders.paid`,
 		Args: cobra.ExactArgs(1),
 		PreRunE: func(c *cobra.Command, _ []string) error {
 			_, err := settings.forCreate(c.Flags())
@@ -70,6 +76,7 @@ queue twice.`,
 		if err != nil {
 			return fmt.Errorf("create queue %s: %w", args[0], err)
 		}
+		settings.explainSubscriptions(c, api, args[0])
 		settings.warn(c, api, args[0])
 		warnOfSettings(c, q)
 		return out.Print(c.OutOrStdout(), q, queueTable(q))
@@ -95,7 +102,7 @@ func newQueueListCommand() *cobra.Command {
 			return fmt.Errorf("list queues: %w", err)
 		}
 		if len(queues) == 0 && !out.JSON() {
-			if filter != (client.QueueFilter{}) {
+			if filter != (client.QueueFilter{Temporary: filter.Temporary}) {
 				c.PrintErrln("No queue matches.")
 			}
 			c.PrintErrln("The list has only queues for which you have a right. `fastqueue auth rights` shows your rights.")
@@ -103,9 +110,16 @@ func newQueueListCommand() *cobra.Command {
 		return out.Print(c.OutOrStdout(), map[string][]client.QueueDetails{"queues": queues}, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "QUEUE\tMESSAGES\tDEAD\tMAX LENGTH\tVISIBILITY TIMEOUT\tSTATE")
 			for _, q := range queues {
+				if q.Topic {
+					fmt.Fprintf(t, "%s\t-\t-\t-\t-\ttopic\n", q.Name)
+					continue
+				}
 				state := "active"
 				if q.Paused {
 					state = "paused"
+				}
+				if q.DeleteWhenIdle > 0 {
+					state += ", temporary"
 				}
 				fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%ds\t%s\n", q.Name, q.MessageCount, q.Dead, q.MaxLength, q.VisibilityTimeout, state)
 			}
@@ -114,6 +128,7 @@ func newQueueListCommand() *cobra.Command {
 	c.Flags().StringVar(&filter.DeadLetterQueue, "dead-letter-queue", "", "list only the queues whose dead messages move to this queue")
 	c.Flags().StringVar(&filter.Prefix, "prefix", "", "list only the queues whose names begin with this text")
 	c.Flags().StringVar(&filter.Tag, "tag", "", "list only the queues with this tag, as NAME=VALUE, or NAME for any value")
+	c.Flags().BoolVar(&filter.Temporary, "temporary", false, "also list the queues that were created with --delete-when-idle")
 	return c
 }
 
@@ -135,7 +150,8 @@ func newQueueUpdateCommand() *cobra.Command {
 
 If the queue holds more than --max-length messages, it keeps them and rejects new ones until it is shorter. A lower limit of leased
 messages takes no lease away. A new visibility timeout does not change current leases, new retry settings apply to later failures, and
-a new --deduplication-window applies to later sends. A queue cannot become a FIFO queue or stop being one.`,
+a new --deduplication-window applies to later sends. Only a new queue can get --fifo, --topic or --delete-when-idle.
+--topics replaces all subscriptions, and those that stay keep their kind.`,
 		Example: `  fastqueue queue update jobs --max-length 2000000
   fastqueue queue update jobs --max-attempts 10 --max-retry-delay 1h
   fastqueue queue update jobs --tag team=payments --remove-tag owner`,
@@ -153,6 +169,7 @@ a new --deduplication-window applies to later sends. A queue cannot become a FIF
 		if err != nil {
 			return fmt.Errorf("update queue %s: %w", args[0], err)
 		}
+		settings.explainSubscriptions(c, api, args[0])
 		settings.warn(c, api, args[0])
 		warnOfSettings(c, q)
 		return out.Print(c.OutOrStdout(), q, queueTable(q))

@@ -41,6 +41,8 @@ var settingUsages = map[string]string{
 	"deduplication_window":     "how long the key of a message is taken, at most MAX; 0 means while the message exists; DEFAULT in a new queue",
 	"deduplicate_content":      "use the body as the key of messages without one; only with --fifo",
 	"deduplicate_per_group":    "give each group its own keys; only with --fifo",
+	"topic":                    "store nothing, and give a copy of each message to each queue that subscribes with --topics",
+	"delete_when_idle":         "delete the queue with its messages when it has had no consumer for this long, 10s to MAX; 0 means never, which is the default",
 }
 
 // settingFlag is the flag of a row in fsm.QueueSettings.
@@ -104,6 +106,9 @@ func (s *settingFlag) Set(text string) error {
 	if s.Name == "retention" && value > 0 {
 		least = int64(fsm.MinRetention.Seconds())
 	}
+	if s.Name == "delete_when_idle" && value > 0 {
+		least = int64(fsm.MinIdle.Seconds())
+	}
 	if value < least || value > s.Max {
 		return fmt.Errorf("use %s to %s", s.shown(least), s.shown(s.Max))
 	}
@@ -137,6 +142,8 @@ type queueFlags struct {
 	deadLetterQueue string
 	tags            []string
 	removeTags      []string
+
+	topics, removeSubscribers []string
 }
 
 func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
@@ -153,7 +160,9 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	}
 	f.StringVar(&q.deadLetterQueue, "dead-letter-queue", "", "queue to which messages move when they die; by default, they stay")
 	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
+	f.StringSliceVar(&q.topics, "topics", nil, `all topics to which the queue subscribes, separated by commas; "" means none`)
 	if !isNew {
+		f.StringArrayVar(&q.removeSubscribers, "remove-subscriber", nil, "queue whose subscription to this topic ends; can be given several times")
 		f.StringArrayVar(&q.removeTags, "remove-tag", nil, "name of a tag to remove; can be given several times")
 	}
 }
@@ -174,6 +183,12 @@ func (q *queueFlags) given(f *pflag.FlagSet, zero int64) (map[string]any, error)
 	}
 	if f.Changed("dead-letter-queue") {
 		settings["dead_letter_queue"] = q.deadLetterQueue
+	}
+	if f.Changed("topics") {
+		settings["topics"] = append([]string{}, q.topics...) // nil would mean no change
+	}
+	if len(q.removeSubscribers) > 0 {
+		settings["remove_subscribers"] = q.removeSubscribers
 	}
 	tags := map[string]string{}
 	for _, tag := range q.tags {

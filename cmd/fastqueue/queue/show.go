@@ -36,6 +36,9 @@ func newQueueShowCommand() *cobra.Command {
 }
 
 func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
+	if q.Topic {
+		return topicTable(q)
+	}
 	oldest := "-"
 	if q.Ready > 0 {
 		oldest = cli.ShownSeconds(q.OldestMessageAge)
@@ -80,6 +83,11 @@ func specialSettings(q *client.QueueDetails) (settings [][2]string) {
 		add(name, strconv.FormatInt(value, 10), value > 0 && value != most)
 	}
 	add("order", "FIFO", q.FIFO)
+	add("temporary", "deleted after "+cli.ShownSeconds(q.DeleteWhenIdle)+" without a consumer", q.DeleteWhenIdle > 0)
+	for _, topic := range q.Topics {
+		add("subscribes to", topic+", "+kindOfSubscription(slices.Contains(q.BlocksTopics, topic)), true)
+	}
+	number("missed messages", q.Missed, 0)
 	add("delay", cli.ShownSeconds(q.Delay), q.Delay > 0)
 	add("retention", cli.ShownSeconds(q.Retention), q.Retention > 0)
 	add("keep finished", cli.ShownSeconds(q.KeepFinished), q.KeepFinished > 0)

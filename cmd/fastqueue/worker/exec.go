@@ -157,6 +157,7 @@ func jobEnvironment(ofWorker []string, queue string, d *client.Delivery) []strin
 		"FASTQUEUE_MESSAGE_GROUP="+d.Group(),
 		"FASTQUEUE_MESSAGE_KEY="+d.Key(),
 		"FASTQUEUE_MESSAGE_SET="+d.Set(),
+		"FASTQUEUE_MESSAGE_TOPIC="+d.Topic,
 		"FASTQUEUE_PROGRESS_FD="+progressDescriptor,
 	)
 	if attributes, err := json.Marshal(d.Attributes); err == nil && len(attributes) <= maxAttributesText {

@@ -74,6 +74,7 @@ also if a variable names their file. It also gets these:
   FASTQUEUE_SENT                time when it was sent (RFC 3339)
   FASTQUEUE_MESSAGE_GROUP       group of the message, or empty
   FASTQUEUE_MESSAGE_KEY         key of the message, or empty
+  FASTQUEUE_MESSAGE_TOPIC       topic from which the message is a copy, or empty
   FASTQUEUE_MESSAGE_SET         set of which the job is a member, or empty
   FASTQUEUE_MESSAGE_ATTRIBUTES  attributes as JSON, if they have at most 64 KiB
   FASTQUEUE_PROGRESS_FD         file descriptor for lines of progress
