@@ -12,8 +12,6 @@ from contextlib import suppress
 from typing import Any
 
 from celery import states
-from celery.backends.base import BaseBackend
-from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery.result import result_from_tuple
 from kombu.exceptions import EncodeError
 from kombu.utils.url import maybe_sanitize_url
@@ -25,9 +23,9 @@ from .._message import entry
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
 from . import _cluster
+from ._chords import ChordBackend
 from ._envelope import LONGEST_DELAY
-
-Meta = dict[str, Any]
+from ._waiting import Meta, WaitingBackend
 
 _QUEUE = "celery.results"  # the console and the alerts know this end of a name
 
@@ -40,7 +38,7 @@ def _key(kind: str, id: object) -> str:
     return f"{kind}:{text}" if fits else f"{kind}#{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()}"
 
 
-class Backend(BaseBackend):
+class Backend(ChordBackend, WaitingBackend):
     supports_autoexpire = True
     supports_result_compression = True
 
@@ -73,7 +71,7 @@ class Backend(BaseBackend):
         if details["deduplication_window"] != 0 or details["fifo"]:
             advice = f'Run "fastqueue queue update {queue.name} --deduplication-window 0", and do not use a FIFO queue.'
             raise invalid(f"The queue {queue.name} would forget the IDs of results. {advice}")
-        if details["retention"] != self._settings["retention"]:
+        if (details["retention"] or math.inf) < (self._settings["retention"] or math.inf):  # other processes may need a longer one
             with suppress(AuthError):  # then the operators choose it
                 queue._api.run(queue._api.request("PATCH", f"/v1/queues/{queue.name}", {"retention": self._settings["retention"]}))
                 details["retention"] = self._settings["retention"]
@@ -121,6 +119,11 @@ class Backend(BaseBackend):
             if queue._api.run(self._action("DeleteMessage", key, "keyed", Send=[{"Queue": queue.name, **fields}])):
                 return
 
+    def _claim(self, name: str) -> bool:
+        """Returns True in only one process, until results expire."""
+        fields = entry("claim", {"key": _key("claim", name), "delay": self._check_queue()})
+        return _cluster.send(self._queue, fields, self._settings)
+
     def _store_result(self, task_id: str, result: Any, state: str, traceback: str | None = None, request: Any = None, **_: Any) -> Any:
         meta = self._get_result_meta(result=result, state=state, traceback=traceback, request=request) | {"task_id": str(task_id)}
         final = _key("task", task_id)
@@ -143,31 +146,20 @@ class Backend(BaseBackend):
         found: Meta = self.meta_from_decoded(meta) if meta else {"status": states.PENDING, "result": None}
         return found
 
-    def wait_for(
-        self,
-        task_id: str,
-        timeout: float | None = None,
-        interval: float = 0.5,
-        no_ack: bool = True,
-        on_interval: Callable[[], None] | None = None,
-    ) -> Meta:
-        """The node responds as soon as the result is there. Celery looks for failures earlier in a chain with on_interval."""
-        self._ensure_not_eager()
+    def _await_final(self, task_id: str, seconds: float) -> Meta | None:
+        """The node responds as soon as the result is there."""
         key = _key("task", task_id)
 
         def look(wait: int, deadline: float) -> Call[Meta | None]:
-            wait = min(wait, 1) if on_interval else wait
             waiting = {"WaitFor": "key", "WaitTimeSeconds": wait} if wait else {}
-            meta = self._decoded((yield from self._action("PeekMessage", key, "none", wait, deadline, **waiting)))
-            if meta is None and on_interval:
-                on_interval()
-            return meta
+            return self._decoded((yield from self._action("PeekMessage", key, "none", wait, deadline, **waiting)))
 
+        timeout = None if seconds == math.inf else seconds
         try:
-            meta: Meta = self.meta_from_decoded(self._queue._api.run(wait_for(look, timeout and max(timeout, 0), "The task")))
+            meta = self._queue._api.run(wait_for(look, timeout, "The task")) if seconds else self._read(key)
         except WaitTimeoutError:
-            raise CeleryTimeoutError("The operation timed out.") from None
-        return meta
+            return None
+        return meta and self.meta_from_decoded(meta)
 
     def _forget(self, task_id: str) -> None:
         self._delete(_key("state", task_id))
