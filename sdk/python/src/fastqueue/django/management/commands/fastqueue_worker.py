@@ -17,7 +17,7 @@ from fastqueue.django._handler import handle
 
 
 class Command(BaseCommand):
-    help = "Run tasks until SIGTERM or Ctrl-C, and then finish those that have begun."
+    help = "Run tasks until SIGTERM or Ctrl-C, and then give those that have begun the --drain-time to finish."
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         add = parser.add_argument
