@@ -176,3 +176,11 @@ def test_task_whose_last_lease_expires_fails_with_its_chord(node):
             with pytest.raises(WorkerLostError):
                 result.get(PATIENCE)
             assert isinstance(app.AsyncResult(result.id).get(PATIENCE, propagate=False), ChordError)
+
+
+def test_get_outlasts_an_outage_of_several_looks(node, lossy):
+    url, lost = lossy(b"SUCCESS", times=8)
+    with make("outage") as app, make("outage", result_backend=url.replace("http", "fastqueue") + "/outage") as reader:
+        app.backend.mark_as_done("id", 1)
+        assert reader.AsyncResult("id").get(PATIENCE) == 1
+    assert len(lost) == 8

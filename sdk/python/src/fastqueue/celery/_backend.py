@@ -47,8 +47,8 @@ class Backend(ChordBackend, WaitingBackend):
         own = app.conf.result_backend_transport_options or {}
         self._cluster = _cluster.Cluster((url or "fastqueue://").split(";"), own)
         self.thread_safe = True  # or else each thread and greenlet would connect and check the queue again
-        retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0
-        self._settings = QueueSettings(deduplication_window=0, retention=retention)
+        self._retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0
+        self._settings = QueueSettings(deduplication_window=0, retention=self._retention)
         self._delay: int | None = None  # None: the queue is not checked
 
     def __reduce__(self, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None) -> Any:
@@ -71,10 +71,10 @@ class Backend(ChordBackend, WaitingBackend):
         if details["deduplication_window"] != 0 or details["fifo"]:
             advice = f'Run "fastqueue queue update {queue.name} --deduplication-window 0", and do not use a FIFO queue.'
             raise invalid(f"The queue {queue.name} would forget the IDs of results. {advice}")
-        if (details["retention"] or math.inf) < (self._settings["retention"] or math.inf):  # other processes may need a longer one
+        if (details["retention"] or math.inf) < (self._retention or math.inf):  # other processes may need a longer one
             with suppress(AuthError):  # then the operators choose it
-                queue._api.run(queue._api.request("PATCH", f"/v1/queues/{queue.name}", {"retention": self._settings["retention"]}))
-                details["retention"] = self._settings["retention"]
+                queue._api.run(queue._api.request("PATCH", f"/v1/queues/{queue.name}", {"retention": self._retention}))
+                details["retention"] = self._retention
         self._delay = int(details["retention"] or LONGEST_DELAY) - 1
         return self._delay
 

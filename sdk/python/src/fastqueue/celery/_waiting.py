@@ -11,6 +11,10 @@ from celery.backends.base import BaseBackend
 from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery.result import ResultSet
 
+from .._errors import FastQueueError, is_temporary
+from .._operations import _LONGEST_OUTAGE
+from ._cluster import Cluster
+
 Meta = dict[str, Any]
 
 _STATE_SECONDS = 0.1  # between two looks for on_message
@@ -20,6 +24,7 @@ _REST = 5  # a look at many tasks is followed by a pause that is this many times
 
 class WaitingBackend(BaseBackend):
     supports_native_join = True
+    _cluster: Cluster
 
     def _await_final(self, task_id: str, seconds: float) -> Meta | None:
         raise NotImplementedError
@@ -46,21 +51,29 @@ class WaitingBackend(BaseBackend):
                 on_message(meta)
             return meta["status"] in states.READY_STATES
 
+        give_up = min(time.monotonic() + self._cluster.api.settings.retry_timeout, deadline)  # until a node has responded
         while pending:
-            meta = self._await_final(pending[0], max(min(pause, deadline - time.monotonic()), 0))
-            if meta and has_ended(pending[0], meta):
-                yield pending.popleft(), meta
-                continue
-            began, looks = time.monotonic(), looks + 1
-            if on_message or len(pending) > 1:
-                for id in [pending.popleft() for _ in range(len(pending))]:
-                    meta = self.get_task_meta(id) if on_message else self._await_final(id, 0)
-                    if meta and has_ended(id, meta):
-                        yield id, meta
+            try:
+                meta = self._await_final(pending[0], max(min(pause, deadline - time.monotonic()), 0))
+                began = time.monotonic()
+                give_up = began + _LONGEST_OUTAGE
+                if meta and has_ended(pending[0], meta):
+                    yield pending.popleft(), meta
+                    continue
+                for _turn in range(len(pending) if on_message or len(pending) > 1 else 0):
+                    meta = self.get_task_meta(pending[0]) if on_message else self._await_final(pending[0], 0)
+                    if meta and has_ended(pending[0], meta):
+                        yield pending.popleft(), meta
                     else:
-                        pending.append(id)
-            if on_interval:
-                on_interval()
+                        pending.rotate(-1)
+                if on_interval:
+                    on_interval()
+            except FastQueueError as error:
+                if not is_temporary(error) or time.monotonic() >= give_up:
+                    raise
+                began = time.monotonic()
+                time.sleep(_STATE_SECONDS)
+            looks += 1
             if looks == max_iterations:
                 return
             if pending and time.monotonic() >= deadline:
