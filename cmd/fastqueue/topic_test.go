@@ -131,7 +131,7 @@ func (f fieldTest) wrongSubscriptions() {
 		{"{name: $.a, topics: [$], fifo: true}]", "must have the same value of fifo"},
 		{"{name: $.a, topics: [$], topic: true}]", "topics would have no effect"},
 		{"{name: $.a, dead_letter_queue: $}]", "wrong is a topic"},
-		{"{name: $.a, delete_when_idle: 1m}]", "delete_when_idle is not a field"},
+		{"{name: $.a, delete_when_idle: 1m}]", `"delete_when_idle" is not a field`},
 		{"]\nschedules: [{name: $, queue: $, cron: '@daily', message: {MessageBody: x, KeepSeconds: 1}}]", "The queue is a topic"},
 	} {
 		f.wantFailure(cli.ExitUsage, c[1], f.applying("queues: [{name: $, topic: true}, "+c[0])...)
