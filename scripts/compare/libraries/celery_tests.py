@@ -11,6 +11,7 @@ from processes import Failure, started
 from servers import fastqueue_server, redis_server
 
 FILES = [f"t/integration/test_{name}.py" for name in ("canvas", "tasks", "group_chains", "inspect")]
+PLUGINS = ["-p", "celery.contrib.pytest", "-p", "fastqueue.celery"]
 MOST_DIFFERENCES = 5
 
 Outcomes = dict[str, tuple[str, str]]  # by the name of a test: "passed", "failed" or "skipped", and the reason
@@ -31,7 +32,7 @@ def run(source: Path, system: str, options: list[str]) -> Outcomes:
     with redis_server("everysec", data) as redis, fastqueue_server(1, data) as node:
         url = f"redis://127.0.0.1:{redis.variables['REDIS_PORT']}" if system == "redis" else "fastqueue://"
         variables = {"TEST_BROKER": url, "TEST_BACKEND": url, "REDIS_HOST": "127.0.0.1", "C_FORCE_ROOT": "1"}
-        command = ["python", "-m", "pytest", "-p", "fastqueue.celery", "--timeout=300", f"--junitxml={report}", *FILES, *options]
+        command = ["python", "-m", "pytest", *PLUGINS, "--timeout=300", f"--junitxml={report}", *FILES, *options]
         with started(command, source, variables | redis.variables | node.variables) as tests:
             if tests.wait() not in (0, 1) or not report.exists():
                 raise Failure(f"pytest ended with status {tests.returncode}:\n{(source / 'log').read_text()[-3000:]}")
@@ -56,7 +57,7 @@ def main() -> None:
     missed = 0
     for name in sorted(theirs.keys() | ours.keys()):
         (expected, _), (outcome, reason) = theirs.get(name, ("missing", "")), ours.get(name, ("missing", ""))
-        if outcome != expected:
+        if outcome != expected or outcome == "failed":
             missed += expected == "passed"
             print(f"{name}: {expected} on Redis, {outcome} on FastQueue. {reason}")
     passed = [sum(outcome == "passed" for outcome, _ in outcomes.values()) for outcomes in (theirs, ours)]
