@@ -81,7 +81,7 @@ def test_handled_or_foreign_give_up_does_not_count():
 def test_decisions_of_a_second_copy_count(monkeypatch):
     spec = importlib.util.spec_from_file_location("vendored", fastqueue.__file__)
     monkeypatch.setitem(sys.modules, "vendored", importlib.util.module_from_spec(spec))
-    copy = importlib.import_module("vendored._job")
+    copy = importlib.import_module("vendored._endings")
     assert outcome(type("Gone", (copy.GiveUp,), {})("gone")) == outcome(GiveUp("gone"))
     assert outcome(copy.RetryAfter(5)) == outcome(RetryAfter(5))
 
