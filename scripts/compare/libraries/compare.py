@@ -1,4 +1,4 @@
-"""Compares the libraries for TypeScript and Python with BullMQ and Celery. docs/benchmarks.md describes the method."""
+"""Compares the libraries for TypeScript and Python with BullMQ, Celery, Absurd and DBOS. docs/benchmarks.md describes the method."""
 
 import argparse
 import re
@@ -13,7 +13,7 @@ import report
 from measure import Result, Row, measure
 from processes import Failure
 from report import HERE
-from servers import fastqueue_server, redis_server
+from servers import fastqueue_server, postgres_server, redis_server
 
 
 def on_redis(title: str, jobs: int, *program: str) -> list[Row]:
@@ -28,6 +28,21 @@ def celery_on_both(jobs: int, *, measures_producer: bool) -> list[Row]:
     program = "python", f"{HERE}/with_celery_defaults.py"
     rows = [*on_redis("Celery", jobs, *program), *on_fastqueue("Celery on FastQueue", jobs, *program)]
     return [replace(row, measures_producer=measures_producer) for row in rows]
+
+
+def workflows() -> list[Row]:
+    absurd = partial(postgres_server, "SELECT count(*) FROM absurd.t_jobs WHERE state <> 'completed'")
+    dbos = partial(postgres_server, "SELECT count(*) FROM dbos.workflow_status WHERE status <> 'SUCCESS'")
+    cluster = partial(fastqueue_server, 3)
+    rows = [
+        Row("Absurd with threads, 1 connection", absurd, ["python", f"{HERE}/with_absurd.py", "1"], 1_000),
+        Row("Absurd with threads, 4 connections", absurd, ["python", f"{HERE}/with_absurd.py", "4"], 1_000),
+        Row("Absurd with async tasks, 1 connection", absurd, ["python", f"{HERE}/with_absurd.py", "async"], 1_000),
+        Row("DBOS with threads", dbos, ["python", f"{HERE}/with_dbos.py"], 600),
+        Row("FastQueue with threads, 3 nodes", cluster, ["python", f"{HERE}/with_fastqueue_steps.py", "threads"], 5_000),
+        Row("FastQueue with async jobs, 3 nodes", cluster, ["python", f"{HERE}/with_fastqueue_steps.py", "async"], 5_000),
+    ]
+    return [replace(row, is_workflow=True) for row in rows]
 
 
 TABLES = {
@@ -45,6 +60,7 @@ TABLES = {
         on_fastqueue(f"FastQueue with 2 {kind}", 400, "python", f"{HERE}/with_fastqueue.py", f"compute-{kind}")[0]
         for kind in ("threads", "processes")
     ],
+    "Python, workflows of three steps, 32 at a time": workflows(),
     "Celery with its defaults, one producer": celery_on_both(1_200, measures_producer=True),
     "Celery with its defaults, one worker that stores results": celery_on_both(800, measures_producer=False),
 }

@@ -26,6 +26,7 @@ class Row:
     program: Sequence[str]
     jobs: int  # enough for about two seconds
     measures_producer: bool = False
+    is_workflow: bool = False  # the file "ran" shows the progress, because counting rows would cost PostgreSQL CPU time
 
 
 @dataclass(frozen=True)
@@ -60,8 +61,12 @@ def fill_and_empty(row: Row, jobs: int, server: Server, directory: Path) -> Resu
         wait_for_success(producer)
     wait_until(f"the server has {jobs} jobs", lambda: server.jobs_left() == jobs, server.processes)
 
+    def done() -> int:
+        missing = ran.read_bytes().count(0) if row.is_workflow else 0
+        return jobs - (missing or server.jobs_left())
+
     with started([*row.program, "work"], directory, variables) as worker:
-        result = watch(lambda: jobs - server.jobs_left(), jobs, worker, server)
+        result = watch(done, jobs, worker, server)
         worker.terminate()
         wait_for_success(worker)
     if missing := ran.read_bytes().count(0):

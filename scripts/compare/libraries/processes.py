@@ -19,14 +19,16 @@ class Failure(Exception):
 
 
 @contextmanager
-def started(command: Sequence[str], directory: Path, variables: Mapping[str, str]) -> Iterator[Process]:
+def started(command: Sequence[str], directory: Path, variables: Mapping[str, str], user: str | None = None) -> Iterator[Process]:
     """Runs a program in a process group of its own. It appends its output to the file "log" of the directory."""
     # Settings of the user must not lead a program to another cluster or broker.
-    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("FASTQUEUE_", "CELERY_"))}
+    inherited = {
+        name: value for name, value in os.environ.items() if not name.startswith(("FASTQUEUE_", "CELERY_", "ABSURD_", "DBOS", "PG"))
+    }
     environment = {**inherited, "XDG_CONFIG_HOME": str(directory), **variables}
     with (directory / "log").open("ab") as log:
         process = subprocess.Popen(
-            command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+            command, cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, user=user
         )
     try:
         yield process

@@ -19,14 +19,18 @@ BEGIN, END = "<!-- libraries: begin -->", "<!-- libraries: end -->"
 
 def table(title: str, rows: Mapping[str, Sequence[Result]]) -> str:
     """Returns the medians of each row. Ratios compare with the first row."""
-    lines = [f"| {title} | jobs per second | ratio | lowest-highest | CPU µs/job: client | server |", "|---|--:|--:|--:|--:|--:|"]
+    lines = [
+        f"| {title} | jobs per second | ratio | lowest-highest | CPU µs/job: client | server | both |",
+        "|---|--:|--:|--:|--:|--:|--:|",
+    ]
     first = median(result.jobs_per_second for result in next(iter(rows.values())))
     for name, results in rows.items():
         rates = [result.jobs_per_second for result in results]
         client = median(result.client_cpu_seconds for result in results) * 1e6
         server = median(result.server_cpu_seconds for result in results) * 1e6
+        cpu = f"{client:,.0f} | {server:,.0f} | {client + server:,.0f}"
         spread = f"{min(rates):,.0f}-{max(rates):,.0f}"
-        lines.append(f"| {name} | {median(rates):,.0f} | {median(rates) / first:.1f}× | {spread} | {client:,.0f} | {server:,.0f} |")
+        lines.append(f"| {name} | {median(rates):,.0f} | {median(rates) / first:.1f}× | {spread} | {cpu} |")
     return "\n".join(lines)
 
 
@@ -47,7 +51,8 @@ def versions() -> str:
         f"FastQueue {version('fastqueue')}; "
         f"Redis {output('redis-server', '--version').split()[2].removeprefix('v=')}; "
         f"BullMQ {packages['bullmq']} with ioredis {packages['ioredis']} on Node.js {output('node', '--version').removeprefix('v')}; "
-        f"Celery {version('celery')} on Python {platform.python_version()}"
+        f"PostgreSQL {output('postgres', '--version').split()[2]}; "
+        f"Celery {version('celery')}, Absurd {version('absurd-sdk')} and DBOS {version('dbos')} on Python {platform.python_version()}"
     )
 
 

@@ -1,7 +1,10 @@
-"""Starts Redis and FastQueue on free loopback ports, each with one queue "jobs"."""
+"""Starts Redis, PostgreSQL and FastQueue on free loopback ports, each with one queue "jobs"."""
 
 import json
+import os
 import secrets
+import shutil
+import signal
 import socket
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -10,9 +13,10 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import redis
 
-from processes import TIMEOUT_SECONDS, Failure, Process, started, wait_until
+from processes import TIMEOUT_SECONDS, Failure, Process, started, wait_for_success, wait_until
 
 
 @dataclass(frozen=True)
@@ -36,6 +40,41 @@ def redis_server(appendfsync: str, directory: Path) -> Iterator[Server]:
 
         wait_until("Redis listens", lambda: listens(port), [process])
         yield Server([process], {"REDIS_PORT": str(port)}, jobs_left)
+
+
+@contextmanager
+def postgres_server(count_left: str, directory: Path) -> Iterator[Server]:
+    """It has the default settings, which include fsync and synchronous_commit. count_left is a query."""
+    (port,) = free_ports(1)
+    user = "nobody" if os.geteuid() == 0 else None  # PostgreSQL does not run as root
+    (directory / "postgres").mkdir()
+    password = secrets.token_hex()
+    (directory / "password").write_text(password)
+    if user:
+        directory.chmod(0o711)
+        shutil.chown(directory / "postgres", user)
+        shutil.chown(directory / "password", user)
+    (directory / "password").chmod(0o600)
+    create = "initdb -D postgres -U compare --pwfile password -A scram-sha-256 -E UTF8 --no-locale"
+    with started(create.split(), directory, {}, user) as process:
+        wait_for_success(process)
+    url = f"postgresql://compare:{password}@127.0.0.1:{port}/postgres"
+    with started(["postgres", "-D", "postgres", "-h", "127.0.0.1", "-p", str(port), "-k", ""], directory, {}, user) as process:
+        try:
+            wait_until("PostgreSQL is ready", lambda: accepts(url), [process])
+            with psycopg.connect(url, autocommit=True) as connection:
+                yield Server([process], {"POSTGRES_URL": url}, lambda: int(connection.execute(count_left).fetchall()[0][0]))
+        finally:
+            process.send_signal(signal.SIGQUIT)  # its children have process groups of their own
+            process.wait(TIMEOUT_SECONDS)
+
+
+def accepts(url: str) -> bool:
+    try:
+        psycopg.connect(url).close()
+    except psycopg.OperationalError:
+        return False
+    return True
 
 
 @contextmanager
