@@ -27,12 +27,12 @@ func (b *browser) run(queue string, wait client.JobWait, steps ...client.StepOut
 }
 
 func runWithSteps(b *browser) {
-	b.queue("checkout", 0)
-	b.queue("labels", 0)
-	b.send("checkout", 1, client.Message{Body: "order 17", Keep: time.Hour})
-	id := b.run("checkout", client.JobWait{Kind: client.KindSignal, Name: "approval"}, client.StepOutcome{Name: "charge", Value: `"PAY-1"`}).MessageID
-	b.send("checkout", 1, client.Message{Body: "later", Delay: time.Hour})
-	b.open("/queue?name=checkout")
+	b.queue("purchases", 0)
+	b.queue("stickers", 0)
+	b.send("purchases", 1, client.Message{Body: "order 17", Keep: time.Hour})
+	id := b.run("purchases", client.JobWait{Kind: client.KindSignal, Name: "approval"}, client.StepOutcome{Name: "charge", Value: `"PAY-1"`}).MessageID
+	b.send("purchases", 1, client.Message{Body: "later", Delay: time.Hour})
+	b.open("/queue?name=purchases")
 	b.filter("waits-for:approval")
 	b.sees("1 waits between steps", "1 of 2", "Delayed waits for approval")
 	b.eval("$('tbody th a').click()")
@@ -46,26 +46,26 @@ func runWithSteps(b *browser) {
 	b.click("Send the signal")
 	b.sees(`Signal approval by admin "yes"`)
 
-	job := b.run("checkout", client.JobWait{Kind: client.KindCall, Name: "print", Queue: "labels", Children: []client.Message{{Body: "a"}, {Body: "b"}}})
+	job := b.run("purchases", client.JobWait{Kind: client.KindCall, Name: "print", Queue: "stickers", Children: []client.Message{{Body: "a"}, {Body: "b"}}})
 	b.check(len(job.Steps) == 2 && job.Steps[1].Value == `"yes"`, job.Steps)
-	b.finish("labels", 1, `"label-a"`)
+	b.finish("stickers", 1, `"label-a"`)
 	b.sees("Waits for 1 of 2 children.", "1 done and 1 open", `"label-a"`)
 	b.eval("$('.children .open a').click()")
 	b.sees("It is a child of job")
 	b.eval("$('.title p + p a').click()")
 	b.sees("Waits for 1 of 2 children.")
-	b.kill("labels", 1, "no_paper")
+	b.kill("stickers", 1, "no_paper")
 	b.sees("1 done and 1 failed", "dead: no_paper")
 
-	b.run("checkout", client.JobWait{Kind: client.KindSleep, Name: "delivery"})
+	b.run("purchases", client.JobWait{Kind: client.KindSleep, Name: "delivery"})
 	b.click("Continue now", "Continue now")
 	b.sees("Waited delivery for")
-	b.run("checkout", client.JobWait{Kind: client.KindSignal, Name: "review"})
+	b.run("purchases", client.JobWait{Kind: client.KindSignal, Name: "review"})
 	b.click("Time out now", "Time out now")
 	b.sees("Timed out review after")
 	b.click("Cancel", "Cancel the job")
 	b.sees("Cancelled after 1 step.")
-	_, value := b.request(b.plainClient("admin"), "/console/body?name=checkout&entry=0&id="+id, "")
+	_, value := b.request(b.plainClient("admin"), "/console/body?name=purchases&entry=0&id="+id, "")
 	b.check(value == `"PAY-1"`, value)
 }
 
