@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 func BenchmarkJobCPU(b *testing.B) {
 	body := strings.Repeat("b", 100)
 	b.Run("plain", func(b *testing.B) { measureJobs(b, client.Message{Body: body}) })
+	b.Run("keyed", func(b *testing.B) { measureJobs(b, client.Message{Body: body, Key: "order-"}) })
 	b.Run("kept", func(b *testing.B) { measureJobs(b, client.Message{Body: body, Keep: time.Hour}) })
 	b.Run("set", func(b *testing.B) { measureJobs(b, client.Message{Body: body, Set: "all"}) })
 }
@@ -47,7 +49,11 @@ func measureJobs(b *testing.B, job client.Message) {
 	b.ResetTimer()
 	for range producers {
 		sending.Go(func() {
-			for sent.Add(1) <= int64(b.N) {
+			for n := sent.Add(1); n <= int64(b.N); n = sent.Add(1) {
+				job := job
+				if job.Key != "" {
+					job.Key += strconv.FormatInt(n, 10)
+				}
 				select {
 				case open <- true:
 				case <-ctx.Done():
