@@ -90,9 +90,13 @@ func uniqueSchedule(b *browser) {
 func deleteInATimeRange(b *browser) {
 	b.queue("events", 2)
 	b.open("/queue?name=events")
-	border := time.Now().Truncate(time.Second).Add(time.Second) // filters have whole seconds
-	time.Sleep(time.Until(border))
+	time.Sleep(1100 * time.Millisecond) // filters have whole seconds
 	b.send("events", 3, client.Message{Body: "late event"})
+	var border time.Time // by the clock of the cluster, which can lag
+	for m, err := range b.api.Peek(b.Context(), "events", client.Filter{State: client.Ready, Text: "late event"}) {
+		b.must(err)
+		border = m.Sent.Truncate(time.Second)
+	}
 	b.filter("after:" + border.UTC().Format(time.RFC3339))
 	b.sees("3 of 5")
 	b.do(chromedp.EmulateViewport(390, 800))
