@@ -44,6 +44,9 @@ func (w *worker) runMortalSteps(ctx context.Context) { w.runSteps(ctx, true) }
 // runSteps runs one stepWorker. A killed one ends in the background, so that the next one begins at once.
 func (w *worker) runSteps(ctx context.Context, mortal bool) {
 	line, u := newLifeline(w.base), w.users[0]
+	if token, err := w.anyClient().Token(ctx); err == nil { // after the first one has expired, each worker would log in
+		u.token = token
+	}
 	config := client.Config{
 		URLs: w.cluster.URLs(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
 		Token: u.token, Username: u.name, Password: u.password,
