@@ -130,7 +130,7 @@ func (a *Authenticator) readCredential(ctx context.Context, r *http.Request) (Ca
 		hash, ok := HashAPIKey(text)
 		if !ok {
 			return c, &fsm.Error{Code: fsm.CodeUnauthenticated,
-				Detail: "This API key is incomplete. An API key is " + APIKeyPrefix + " followed by 43 characters."}
+				Detail: "This API key is mistyped or incomplete. An API key is " + APIKeyPrefix + " followed by 43 characters."}
 		}
 		c.principal = &fsmpb.Principal{ApiKey: hash}
 		return c, nil

@@ -141,11 +141,11 @@ func TestCredentialHeaders(t *testing.T) {
 		{bearer: []string{"Basic x"}, apiKey: []string{key}, rejection: "Authentication required"},
 		{apiKey: []string{token}, rejection: "X-API-Key must be an API key"},
 		{apiKey: []string{""}, rejection: "X-API-Key must be an API key"},
-		{apiKey: []string{key[:46]}, rejection: "API key is incomplete"},
-		{apiKey: []string{key[:46] + "!"}, rejection: "API key is incomplete"},
-		{bearer: []string{"Bearer fqk_"}, rejection: "API key is incomplete"},
+		{apiKey: []string{key[:46]}, rejection: "API key is mistyped or incomplete"},
+		{apiKey: []string{key[:46] + "!"}, rejection: "API key is mistyped or incomplete"},
+		{bearer: []string{"Bearer fqk_"}, rejection: "API key is mistyped or incomplete"},
 		{bearer: []string{"Bearer fqk_" + strings.Repeat("A", 43)}, rejection: "The API key does not exist"},
-		{bearer: []string{"Bearer fqk_" + strings.Repeat("A", 20_000)}, rejection: "API key is incomplete"},
+		{bearer: []string{"Bearer fqk_" + strings.Repeat("A", 20_000)}, rejection: "API key is mistyped or incomplete"},
 	} {
 		r := httptest.NewRequest("GET", "/v1/queues", nil)
 		r.Header["Authorization"], r.Header["X-Api-Key"] = c.bearer, c.apiKey
