@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -76,6 +77,18 @@ func dashed(name string) string {
 		b.WriteRune(c)
 	}
 	return strings.ToLower(b.String())
+}
+
+// runWithOwnQueues runs subtests on one node. Each has a queue with its name.
+func runWithOwnQueues(t *testing.T, tests map[string]func(fieldTest)) {
+	n := startFieldNode(t)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := fieldTest{t, n, name}
+			f.createQueue()
+			test(f)
+		})
+	}
 }
 
 func (f fieldTest) createQueue() {

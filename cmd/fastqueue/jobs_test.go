@@ -16,8 +16,7 @@ import (
 )
 
 func TestJobsWithKeys(t *testing.T) {
-	n := startFieldNode(t)
-	for name, test := range map[string]func(fieldTest){
+	runWithOwnQueues(t, map[string]func(fieldTest){
 		"replaced":    fieldTest.replacedJobs,
 		"ended":       fieldTest.endedJob,
 		"applied":     fieldTest.appliedSchedule,
@@ -25,13 +24,7 @@ func TestJobsWithKeys(t *testing.T) {
 		"until-empty": fieldTest.untilEmpty,
 		"post":        fieldTest.postedHistory,
 		"processes":   fieldTest.workerProcesses,
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := fieldTest{t, n, name}
-			f.createQueue()
-			test(f)
-		})
-	}
+	})
 }
 
 func (f fieldTest) replacedJobs() {

@@ -17,21 +17,14 @@ import (
 )
 
 func TestResultsAndSets(t *testing.T) {
-	n := startFieldNode(t)
-	for name, test := range map[string]func(fieldTest){
+	runWithOwnQueues(t, map[string]func(fieldTest){
 		"result":     fieldTest.exactResult,
 		"send-wait":  fieldTest.sendAndWait,
 		"no-result":  fieldTest.jobsWithoutResult,
 		"bad-result": fieldTest.badResults,
 		"progress":   fieldTest.progress,
 		"set":        fieldTest.setOfJobs,
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := fieldTest{t, n, name}
-			f.createQueue()
-			test(f)
-		})
-	}
+	})
 }
 
 // out returns the output of a command that must succeed.
