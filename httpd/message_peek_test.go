@@ -47,6 +47,25 @@ func TestPeekShowsMessagesInAllStates(t *testing.T) {
 	a.expect("POST", "/v1/queue/q", `{"Action":"PeekMessage","MessageId":"1"}`, 200, `{"Messages":[`+dead+`]}`)
 }
 
+func TestErrorFilterFindsShortNameAfterClass(t *testing.T) {
+	a := newQueueAPI(t, "")
+	for _, reason := range []string{
+		"bank_timeout: no response", "OSError: bank_timeout: no response\n  File", "shop.Declined: bank_timeout\n  File",
+		"OSError: bank_timeouts: many", "mail: bank_timeout: no class", "OSError: the bank_timeout: later",
+	} {
+		_, h := a.startJob("q", "")
+		a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"ReturnMessage","ReceiptHandle":%q,"Error":%q,"Dead":true}`, h, reason))
+	}
+	for filter, want := range map[string]int{
+		"bank_timeout": 3, "bank_timeout:": 2, "bank_timeout: no r": 2, "bank_timeout: yes": 0, "bank": 1, "the": 0, "OSError": 3,
+	} {
+		r := a.must("POST", "/v1/queue/q", fmt.Sprintf(`{"Action":"PeekMessage","Filter":{"Error":%q}}`, filter))
+		if found, _ := r.fields["Messages"].([]any); len(found) != want {
+			t.Errorf("%q finds %d messages, want %d", filter, len(found), want)
+		}
+	}
+}
+
 func TestPeekFilters(t *testing.T) {
 	a, _ := newNight(t)
 	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x","MessageAttributes":{"n":{"DataType":"Number","StringValue":"5"}}}`)
