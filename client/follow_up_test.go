@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,6 +56,43 @@ func TestJobWaitsForRoomOnAnOlderCluster(t *testing.T) {
 		err := workOn(t, q, o, job, func() { time.Sleep(2 * time.Minute) })
 		if err != nil || !slices.Equal(q.sent, []string{"emails: b"}) || q.messages[0].count != 1 || deletes > 40 {
 			t.Errorf("error %v; sent %q after %d runs and %d deletes", err, q.sent, q.messages[0].count, deletes)
+		}
+	})
+}
+
+// The second queue is full for 150 seconds, then the third one for 30, and then the first one is missing.
+func TestWorkerNamesTheQueueThatRejects(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, began := &fakeQueue{}, time.Now()
+		q.fail = func(action string) (int, string) {
+			const body = `{"code":%q,"outcome":"not_applied","detail":"Nothing was changed, because Send[%d] cannot be sent. Why."}`
+			switch since := time.Since(began); {
+			case action != deleteMessage:
+				return 0, ""
+			case since < 150*time.Second:
+				return 429, fmt.Sprintf(body, CodeQueueFull, 1)
+			case since < 180*time.Second:
+				return 429, fmt.Sprintf(body, CodeQueueFull, 2)
+			}
+			return 404, fmt.Sprintf(body, CodeQueueNotFound, 0)
+		}
+		q.add("a")
+		job := func(_ context.Context, d Delivery) error {
+			for _, queue := range []string{"emails", "stock", "bills"} {
+				d.Send(queue, Message{Body: "b"})
+			}
+			return nil
+		}
+		var lines []string
+		o := WorkerOptions{OnError: func(err error) { lines = append(lines, err.Error()) }}
+		err := workOn(t, q, o, job, func() { time.Sleep(190 * time.Second) })
+		waits := func(queue string) string {
+			return "job of message a keeps its lease, and is waiting for room in " + queue + " for its follow-up jobs: Why."
+		}
+		want := []string{waits("stock"), waits("stock"), waits("stock"), waits("bills"),
+			"job of message a is dead: follow-up message to emails rejected: 404 queue_not_found: Why."}
+		if err != nil || len(lines) < len(want) || !slices.Equal(lines[:len(want)], want) {
+			t.Errorf("error %v; the log has %q", err, lines)
 		}
 	})
 }

@@ -4,10 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
+
+// waitLogPause is the time between two reports of a job that waits for room.
+const waitLogPause = time.Minute
+
+// positionOfFollowUp matches the start of an error that is about one follow-up message.
+var positionOfFollowUp = regexp.MustCompile(`^(?:Nothing was changed, because )?Send\[(\d+)\](?: cannot be sent\. |\.)`)
 
 // ending is the delete of a job that has succeeded, or the return of one that waits.
 type ending struct {
@@ -16,6 +24,8 @@ type ending struct {
 	followUps []FollowUp     // or the children of the wait
 	overflow  bool           // the follow-up messages may fill a queue to twice its maximum length
 	isTooOld  bool           // the cluster, for overflow
+	full      string         // the queue for which the job waits
+	reported  time.Time      // when OnError was told of that
 }
 
 // request describes the request for an error message.
@@ -37,9 +47,24 @@ func (e *ending) sends() string {
 // rejection returns why a job is dead whose request the cluster has rejected.
 func (e *ending) rejection(err error) error {
 	if e.wait == nil {
-		return fmt.Errorf("follow-up message to %s rejected: %w", targets(e.followUps), err)
+		queue, why := e.obstacle(err)
+		return fmt.Errorf("follow-up message to %s rejected: %w", queue, why)
 	}
 	return invalidStep("%s %q was rejected: %w", nounOf(e.wait.Wait.Kind), e.wait.Wait.Name, err)
+}
+
+// obstacle returns the queue that an error is about, and the error without the position by which nodes name the message.
+func (e *ending) obstacle(err error) (queue string, why error) {
+	if rejected, ok := errors.AsType[*Error](err); ok {
+		if found := positionOfFollowUp.FindStringSubmatch(rejected.Detail); found != nil {
+			if i, err := strconv.Atoi(found[1]); err == nil && i < len(e.followUps) {
+				shorter := *rejected
+				shorter.Detail = rejected.Detail[len(found[0]):]
+				return e.followUps[i].Queue, &shorter
+			}
+		}
+	}
+	return targets(e.followUps), err
 }
 
 // finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster
@@ -53,12 +78,12 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 		return err
 	})
 	if lacksRoom(err) {
-		err = w.awaitRoom(j, e)
+		err = w.awaitRoom(j, e, err)
 	}
 	switch {
 	case err == ErrDrained:
 		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s has no room for its %s",
-			j.MessageID, targets(e.followUps), e.sends()))
+			j.MessageID, e.full, e.sends()))
 		w.returnMessage(j, ReturnOptions{})
 	case isUnfit(err):
 		why := e.rejection(err)
@@ -83,11 +108,8 @@ func (w *worker) deleteAndSend(j *job, e *ending) error {
 }
 
 // awaitRoom keeps the lease of a job and repeats its delete. It returns ErrDrained after the drain time.
-func (w *worker) awaitRoom(j *job, e *ending) error {
-	progress := "waiting for room in " + targets(e.followUps) + " for its " + e.sends()
-	w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is %s", j.MessageID, progress))
-	progress = strings.ToValidUTF8(progress[:min(len(progress), MaxProgressBytes)], "")
-	_ = j.SetProgress(progress) // it fits
+func (w *worker) awaitRoom(j *job, e *ending, full error) error {
+	w.reportWait(j, e, full)
 	w.block(j)
 	var renewed time.Time
 	longest := min(longestReceivePause, w.o.VisibilityTimeout/5)
@@ -106,10 +128,28 @@ func (w *worker) awaitRoom(j *job, e *ending) error {
 		case isGone(err), isFinal(err):
 			w.o.OnError(fmt.Errorf("%s: %w", e.request(j), err))
 			return err
+		case lacksRoom(err):
+			w.reportWait(j, e, err)
+			fallthrough
 		default:
 			doubt = doubt || OutcomeOf(err) == Unknown
 		}
 	}
+}
+
+// reportWait tells OnError and the job's progress what it waits for, if that is another queue or waitLogPause is over.
+func (w *worker) reportWait(j *job, e *ending, full error) {
+	queue, why := e.obstacle(full)
+	if queue == e.full && time.Since(e.reported) < waitLogPause {
+		return
+	}
+	e.full, e.reported = queue, time.Now()
+	progress := "waiting for room in " + queue + " for its " + e.sends()
+	if rejected, ok := errors.AsType[*Error](why); ok && rejected.Detail != "" {
+		progress += ": " + rejected.Detail
+	}
+	w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is %s", j.MessageID, progress))
+	_ = j.SetProgress(strings.ToValidUTF8(progress[:min(len(progress), MaxProgressBytes)], "")) // it fits
 }
 
 // block lets other queues run their jobs in place of one that waits for room. It keeps a slot of its own queue.
