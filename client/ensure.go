@@ -15,8 +15,20 @@ import (
 
 // EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
 // right on it is enough. Its settings do not change, and Queue.Warning names the given ones that differ. Use
-// UpdateQueue to change them.
+// UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
+	q, err := c.ensureQueue(ctx, name, s)
+	if err != nil || s.DeadLetterQueue == "" {
+		return q, err
+	}
+	if _, err := c.Queue(ctx, s.DeadLetterQueue); hasCode(err, CodeQueueNotFound) { // the caller may have no right to see it
+		q.Warning = strings.TrimSpace(fmt.Sprintf("%s There is no queue %s yet. Until you create it, dead messages stay in %s.",
+			q.Warning, s.DeadLetterQueue, name))
+	}
+	return q, nil
+}
+
+func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	given, err := json.Marshal(s, withZeros, json.Deterministic(true))
 	if err != nil {
 		return Queue{}, fmt.Errorf("request: %w", err)

@@ -103,6 +103,16 @@ func queueIsEnsured(s *scene) {
 	if q, err := s.EnsureQueue(s.ctx, s.q, settings); err != nil || !strings.Contains(q.Warning, "max_attempts is 2, not 3") {
 		s.Errorf("got %+v, %v", q, err)
 	}
+	settings = client.QueueSettings{DeadLetterQueue: s.q + "-dead"}
+	for i, isMissing := range []bool{true, true, false} { // a new queue, and then the existing one
+		if !isMissing {
+			checked(s.EnsureQueue(s.ctx, settings.DeadLetterQueue, client.QueueSettings{}))
+		}
+		q, err := s.EnsureQueue(s.ctx, s.q+"-mortal", settings)
+		if err != nil || strings.Contains(q.Warning, "no queue "+settings.DeadLetterQueue) != isMissing {
+			s.Errorf("call %d: warning %q, error %v", i+1, q.Warning, err)
+		}
+	}
 }
 
 func TestQueueIsEnsuredWithAnyRight(t *testing.T) {
