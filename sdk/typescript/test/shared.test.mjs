@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { Worker } from "../dist/index.js";
+import { nextReport } from "../dist/thread/rejection.js";
 import { client, failure, newQueue, request, startWorker, until } from "./helpers.mjs";
 
 const fill = (queue, length) => queue.sendMany(Array.from({ length }, (_, data) => ({ data })));
@@ -98,6 +99,37 @@ test("after the drain time, a job that waits for a full queue returns without us
   await worker.stop();
   t.expect(await waiting.status()).toMatchObject({ state: "ready", attempts: 0 });
   t.expect(worker.logs.at(-1)).toMatch("will run again");
+});
+
+test("progress, log and reason name the one queue that rejects a follow-up job", async (t) => {
+  const [queue, free] = [await newQueue(), await newQueue()];
+  const [first, second] = [await newQueue({ maxLength: 1 }), await newQueue({ maxLength: 1 })];
+  await Promise.all([first.send(0), second.send(0)]);
+  const targets = [
+    [free, "missing"],
+    [free, first, first, second, second],
+  ];
+  const [dead, waiting] = await fill(queue, 2);
+  const worker = startWorker(t, queue, (job) => targets[job.data].map((to) => job.send(to, 0)).length, { drainTime: 0 });
+  const { reason } = await failure(dead.result());
+  t.expect(reason).toMatch("A follow-up job for missing was rejected: ");
+  t.expect(await until(async () => (await waiting.status()).progress)).toMatch(`jobs in ${first.name}: Its queue would`);
+  await first.update({ maxLength: 9 });
+  await until(async () => (await waiting.status()).progress.includes(`jobs in ${second.name}: `));
+  await worker.stop();
+  t.expect(worker.logs.at(-1)).toMatch(`because ${second.name} still has no room`);
+  t.expect([reason, ...worker.logs].join()).not.toMatch(new RegExp(`Send\\[|${free.name}`));
+});
+
+test("a job that waits for room is reported once a minute", ({ expect }) => {
+  const times = [];
+  let report;
+  for (let second = 0; second < 150; second += 5) {
+    const next = nextReport(report, "stock", 1000 * second);
+    if (next !== report) times.push(second);
+    report = next;
+  }
+  expect(times).toEqual([0, 60, 120]);
 });
 
 test("a job sends 500 follow-up jobs", async (t) => {

@@ -19,7 +19,7 @@ import {
 } from "../protocol.js";
 import { sameStopMs } from "../signals.js";
 import type { Receipt } from "./frame.js";
-import { deathAfter, isGone, isRejected, lacksRoom, queuesOf, withOverflow } from "./rejection.js";
+import { deathAfter, isGone, isRejected, lacksRoom, nextReport, obstacleOf, type Report, withOverflow } from "./rejection.js";
 import type { Writes } from "./writes.js";
 
 /** How long a job waits for its start, before it returns to the queue for other workers. */
@@ -70,7 +70,7 @@ export interface Lease extends Cell {
   /** The cluster has rejected the field Overflow. */
   lacksOverflow?: boolean;
   /** The job has finished, and its last write is repeated until its follow-up jobs or children fit. */
-  full?: { ending: Ending; pauseMs: number; retryAt: number };
+  full?: { ending: Ending; pauseMs: number; retryAt: number; report: Report };
 }
 
 interface Owner {
@@ -291,17 +291,22 @@ export class Leases {
 
   /** Keeps a job whose follow-up jobs or children do not fit. Only its own queue loses a slot. */
   #park(job: Lease, ending: Ending, failure: Failure): void {
-    if (!job.full) {
+    const { queue, detail } = obstacleOf(ending, failure);
+    const report = nextReport(job.full?.report, queue, performance.now());
+    if (report !== job.full?.report) {
       const [state, jobs] = ending.action === "DeleteMessage" ? ["finished", "follow-up jobs"] : ["made a call", "children"];
-      const text = `${state}, and waits for room for its ${jobs} in ${queuesOf(ending)}`;
-      this.#owner.log(`job ${job.messageId} has ${text}: ${failure.detail}`);
+      const text = `${state}, and waits for room for its ${jobs} in ${queue}: ${detail}`;
+      this.#owner.log(`job ${job.messageId} has ${text}`);
+      const progress = Buffer.from(text).toString("utf8", 0, 1000); // a cut character still fits
+      [job.progress, job.unsent, job.reported] = [undefined, progress, -Infinity];
+    }
+    if (!job.full) {
       this.#owner.notify({ type: "parked", id: job.id });
-      [job.progress, job.unsent, job.reported] = [undefined, [...text].slice(0, 250).join(""), -Infinity];
       job.began ||= performance.now();
       this.parked++;
     }
     const pauseMs = job.full ? Math.min(2 * job.full.pauseMs, longestFullPauseMs) : firstFullPauseMs;
-    job.full = { ending, pauseMs, retryAt: performance.now() + pauseMs };
+    job.full = { ending, pauseMs, retryAt: performance.now() + pauseMs, report };
     this.unsettled--;
     this.#keptSlots--;
     this.#jobs.set(job.id, job);
@@ -391,9 +396,8 @@ export class Leases {
     if (!lacksRoom(failure)) return deathAfter(ending, failure);
     if (isDelete && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
-    this.#owner.log(
-      `job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queuesOf(ending)} still has no room`,
-    );
+    const { queue } = obstacleOf(ending, failure);
+    this.#owner.log(`job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queue} still has no room`);
     return unused;
   }
 

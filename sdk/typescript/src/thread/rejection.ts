@@ -5,6 +5,15 @@ import type { Ending } from "../protocol.js";
 import { reasonOf } from "../reason.js";
 
 const goneCodes = ["message_not_found", "receipt_superseded", "message_not_leased"];
+/** Between two lines of the log about a job that waits for room. */
+const reportPauseMs = 60_000;
+const position = /^(?:Nothing was changed, because )?Send\[(\d+)\](?: cannot be sent\. |\.)/;
+
+/** The queue for which a job waits, and when the log has said so. */
+export interface Report {
+  queue: string;
+  at: number;
+}
 
 export function isGone({ code }: Failure): boolean {
   return goneCodes.includes(code) || code === "queue_not_found";
@@ -23,15 +32,24 @@ export function isRejected(ending: Ending, failure: Failure): boolean {
 /** Returns the end of a job whose follow-up jobs or wait can never be accepted. */
 export function deathAfter(ending: Ending, failure: Failure): Ending {
   const wait = ending.action === "ReturnMessage" && ending.fields.Wait;
+  const { queue, detail } = obstacleOf(ending, failure);
   const what = wait
     ? `invalid_step: ${wait.Queue ? `call "${wait.Name}" for ${wait.Queue}` : `wait "${wait.Name}"`}`
-    : `follow_up_rejected: A follow-up job for ${queuesOf(ending)}`;
-  return { action: "ReturnMessage", fields: { Error: reasonOf(`${what} was rejected: ${describe(failure)}`), Dead: true } };
+    : `follow_up_rejected: A follow-up job for ${queue}`;
+  return { action: "ReturnMessage", fields: { Error: reasonOf(`${what} was rejected: ${describe({ ...failure, detail })}`), Dead: true } };
 }
 
-export function queuesOf({ action, fields }: Ending): string {
-  if (action === "ReturnMessage") return fields.Wait?.Queue ?? "";
-  return [...new Set(fields.Send?.map((followUp) => followUp.Queue))].join(" or ");
+/** Returns the queue and the text of an error. Nodes give the position of a follow-up job instead of its queue. */
+export function obstacleOf({ action, fields }: Ending, { detail }: Failure): { queue: string; detail: string } {
+  if (action === "ReturnMessage") return { queue: fields.Wait?.Queue ?? "", detail };
+  const rejected = fields.Send?.[Number(position.exec(detail)?.[1])];
+  if (rejected) return { queue: rejected.Queue, detail: detail.replace(position, "") };
+  return { queue: [...new Set(fields.Send?.map((followUp) => followUp.Queue))].join(" or "), detail };
+}
+
+/** Returns the last report if no new one is due. */
+export function nextReport(last: Report | undefined, queue: string, now: number): Report {
+  return last?.queue === queue && now < last.at + reportPauseMs ? last : { queue, at: now };
 }
 
 /** Children may overflow their queue without asking. */
