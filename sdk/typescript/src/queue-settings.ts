@@ -96,6 +96,21 @@ export interface QueueSettings {
   sqsAttributes?: Record<string, string>;
 }
 
+/** What `create` and `update` take. */
+export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue"> {
+  /**
+   * The queue to which jobs move when they die, or its name. They are ready there, so its workers run them.
+   * If it is full or missing, they stay dead in their own queue. Default: none.
+   */
+  deadLetterQueue?: string | { name: string };
+}
+
+/** @internal Replaces a queue by its name. */
+export function withNames(given: GivenSettings): QueueSettings {
+  const queue = given?.deadLetterQueue;
+  return (typeof queue === "object" && queue?.name ? { ...given, deadLetterQueue: queue.name } : given) as QueueSettings;
+}
+
 type Level3Setting = "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod" | "freshAttempts";
 
 /** The settings of a queue, and its jobs by state. Nodes of 0.3 lack the optional settings. */

@@ -8,7 +8,15 @@ import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
-import { differences, level3Settings, type QueueDetails, type QueueSettings, settingNames } from "./queue-settings.js";
+import {
+  differences,
+  type GivenSettings,
+  level3Settings,
+  type QueueDetails,
+  type QueueSettings,
+  settingNames,
+  withNames,
+} from "./queue-settings.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
 import { type QueueParts, workOn } from "./work.js";
@@ -63,19 +71,23 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
    * If the given settings differ from those of that queue, it logs a warning. `update` changes them.
    * By default, a queue holds 10,000 jobs, retries them forever, and keeps no results.
    */
-  async create(settings: QueueSettings = {}): Promise<this> {
+  async create(given: GivenSettings = {}): Promise<this> {
+    const settings = withNames(given);
     try {
       await this.#configure("POST", "/queues", settings, this.name);
     } catch (error) {
       if (!hasCode(error, "queue_exists") && !hasCode(error, "forbidden")) throw error;
       if (error.code === "forbidden" || Object.keys(settings).length > 0) await this.#compare(settings, error);
     }
+    await this.#checkDeadLetterQueue(settings);
     return this;
   }
 
   /** Changes the given settings, and leaves the others. Tags are added to the existing ones. It needs the right manage. */
-  async update(settings: Omit<QueueSettings, "fifo">): Promise<this> {
+  async update(given: Omit<GivenSettings, "fifo">): Promise<this> {
+    const settings = withNames(given);
     await this.#configure("PATCH", pathOf("queues", this.name), settings);
+    await this.#checkDeadLetterQueue(settings);
     return this;
   }
 
@@ -213,6 +225,18 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     if (newSetting) await http.requireLevel3(newSetting);
     const { warning } = await http.call<{ warning?: string }>({ method, path, body: { ...snakeCase(settings), name }, expect: "name" });
     if (warning) logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
+  }
+
+  /** It can be created later, and the caller may have no right to see it. */
+  async #checkDeadLetterQueue({ deadLetterQueue: name }: QueueSettings): Promise<void> {
+    if (!name) return;
+    const { http, logger } = this.#connection;
+    try {
+      await http.call({ method: "GET", path: pathOf("queues", name), expect: "name", isRead: true });
+    } catch (error) {
+      if (!hasCode(error, "queue_not_found")) return;
+      logger.warn(`fastqueue: queue ${this.name}: there is no queue ${name} yet. Until you create it, dead jobs stay here.`);
+    }
   }
 
   /** Any right on a queue is enough to see that it exists. */

@@ -105,6 +105,18 @@ test("create needs any right on an existing queue, and warns of other settings",
   t.expect(await failure(newClient({ url }).queue("missing").create())).toBeInstanceOf(AuthError);
 });
 
+test("a dead-letter queue can be a queue object, and a missing one gets a warning", async ({ expect }) => {
+  const [dead, lines] = [await newQueue(), []];
+  const queue = newClient({ logger: { warn: (line) => lines.push(line) } }).queue(`${dead.name}-own`);
+  await queue.create({ deadLetterQueue: "refnds" });
+  await queue.create({ deadLetterQueue: "refnds" });
+  await queue.update({ deadLetterQueue: "refnds" });
+  expect(lines.splice(0)).toEqual(Array(3).fill(expect.stringContaining("there is no queue refnds yet")));
+  await queue.update({ deadLetterQueue: dead });
+  await queue.create({ deadLetterQueue: dead });
+  expect([(await queue.details()).deadLetterQueue, lines]).toEqual([dead.name, []]);
+});
+
 test("update changes only the given settings", async ({ expect }) => {
   const first = { maxAttempts: 3, maxPerPeriod: 100, ratePeriod: 3600 };
   const later = { maxPerPeriodPerGroup: 10, freshAttempts: true };
