@@ -39,6 +39,29 @@ def test_job_waits_for_room_and_runs_once(queue, full, caplog):
     assert (runs, waits.status().state) == ([0, 1, 2], "done") and "waits for room" in caplog.text
 
 
+def test_waiting_job_names_the_full_queue_again_and_again(fastqueue_client, queue, full, caplog, monkeypatch):
+    monkeypatch.setattr("fastqueue._follow_ups._LOG_PAUSE", 0.1, raising=False)
+    second = fastqueue_client.queue("second").create(max_length=1)
+    second.send("first")
+    job = queue.send(1)
+    with working(queue, lambda job: [job.send(to, 1) for to in (queue, full, full, second, second)], drain_time=0.1):
+        eventually(lambda: job.status().progress)
+        assert "follow-up jobs in full: Its queue would have more than 2 " in job.status().progress
+        eventually(lambda: caplog.text.count("follow-up jobs in full: ") > 1)
+        full.update(max_length=9)
+        eventually(lambda: "follow-up jobs in second: " in job.status().progress)
+    assert "Send[" not in caplog.text and "no room in second" in caplog.text
+
+
+@pytest.mark.parametrize("target", ["missing", "secret"])
+def test_reason_names_only_the_queue_that_rejects(queue, full, key_with, caplog, target):
+    job = queue.send(1)
+    limited = Client(api_key=key_with("receive jobs", "send full", "send missing")).queue("jobs")
+    limited.work(lambda job: [job.send(to, 1) for to in ("full", target)], until_empty=True)
+    for text in reason_of(job), caplog.text:
+        assert f"a follow-up job was rejected by {target}: " in text and "Send[" not in text and "full" not in text
+
+
 def test_waiting_job_leaves_its_slot_to_the_full_queue(queue, full):
     runs = []
     queue.send_many(range(3))

@@ -1,11 +1,13 @@
 """Middleware, and tests without a node."""
 
 import asyncio
-from contextlib import asynccontextmanager, contextmanager
+import threading
+from contextlib import asynccontextmanager, contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
 
 import pytest
+from conftest import eventually
 from test_worker import reason_of, styled  # noqa: F401
 
 from fastqueue import Client, GiveUp, InvalidError, Worker, testing
@@ -49,6 +51,57 @@ def test_async_middleware_needs_an_async_handler():
         testing.run(print, 0, middleware=[noting.__wrapped__])
 
 
+def only_before(job):
+    if job.data:
+        print(job.data)
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [lambda job, next: next(), only_before, contextmanager(only_before), noting, noting([], "called", None), ValueError],
+)
+def test_middleware_of_the_wrong_shape_is_rejected_at_the_start(wrong):
+    with pytest.raises(InvalidError, match="@contextmanager"):
+        Worker(middleware=[wrong])
+
+
+@pytest.mark.parametrize("right", [nullcontext, lambda job: nullcontext() if job.data else None])
+def test_middleware_can_return_any_context_manager(right):
+    assert testing.run(lambda job: 7, 1, middleware=[right]).result == 7
+
+
+def test_handler_must_take_a_job():
+    with pytest.raises(InvalidError, match="takes a job"):
+        testing.run(lambda: None, 1)
+
+
+def test_failures_that_middleware_misses_are_logged_as_errors(queue, caplog):
+    release = threading.Event()
+    jobs = queue.send_many(["result", "hang"])
+    with testing.working(queue, lambda job: release.wait() if job.data == "hang" else object(), time_limit=0.1):
+        eventually(lambda: "has not returned" in caplog.text)
+        release.set()
+    errors = "\n".join(one.getMessage() for one in caplog.records if one.levelname == "ERROR")
+    assert "invalid_result" in errors and all(job.id in errors for job in jobs)
+
+
+def test_time_limit_of_zero_means_none_and_gets_a_warning(queue, caplog):
+    job = queue.send(1)
+    queue.work(lambda job: job.sleep(0.3), time_limit=0, until_empty=True)
+    assert job.status().state == "done" and "time_limit=0 means no limit" in caplog.text
+
+
+def test_run_takes_the_history_of_a_job():
+    def handle(job):
+        return [job.attempt, job.died_in, *(one.error for one in job.failures)]
+
+    assert testing.run(handle, 1, failures=["a", "b"]).result == [3, None, "a", "b"]
+    assert testing.run(handle, 1, failures=["a"], attempt=1, died_in="ship").result == [1, "ship", "a"]
+    for wrong in {"failures": "down"}, {"attempt": 0}:
+        with pytest.raises(InvalidError, match=next(iter(wrong))):
+            testing.run(handle, 1, **wrong)
+
+
 @dataclass
 class Order:
     number: int
@@ -64,7 +117,7 @@ def test_run_passes_values_through_json(styled, no_node):  # noqa: F811
         job.send("mails", (1, 2))
         return job.attempt, job.last_attempt, job.failures[0].error, job.key
 
-    assert testing.run(styled(handle), Order(1), queue=orders, errors=["down"], last_attempt=True, key="k") == testing.Run(
+    assert testing.run(styled(handle), Order(1), queue=orders, failures=["down"], last_attempt=True, key="k") == testing.Run(
         result=[2, True, "down", "k"],
         progress=["one", "two"],
         follow_ups=[testing.FollowUp("orders", Order(2), {"delay": 5}), testing.FollowUp("mails", [1, 2], {})],

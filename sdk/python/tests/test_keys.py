@@ -99,6 +99,26 @@ def test_create_needs_any_right_on_an_existing_queue(connect, queue, key_with, c
     assert "other settings: max_attempts is 1, not 7. queue.update()" in caplog.text
 
 
+def test_reminder_that_is_sent_again_after_the_window_is_cancelled(fastqueue_client):
+    reminders = fastqueue_client.queue("reminders").create(deduplication_window=1)
+    reminders.send("pay", key="order-9", if_exists="replace", delay=600)
+    time.sleep(1.2)
+    reminders.send("pay", key="order-9", if_exists="replace", delay=600)
+    assert reminders.job(key="order-9").cancel() and reminders.details()["message_count"] == 0
+
+
+def test_missing_dead_letter_queue_gets_a_warning(connect, queue, key_with, caplog):
+    orders = connect().queue("orders")
+    orders.create(dead_letter_queue=queue)
+    orders.create(dead_letter_queue=queue)
+    connect(api_key=key_with("send orders")).queue("orders").create(dead_letter_queue="jobs")
+    assert (orders.details()["dead_letter_queue"], caplog.text) == ("jobs", "")
+    orders.update(dead_letter_queue="refnds")
+    orders.create(dead_letter_queue="refnds")
+    connect().queue("parcels").create(dead_letter_queue="refnds")
+    assert caplog.text.count("there is no queue refnds yet") == 3
+
+
 def test_create_without_the_right_fails_for_other_queues(connect, queue, key_with):
     client = connect(api_key=key_with("send missing"))
     for name in "missing", "jobs":

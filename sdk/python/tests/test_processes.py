@@ -90,9 +90,9 @@ def test_time_limit_kills_the_family_before_the_attempt_ends(queue, work):
     worker = work(time_limit=0.1)
     hung, polite = queue.send_many([{"action": "hold the GIL"}, {"action": "sleep", "argument": "100"}])
     family = worker.stdout.readline().split()
-    assert reason_of(hung) == "the job has reached its time limit, and its process was killed"
+    assert reason_of(hung) == "time_limit: the job has reached its time limit, and its process was killed"
     assert len(family) > 1 and not any(map(is_alive, family))
-    assert "time limit: JobCancelled" in reason_of(polite)
+    assert reason_of(polite).startswith("time_limit: the job has reached its time limit: JobCancelled")
     assert [worker.stdout.readline() for _ in range(2)] == ["sleeping\n", "cleaned up\n"]
 
 

@@ -17,7 +17,7 @@ IfExists = Literal["ignore", "replace", "update"]
 
 
 class Named(Protocol):
-    """A JobSet or an AsyncJobSet."""
+    """A set or a queue, of either client."""
 
     name: str
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any, TypedDict, get_args
 
-from ._message import seconds
+from ._message import Named, seconds
 from ._settings import check_names
 
 LEVEL_3_SETTINGS = ("max_per_period", "max_per_period_per_group", "rate_period", "fresh_attempts")  # older clusters ignore them
@@ -28,8 +28,8 @@ class QueueSettings(TypedDict, total=False):
     max_retry_delay: int | timedelta
     """Seconds at which the retry delay stops doubling, up to a day. Jitter adds up to 25 %.
     Default: 300, or retry_delay if that is longer."""
-    dead_letter_queue: str
-    """The queue to which jobs move when they die. They are ready there, so its workers run them.
+    dead_letter_queue: str | Named
+    """The queue to which jobs move when they die, or its name. They are ready there, so its workers run them.
     If it is full or missing, they stay dead in their own queue. Default: none."""
     fresh_attempts: bool
     """Jobs that die into this queue count their attempts from zero again. Set it on the dead-letter queue, not on their own.
@@ -89,6 +89,8 @@ def api_fields(settings: QueueSettings) -> dict[str, object]:
     for name, value in settings.items():
         if isinstance(value, timedelta) and timedelta in get_args(QueueSettings.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))
+        elif name == "dead_letter_queue":
+            fields[name] = getattr(value, "name", value)
     return fields
 
 

@@ -31,14 +31,15 @@ class WorkOptions(TypedDict, total=False):
     time_limit: float | timedelta | None
     """Seconds after which a job is told to end. Two seconds later, its attempt has failed. A thread cannot be
     interrupted, so its handler may go on beside the retry. Call `job.check()` in long loops, or use `processes`,
-    whose child is killed after one second. Default: none."""
+    whose child is killed after one second. 0 means no limit, and logs a warning. Default: none."""
     drain_time: float | timedelta
     """Seconds that running jobs get after a stop. Then they are told to end, and use no attempt.
     Keep it below the time after which your platform kills the process. Default: 30."""
     middleware: Sequence[Middleware]
     """Functions with @contextmanager that take the job, and run around the handler with the first one outermost.
     Their yield raises the handler's error. If one catches it and does not raise, the job has succeeded.
-    Async handlers can also have @asynccontextmanager. Default: none."""
+    Async handlers can also have @asynccontextmanager. They do not see a killed child or a result that cannot be
+    stored, which the logger "fastqueue" reports as errors. Default: none."""
     until_empty: bool
     """Whether the worker ends when none of its queues has a ready or leased job. True for one queue holds for all.
     It does not wait for paused queues or delayed jobs, such as retries. Default: False."""

@@ -91,6 +91,8 @@ class Worker:
         if not 2 <= (visibility := math.ceil(seconds("visibility_timeout", options.get("visibility_timeout", 30)))) <= 43_200:
             raise invalid(f"visibility_timeout must be from 2 to 43,200 seconds, but is {visibility}.")
         time_limit = seconds("time_limit", limit) if (limit := options.get("time_limit")) else math.inf
+        if not limit and limit is not None:
+            log.warning("Queue %s: time_limit=0 means no limit. Give None for that, or seconds above 0.", queue.name)
         drain_time = seconds("drain_time", options.get("drain_time", 30))
         self._handles_signals &= switch("handle_signals", options.get("handle_signals", True))
         self._until_empty |= switch("until_empty", options.get("until_empty", False))
