@@ -105,6 +105,10 @@ func startRecorder(t *testing.T) (url string, received chan fields) {
 			fmt.Fprintf(w, `{"level": %d}`, fsm.MaxLevel)
 			return
 		}
+		if r.Method == http.MethodGet { // create looks for the dead-letter queue
+			fmt.Fprintf(w, `{"name": %q}`, path.Base(r.URL.Path))
+			return
+		}
 		var in fields
 		if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
 			t.Error(err)
