@@ -105,7 +105,7 @@ def test_task_group_can_be_compensated(queue):
     async def handle(job):
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(job.step_async("hotel", asyncio.sleep, 600))
+                group.create_task(job.step_async("hotel", asyncio.sleep, 0.05))
                 group.create_task(job.step_async("flight", decline))
         except* StepFailed:
             job.wait("pause", 0)
@@ -114,7 +114,7 @@ def test_task_group_can_be_compensated(queue):
     job = queue.send(1)
     with working(queue, handle):
         assert job.result(PATIENCE) == ["a", "b"]
-    assert entries(job.status()) == ["step:flight", "sleep:pause", "step:a", "step:b"]
+    assert entries(job.status()) == ["step:hotel", "step:flight", "sleep:pause", "step:a", "step:b"]
 
 
 def test_producer_signals_and_sees_the_run(connect, queue, fastqueue_client, key_with, caplog):

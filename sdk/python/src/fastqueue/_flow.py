@@ -70,12 +70,16 @@ class Flow:
         self.names: set[str] = set()  # of the entries that are not void
         self.count = 0  # towards MAX_ENTRIES, with the running steps
         self.running: dict[object, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
+        self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
         self.has_saved = False
         self.is_spoiled = False  # a step has done what a replay would skip, so it must not be saved
         self.ended: End | None = None
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
-        self._on_idle: list[Callable[[], object]] = []
+        self._on_step_end: list[Callable[[], object]] = []
+        self._turn: object = None  # the failing step that saves now
+        self._first_failure: str | None = None  # of those that are being saved in a row
+        self._retry_from: dict[str, str] = {}  # for each failure that this run has saved, the first of its row
         self._is_closed = False
         for entry in job._message.get("Steps", ()):
             self._index(entry, entry["Kind"], entry["Name"])
@@ -158,35 +162,69 @@ class Flow:
     def reject(self, reason: str) -> NoReturn:
         self.leave(invalid_step(reason))
 
+    def note_save(self, name: str, is_failure: bool) -> None:
+        self.has_saved = True
+        self.names.add(name)
+        self._first_failure = (self._first_failure or name) if is_failure else None
+        self._retry_from[name] = self._first_failure or name
+
     def remove(self, step: object) -> None:
         with self.lock:
             del self.running[step]
-            while self._on_idle and not self.running:
-                self._on_idle.pop()()
+            self.failing.discard(step)
+            if not self.running:
+                self._first_failure = None
+            while self._on_step_end:
+                self._on_step_end.pop(0)()
 
-    def _notifies(self, when_idle: Callable[[], object]) -> bool:
-        """Returns False if no step runs."""
+    def _must_wait(self, wake: Callable[[], object], failing: object = None) -> bool:
+        """Returns False if no step runs, or if a failing step now has its turn to save."""
         with self.lock:
+            if failing:
+                self.failing.add(failing)
+                if len(self.failing) == len(self.running) and self._turn not in self.running:
+                    self._turn = failing
+                    return False
             if self.running:
-                self._on_idle.append(when_idle)
+                self._on_step_end.append(wake)
             return bool(self.running)
+
+    def wait_for_steps(self, failing: object = None) -> bool:
+        """Waits until no step runs, or until the turn of a failing one. Reports whether it had to wait."""
+        had_to = False
+        while self._must_wait((step_end := threading.Event()).set, failing):
+            had_to = step_end.wait()
+        return had_to
+
+    async def wait_for_steps_async(self, failing: object = None) -> bool:
+        await asyncio.sleep(0)  # the other steps of a gather may not have begun
+        had_to = False
+        while self._must_wait(waker(step_end := asyncio.Event()), failing):
+            had_to = await step_end.wait()
+        return had_to
+
+    def blocks_a_step(self) -> bool:
+        """Reports whether a running step needs the event loop of this thread."""
+        loop = asyncio._get_running_loop()
+        with self.lock:
+            return any(task and task.get_loop() is loop for task in self.running.values())
 
     async def join_async(self) -> None:
         """Waits for the steps that the handler has left behind, and cancels them if the job must end."""
-        while self.running and self._notifies(waker(idle := asyncio.Event())):
+        while self.running and self._must_wait(waker(step_end := asyncio.Event())):
             for task in list(self.running.values()) if self.job.cancelled else ():
                 if task and task.get_loop() is asyncio.get_running_loop():
                     task.cancel(self.job._cause)
             with suppress(asyncio.CancelledError):
-                await idle.wait()
+                await step_end.wait()
 
     def close(self) -> bool:
         """Lets no more steps begin, and waits for the running ones. Returns False if the handler decides the outcome."""
         self._is_closed = True
         with self.lock:  # a step that is about to begin holds it
-            idle = threading.Event() if self.running else None
-        if idle and self._notifies(idle.set):
-            idle.wait()
+            is_busy = bool(self.running)
+        if is_busy:
+            self.wait_for_steps()
         return self.ended is not None
 
     async def close_async(self) -> bool:
@@ -201,9 +239,12 @@ class Flow:
         return self.ended
 
     def uncaught(self, error: BaseException) -> str | None:
-        """Returns the name of the entry whose failure is the error of the handler, or its cause."""
+        """Returns the name of the entry whose failure is the error of the handler, or its cause.
+
+        Of steps that have failed together, it names the first, because a retry repeats that one and those after it.
+        """
         for chain in () if self.ended else chains(error):
             for one in (*chain, *(giving_up.reason for giving_up in chain if isinstance(giving_up, GiveUp))):
                 if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
-                    return one.name
+                    return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None

@@ -218,8 +218,8 @@ class Job(Generic[In]):
     ) -> Any:
         """Like step, with the same `attempts` and `result`, but it awaits the function and does not block the event loop.
 
-        asyncio.gather runs several at a time. A step that the handler cancels saves nothing and uses none of its
-        attempts, so put asyncio.timeout inside the function.
+        asyncio.gather runs several at a time, and StepFailed comes only when the others have ended. A step that the
+        handler cancels saves nothing and uses none of its attempts, so put asyncio.timeout inside the function.
         """
         return await _step.Step(self._steps(), name, attempts, result, asyncio.current_task()).run_async(function, args)
 

@@ -45,7 +45,10 @@ class StepHost(Protocol):
 
 
 class Step:
-    """It counts as running from its creation until its end, unless the job has its entry."""
+    """It counts as running from its creation until its end, unless the job has its entry.
+
+    Its last failure is saved and raised only when no other step runs, so that nothing overtakes a compensation.
+    """
 
     __slots__ = ("_attempts", "_codec", "_entry", "_flow", "_is_saved", "_name")
 
@@ -69,49 +72,84 @@ class Step:
             flow.leave()
 
     def run(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        flow = self._flow
         if not self._is_saved:
             value, failure, token = None, None, inside.set(self)
             try:
-                with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
+                with _tracing.step(flow.job.queue, flow.job.id, self._name):
                     value = function(*arguments)
             except BaseException as error:
                 failure = error
             inside.reset(token)
+            end = self._note_value(value) if failure is None else self._note_failure(failure)
+            if end is None and failure is not None:
+                end = self._in_the_way() if flow.blocks_a_step() else self._after_turn(failure, flow.wait_for_steps(self))
             (saved := threading.Lock()).acquire()
-            self._finish(value, failure, saved.release)
+            self._finish(end, failure, saved.release)
             saved.acquire()
+        if self._has_failed() and not flow.blocks_a_step():
+            flow.wait_for_steps()
         return self._value()
 
     async def run_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        flow = self._flow
         if not self._is_saved:
-            value, failure, token = None, None, inside.set(self)
             try:
-                with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
-                    if inspect.isawaitable(value := function(*arguments)):
-                        value = await value
+                value, failure = await self._call_async(function, arguments)
+                end = self._note_value(value) if failure is None else self._note_failure(failure)
+                if end is None and failure is not None:
+                    end = self._after_turn(failure, await flow.wait_for_steps_async(self))
             except asyncio.CancelledError as error:
-                inside.reset(token)
-                if self._flow.job.cancelled:
-                    self._flow.end(error)
-                self._flow.remove(self)  # otherwise the handler has cancelled it, as a TaskGroup does, and decides how to go on
+                if flow.job.cancelled:
+                    flow.end(error)
+                flow.remove(self)  # otherwise the handler has cancelled it, as a TaskGroup does, and decides how to go on
                 raise
             except GeneratorExit:  # its event loop is gone
-                self._flow.remove(self)
+                flow.remove(self)
                 raise
-            except BaseException as error:
-                failure = error
-            inside.reset(token)
-            self._finish(value, failure, waker(saved := asyncio.Event()))
+            self._finish(end, failure, waker(saved := asyncio.Event()))
             try:
                 await saved.wait()
             except asyncio.CancelledError:
-                if not self._flow.job.cancelled:  # the handler goes on, and its next wait must find no running step
+                if not flow.job.cancelled:  # the handler goes on, and its next wait must find no running step
                     await saved.wait()
                 raise
+        if self._has_failed():
+            await flow.wait_for_steps_async()
         return self._value()
 
+    async def _call_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> tuple[Any, BaseException | None]:
+        value, failure, token = None, None, inside.set(self)
+        try:
+            with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
+                if inspect.isawaitable(value := function(*arguments)):
+                    value = await value
+        except asyncio.CancelledError:
+            inside.reset(token)
+            raise
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            failure = error
+        inside.reset(token)
+        return value, failure
+
+    def _after_turn(self, failure: BaseException, had_to_wait: bool) -> End | None:
+        """Returns why a last failure is not saved. After a wait, the worker cannot tell whether its stop caused the error."""
+        job = self._flow.job
+        if had_to_wait and not decision_of(failure) and job._host.is_stopping(job):
+            return UNUSED
+        return self._flow.ended
+
+    def _in_the_way(self) -> End:
+        problem = f'step "{self._name}" has failed, and cannot wait for the other steps of its event loop'
+        return Failed(f"{problem}. Use await job.step_async(...). Its error is {self._entry['Error']}")
+
+    def _has_failed(self) -> bool:
+        return self._is_saved and bool(self._entry.get("Error"))
+
     def _value(self) -> Any:
-        if not self._is_saved:
+        if not self._is_saved or (self._has_failed() and self._flow.ended):
             self._flow.leave()
         if reason := self._entry.get("Error"):
             raise StepFailed(self._name, reason)
@@ -121,10 +159,9 @@ class Step:
         self._flow.end(end)
         self._flow.remove(self)
 
-    def _finish(self, value: object, failure: BaseException | None, done: Callable[[], None]) -> None:
+    def _finish(self, end: End | None, failure: BaseException | None, done: Callable[[], None]) -> None:
         """Saves the value or the last failure, or else ends the run."""
         flow = self._flow
-        end = self._note_value(value) if failure is None else self._note_failure(failure)
         if (end := flow.ended if flow.is_spoiled else end) is not None:
             self._end(end)
             done()
@@ -133,12 +170,13 @@ class Step:
         def saved(refusal: Refusal | None) -> None:
             if refusal:
                 self._end(self._after_refusal(refusal))
-            else:
-                self._entry["Kind"] = "step"
-                self._is_saved = flow.has_saved = True
-                flow.names.add(self._name)
+                done()
+                return
+            with flow.lock:
+                self._entry["Kind"], self._is_saved = "step", True
+                flow.note_save(self._name, failure is not None)
+                done()  # first, so that the next step of this branch begins before a failing step looks again
                 flow.remove(self)
-            done()
 
         if failure is not None:
             log.error("Step %s of job %s in %s has failed its last attempt", self._name, flow.job.id, flow.job.queue, exc_info=failure)

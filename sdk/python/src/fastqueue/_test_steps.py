@@ -27,7 +27,9 @@ class Rehearsal:
             self._signals[name].append("" if value is None else Codec("value").encode(value))
 
     def is_stopping(self, job: Job[Any]) -> bool:
-        return len(self.entries) > len(job._message["Steps"])
+        flow = job._steps()
+        is_alone = len(flow.running) == 1 and not flow.failing  # a stop would make a failing step run twice
+        return is_alone and len(self.entries) > len(job._message["Steps"])
 
     def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
         self._add("step", **json.loads(step))
