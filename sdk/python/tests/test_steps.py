@@ -58,6 +58,20 @@ def test_run_returns_failures():
     assert 'children={"one"' in str(testing.run(lambda job: job.call("one", "q", 1), 1).error)
 
 
+@pytest.mark.parametrize("error", ["lease_expired", "time_limit: killed", "the job has reached its time limit: JobCancelled"])
+def test_step_that_was_cut_off_keeps_to_its_attempts(error):
+    def ship(job):
+        return job.step("ship", str, "shipped", attempts=2)
+
+    async def ship_async(job):
+        return await job.step_async("ship", str, "shipped", attempts=2)
+
+    for handler in ship, ship_async:
+        assert testing.run(handler, 1, failures=["OSError", error]).error.reason == error
+        assert testing.run(handler, 1, failures=[error]).result == "shipped"
+        assert testing.run(handler, 1, failures=[error, "OSError"]).result == "shipped"
+
+
 @pytest.mark.parametrize(
     ("handler", "reason"),
     [

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 from . import _tracing
 from ._calls import log
 from ._codec import utf8_size
-from ._endings import LEASE_LOST, JobCancelled, StepFailed
+from ._endings import LEASE_LOST, TIME_LIMIT, GiveUp, JobCancelled, StepFailed
 from ._errors import InvalidError
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._outcome import UNUSED, Failed, shortened
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from ._job import Job
 
 _MAX_VALUE_BYTES = 256 << 10
+_CUT_OFF = ("lease_expired", "time_limit:", TIME_LIMIT)  # begin the errors of attempts in which no failure can be saved
 
 
 class Refusal(NamedTuple):
@@ -76,6 +77,7 @@ class Step:
         if not self._is_saved:
             value, failure, token = None, None, inside.set(self)
             try:
+                self._check_attempts()
                 with _tracing.step(flow.job.queue, flow.job.id, self._name):
                     value = function(*arguments)
             except BaseException as error:
@@ -121,6 +123,7 @@ class Step:
     async def _call_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> tuple[Any, BaseException | None]:
         value, failure, token = None, None, inside.set(self)
         try:
+            self._check_attempts()
             with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
                 if inspect.isawaitable(value := function(*arguments)):
                     value = await value
@@ -133,6 +136,14 @@ class Step:
             failure = error
         inside.reset(token)
         return value, failure
+
+    def _check_attempts(self) -> None:
+        """Fails a step whose last attempt was cut off, because it could otherwise run forever."""
+        job = self._flow.job
+        if self._attempts and job.attempt > self._attempts:
+            for last in job.failures[-1:]:
+                if last.error.startswith(_CUT_OFF):
+                    raise GiveUp(last.error)
 
     def _after_turn(self, failure: BaseException, had_to_wait: bool) -> End | None:
         """Returns why a last failure is not saved. After a wait, the worker cannot tell whether its stop caused the error."""
