@@ -1,6 +1,7 @@
 """What systemtest/contract does not check: types, producers, middleware, asyncio and tests without a node."""
 
 import asyncio
+import gc
 import logging
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -79,6 +80,9 @@ def test_step_that_was_cut_off_keeps_to_its_attempts(error):
         (lambda job: job.step("a", str, result=Payment), "must be an object"),
         (lambda job: job.step("a", str, result=[]), "must be a type"),
         (lambda job: job.step("a", str, attempts="3"), "attempts"),
+        (lambda job: job.step("a", dict, amount=5), 'no option "amount"'),
+        (lambda job: job.step_async("a", dict, amount=5), 'no option "amount"'),
+        (lambda job: job.step("a", "its value"), "needs a function"),
         (lambda job: job.step(str, "a"), "must be a str"),
         (lambda job: job.wait("a", datetime(2000, 1, 1)), "time zone"),
         (lambda job: job.wait("a", None), "number of seconds"),
@@ -90,6 +94,34 @@ def test_step_that_was_cut_off_keeps_to_its_attempts(error):
 def test_mistake_makes_the_job_dead(handler, reason):
     error = testing.run(handler, 1, signals={"go": "yes"}).error
     assert isinstance(error, GiveUp) and error.reason.startswith("invalid_step: ") and reason in error.reason
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_step_without_await_makes_the_job_dead(queue):
+    def forget(job):
+        job.step_async("charge", str)
+
+    async def forget_async(job):
+        forget(job)
+
+    reason = 'invalid_step: step "charge" was not awaited'
+    for handler in forget, forget_async:
+        assert testing.run(handler, 1).error.reason.startswith(reason)
+        job = queue.send(1)
+        queue.work(handler, until_empty=True)
+        assert job.status().state == "dead" and job.status().reason.startswith(reason)
+    gc.collect()
+
+
+def test_bare_except_around_a_wait_runs_a_step_only_after_the_timeout():
+    def handle(job):
+        try:
+            job.wait_for("approval", 60)
+        except BaseException:
+            job.step("refund", str)
+
+    assert entries(testing.run(handle, 1, signals={"approval": True})) == ["signal:approval"]
+    assert entries(testing.run(handle, 1)) == ["timeout:approval", "step:refund"]
 
 
 @pytest.mark.parametrize("is_async", [False, True])

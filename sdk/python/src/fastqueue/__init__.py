@@ -27,6 +27,7 @@ from ._message import Message, SendOptions
 from ._queue_settings import QueueSettings
 from ._settings import ClientOptions
 from ._status import FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, Waiting
+from ._step import StepOptions
 from ._version import __version__
 from ._work_options import WorkerOptions, WorkOptions
 from ._worker import Worker
@@ -67,6 +68,7 @@ __all__ = [
     "SignalTimeout",
     "StepEntry",
     "StepFailed",
+    "StepOptions",
     "UnavailableError",
     "UpgradeError",
     "WaitTimeoutError",

@@ -1,9 +1,10 @@
 """One run of a job that uses steps, waits or calls: its entries, the rules between them, and how it ends."""
 
 import asyncio
+import inspect
 import threading
 from collections import defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import lru_cache
@@ -71,6 +72,7 @@ class Flow:
         self.count = 0  # towards MAX_ENTRIES, with the running steps
         self.running: dict[object, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
         self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
+        self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
         self.has_saved = False
         self.is_spoiled = False  # a step has done what a replay would skip, so it must not be saved
         self.ended: End | None = None
@@ -119,6 +121,13 @@ class Flow:
         if inside.get() in self.running:
             self.is_spoiled = True
             self.reject(f"{what} is inside a step, where a replay would skip it. Move it out of the step")
+
+    def check_awaited(self) -> None:
+        """Ends the run if the handler, which has just returned, has left a step that never began."""
+        coroutines, self.coroutines = self.coroutines, []
+        for name, coroutine in coroutines:
+            if not self.ended and inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+                self.end(invalid_step(f'step "{name}" was not awaited. Use await job.step_async(...) in an async handler'))
 
     def check_room(self, noun: str, name: str, entries: int) -> None:
         if self.max_attempts is None:

@@ -82,6 +82,8 @@ class Handling:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
         try:
             value = self.call(job, wait)
+            if job._flow:
+                job._flow.check_awaited()
         except BaseException:
             if not (job._flow and job._flow.close()):
                 raise
@@ -131,6 +133,7 @@ class Handling:
 def _for_middleware(job: Job[Any], value: Any) -> Any:
     """Instead of RunEnded, middleware sees a return for a wait, and the step's own error for a failed attempt."""
     if job._flow:
+        job._flow.check_awaited()
         job._flow.outcome()
     return value
 

@@ -1,9 +1,8 @@
 """A running job, as its handler sees it."""
 
-import asyncio
 import json
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, Literal, TypeVar, TypeVarTuple, Unpack, overload
@@ -189,9 +188,7 @@ class Job(Generic[In]):
     def step(
         self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
     ) -> Any: ...
-    def step(
-        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
-    ) -> Any:
+    def step(self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[_step.StepOptions]) -> Any:
         """Returns the value that the job has saved under a name. Without one, it calls function(*args), and saves the value.
 
         After a failure or a wait, the handler runs again from its first line, and only saved steps are skipped. A step
@@ -202,26 +199,29 @@ class Job(Generic[In]):
         this step. By default, a queue without that setting retries it forever.
 
         The value is JSON of up to 256 KiB, or the job is dead. `result` is its type. Without it, a dataclass returns as a dict.
+        These StepOptions are the only keywords. Give the function its own with functools.partial or a lambda.
         """
-        return _step.Step(self._steps(), name, attempts, result, None).run(function, args)
+        return _step.Step(self._steps(), name, function, options, None).run(args)
 
     @overload
-    async def step_async(
+    def step_async(
         self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: type[Value]
-    ) -> Value: ...
+    ) -> Coroutine[Any, Any, Value]: ...
     @overload
-    async def step_async(
+    def step_async(
         self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
-    ) -> Any: ...
-    async def step_async(
-        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, attempts: int | None = None, result: object = None
-    ) -> Any:
-        """Like step, with the same `attempts` and `result`, but it awaits the function and does not block the event loop.
+    ) -> Coroutine[Any, Any, Any]: ...
+    def step_async(
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[_step.StepOptions]
+    ) -> Coroutine[Any, Any, Any]:
+        """Like step, with the same StepOptions, but it awaits the function and does not block the event loop.
+
+        A handler that returns without having awaited it makes the job dead.
 
         asyncio.gather runs several at a time, and StepFailed comes only when the others have ended. A step that the
         handler cancels saves nothing and uses none of its attempts, so put asyncio.timeout inside the function.
         """
-        return await _step.Step(self._steps(), name, attempts, result, asyncio.current_task()).run_async(function, args)
+        return _step.start_async(self._steps(), name, function, args, options)
 
     def wait(self, name: str, delay: float | timedelta | datetime) -> None:
         """Continues the job after a delay, which is rounded up to whole seconds, or at a datetime with a time zone.

@@ -26,7 +26,10 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
     if task := asyncio.current_task():
         cancel_when_told(job, task)
     try:
-        return await value
+        result = await value
+        if job._flow:
+            job._flow.check_awaited()
+        return result
     finally:
         if job._flow:
             await job._flow.join_async()
@@ -131,6 +134,8 @@ class TaskRunner:
             with _tracing.processing(job.queue, job._message):
                 try:
                     value = await self._handling.start(self._handling.decode(job))
+                    if job._flow:
+                        job._flow.check_awaited()
                 except BaseException:
                     if not (job._flow and await job._flow.close_async()):
                         raise

@@ -4,8 +4,8 @@ import asyncio
 import inspect
 import json
 import threading
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
+from collections.abc import Callable, Coroutine
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypedDict
 
 from . import _tracing
 from ._calls import log
@@ -21,6 +21,16 @@ if TYPE_CHECKING:
 
 _MAX_VALUE_BYTES = 256 << 10
 _CUT_OFF = ("lease_expired", "time_limit:", TIME_LIMIT)  # begin the errors of attempts in which no failure can be saved
+
+
+class StepOptions(TypedDict, total=False):
+    """The options of job.step and job.step_async. The function of the step does not get them."""
+
+    attempts: int | None
+    """How often the step may fail until it raises StepFailed. It can only lower max_attempts of the queue.
+    Default: max_attempts, or no limit in a queue without it."""
+    result: object
+    """The type of the value. One that does not fit makes the job dead. Default: any JSON, so a dataclass returns as a dict."""
 
 
 class Refusal(NamedTuple):
@@ -51,19 +61,26 @@ class Step:
     Its last failure is saved and raised only when no other step runs, so that nothing overtakes a compensation.
     """
 
-    __slots__ = ("_attempts", "_codec", "_entry", "_flow", "_is_saved", "_name")
+    __slots__ = ("_attempts", "_codec", "_entry", "_flow", "_function", "_is_saved", "_name")
 
-    def __init__(self, flow: Flow, name: str, attempts: int | None, result: object, task: asyncio.Task[Any] | None) -> None:
-        self._flow, self._name, self._attempts = flow, name, attempts
+    def __init__(self, flow: Flow, name: str, function: Callable[..., Any], options: StepOptions, task: asyncio.Task[Any] | None) -> None:
+        self._flow, self._name, self._function = flow, name, function
+        self._attempts = attempts = options.get("attempts")
         with flow.lock:
             entry = flow.enter("step", name)
-            self._codec = flow.codec("step", name, result)
+            for option in options:
+                if option not in StepOptions.__annotations__:
+                    advice = f"Give it to the function with functools.partial(function, {option}=...)"
+                    flow.reject(f'step "{name}" has no option "{option}", only attempts and result. {advice}')
+            self._codec = flow.codec("step", name, options.get("result"))
             self._is_saved = entry is not None
             self._entry: Entry = entry or {"Name": name}
             if entry:
                 return
             if attempts is not None and (type(attempts) is not int or attempts < 0):
                 flow.reject(f'attempts of step "{name}" must be a whole number from 1, but is {attempts!r}')
+            if not callable(function):
+                flow.reject(f'step "{name}" needs a function, but got {type(function).__name__}. Pass the function without calling it')
             flow.check_room("step", name, 1)
             flow.running[self] = task
             flow.count += 1
@@ -72,14 +89,14 @@ class Step:
             self._end(JobCancelled(job._cause) if job._cause else UNUSED)
             flow.leave()
 
-    def run(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    def run(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if not self._is_saved:
             value, failure, token = None, None, inside.set(self)
             try:
                 self._check_attempts()
                 with _tracing.step(flow.job.queue, flow.job.id, self._name):
-                    value = function(*arguments)
+                    value = self._function(*arguments)
             except BaseException as error:
                 failure = error
             inside.reset(token)
@@ -93,11 +110,11 @@ class Step:
             flow.wait_for_steps()
         return self._value()
 
-    async def run_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    async def run_async(self, arguments: tuple[Any, ...]) -> Any:
         flow = self._flow
         if not self._is_saved:
             try:
-                value, failure = await self._call_async(function, arguments)
+                value, failure = await self._call_async(arguments)
                 end = self._note_value(value) if failure is None else self._note_failure(failure)
                 if end is None and failure is not None:
                     end = self._after_turn(failure, await flow.wait_for_steps_async(self))
@@ -120,12 +137,12 @@ class Step:
             await flow.wait_for_steps_async()
         return self._value()
 
-    async def _call_async(self, function: Callable[..., Any], arguments: tuple[Any, ...]) -> tuple[Any, BaseException | None]:
+    async def _call_async(self, arguments: tuple[Any, ...]) -> tuple[Any, BaseException | None]:
         value, failure, token = None, None, inside.set(self)
         try:
             self._check_attempts()
             with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
-                if inspect.isawaitable(value := function(*arguments)):
+                if inspect.isawaitable(value := self._function(*arguments)):
                     value = await value
         except asyncio.CancelledError:
             inside.reset(token)
@@ -226,3 +243,15 @@ class Step:
             return UNUSED
         reason = f'step "{self._name}" was not saved: {refusal.detail}'
         return invalid_step(reason) if refusal.kind == "invalid" else Failed(reason)
+
+
+def start_async(
+    flow: Flow, name: str, function: Callable[..., Any], arguments: tuple[Any, ...], options: StepOptions
+) -> Coroutine[Any, Any, Any]:
+    """The step begins when its coroutine does. The flow keeps that, to find a missing await."""
+
+    async def step_async() -> Any:
+        return await Step(flow, name, function, options, asyncio.current_task()).run_async(arguments)
+
+    flow.coroutines.append((name, coroutine := step_async()))
+    return coroutine
