@@ -238,7 +238,7 @@ export class Attempt implements Job {
       }
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       this.#hasReturned = true;
-      if (this.#flow && (await this.#flow.outcome())) return await this.#endSteps(this.#flow, undefined);
+      if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       if (!hasResult && !this.#followUps) return undefined;
       const Result = hasResult ? await this.#encodeResult(value) : undefined;
@@ -255,10 +255,10 @@ export class Attempt implements Job {
   async #endSteps(flow: Flow, thrown: unknown): Promise<Ending> {
     const end = await flow.outcome();
     if (end) return this.#return(end);
-    const FailedStep = failedEntry(thrown);
-    if (FailedStep === undefined || !flow.has(FailedStep)) return this.#return({ error: thrown });
+    const failed = failedEntry(thrown);
+    if (failed === undefined || !flow.has(failed)) return this.#return({ error: thrown });
     const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
-    return { action: "ReturnMessage", fields: { Error: reason, Dead: true, FailedStep } };
+    return { action: "ReturnMessage", fields: { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) } };
   }
 
   #return(end: End): Ending & { action: "ReturnMessage" } {

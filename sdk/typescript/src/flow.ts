@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
+import { nextTurn } from "./clock.js";
 import { Codec, type Schema } from "./codec.js";
 import { Entries } from "./entries.js";
 import { type FastQueueError, InvalidError, invalid, toError, tooOld } from "./errors.js";
@@ -10,12 +11,16 @@ import type { Message, SendOptions } from "./message.js";
 import { type Destination, destinationOf, fitTogether, maxOutgoing, toOutgoing } from "./outgoing.js";
 import type { Call, Pushed, ReturnFields, StepOutcome, Unsaved } from "./protocol.js";
 import { reasonOf } from "./reason.js";
+import { Siblings } from "./siblings.js";
 import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError, RunEnded, SignalTimeoutError, StepFailedError } from "./step-errors.js";
 import type { Trace } from "./trace.js";
 import { verdictOf } from "./verdict.js";
+import { Watched } from "./watched.js";
 
 const longestWait = 315_360_000;
+/** The reasons of attempts in which a step could not save its failure. */
+const interrupted = /time limit|^lease_expired/;
 
 /** What the steps need of their attempt. */
 export interface Host {
@@ -37,6 +42,7 @@ type Noun = "step" | "wait" | "call";
 /** The function of a step. It is spoiled if it has done what a replay would skip, and is then not saved. */
 interface Inside {
   readonly flow: Flow;
+  readonly name: string;
   isRunning: boolean;
   isSpoiled: boolean;
 }
@@ -50,10 +56,17 @@ const stopping: End = { fields: { DelaySeconds: 0 } };
 export class Flow {
   /** A save has made this run attempt 1. */
   hasSaved = false;
+  /** The number of steps that this run has begun, without those that had an entry. */
+  begun = 0;
+  /** The handler has returned, and `close` waits for the steps that it has left behind. */
+  isClosing = false;
+  readonly siblings = new Siblings();
   readonly #host: Host;
   readonly #entries: Entries;
   /** The steps that run, and a call whose children are being encoded. */
   readonly #busy = new Set<Promise<unknown>>();
+  /** The label of each step, wait and call whose promise nobody has looked at. */
+  readonly #unawaited = new Map<Promise<unknown>, string>();
   #end: End | undefined;
 
   constructor(host: Host) {
@@ -72,10 +85,15 @@ export class Flow {
       let saved: StepOutcome | undefined = this.#entries.take("step", name);
       if (!saved) {
         this.#reserve(name, 1);
-        saved = await this.#track("step", name, this.#runStep(name, run, attempts, codec));
+        const step = { flow: this, name, isRunning: true, isSpoiled: false };
+        this.begun++;
+        this.siblings.run(step);
+        const work = this.#track("step", name, this.#runStep(name, run, attempts, codec, step));
+        saved = await work.finally(() => this.siblings.end(step));
       }
-      if (saved.Error) throw new StepFailedError(name, saved.Error);
-      return decode(codec, saved);
+      if (!saved.Error) return decode(codec, saved);
+      await this.siblings.allEnded();
+      throw this.#end ? new RunEnded() : new StepFailedError(name, saved.Error);
     });
 
   readonly wait = (name: string, until: number | Date): Promise<void> =>
@@ -122,8 +140,25 @@ export class Flow {
     return this.#end;
   }
 
+  /** Like `outcome`, for a handler that has returned without an error, and so must have awaited everything. */
+  async close(): Promise<End | undefined> {
+    this.isClosing = true;
+    do {
+      await this.outcome();
+      await nextTurn(); // code that was left behind shows itself with its next step
+    } while (this.#busy.size > 0);
+    this.isClosing = false;
+    const [label] = this.#unawaited.values();
+    if (label) this.#finish(notAwaited(label));
+    return this.#end;
+  }
+
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
   #enter<T>(noun: Noun, name: string, body: () => Promise<T>): Promise<T> {
+    if (this.isClosing && (!this.#end || severityOf(this.#end) === 2) && !this.#spoil()) {
+      this.#finish(notAwaited(labelOf(noun, name)));
+      return new Promise(() => {}); // nobody would catch an error, so it would end the process
+    }
     const entered = async () => {
       try {
         if (this.#spoil()) throw invalid("It is inside a step, where a replay would skip it. Move it out of the step.");
@@ -135,9 +170,17 @@ export class Flow {
         throw this.#leave(noun, name, error);
       }
     };
-    const promise = entered();
-    promise.catch(() => {}); // the handler may await it later or never, which must not end the process
-    return promise;
+    return this.#watch(labelOf(noun, name), entered());
+  }
+
+  #watch<T>(label: string, promise: Promise<T>): Promise<T> {
+    this.#unawaited.set(promise, label);
+    return new Watched(promise, () => {
+      const step = inside.getStore();
+      if (step?.flow === this && step.isRunning) return this.siblings.follow(step, promise); // a replay skips this await
+      this.#unawaited.delete(promise);
+      promise.catch(() => this.#unawaited.clear()); // an error can skip the awaits of the others
+    });
   }
 
   /** The run ends before `outcome` can see that the work is over. */
@@ -152,7 +195,7 @@ export class Flow {
   /** Returns what the handler gets for an error. Bad input makes the job dead, because each run would repeat it. */
   #leave(noun: Noun, name: string, error: unknown): unknown {
     if ([RunEnded, StepFailedError, SignalTimeoutError, ChildFailedError].some((type) => error instanceof type)) return error;
-    const label = `${noun} "${String(name).slice(0, 200)}"`;
+    const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
     return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}`) });
   }
@@ -179,17 +222,21 @@ export class Flow {
     this.#entries.reserve(name, count);
   }
 
-  async #runStep(name: string, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
+  async #runStep(name: string, run: () => unknown, attempts: number, codec: Codec, step: Inside): Promise<StepOutcome> {
     const isStopping = await this.#host.channel({ type: "isStopping" });
     const told = this.#host.told();
     if (told || isStopping) throw this.#finish(told ? { error: told } : stopping);
-    const step = { flow: this, isRunning: true, isSpoiled: false };
-    const result = await this.#callStep(name, run, step);
+    const { job } = this.#host;
+    const last = job.attempt > attempts ? job.failures.at(-1)?.error : undefined;
+    const result = last && interrupted.test(last) ? { error: new GiveUp(last) } : await this.#callStep(name, run, step);
     if (step.isSpoiled) throw new RunEnded();
     const hasFailed = "error" in result;
     const outcome = hasFailed
       ? { Name: name, Error: this.#lastFailure(name, result.error, attempts) }
       : { Name: name, Value: (await codec.encode(result.value)) || undefined };
+    if (hasFailed) await this.siblings.fail(step);
+    else this.siblings.run(step);
+    if (hasFailed && this.#end) throw new RunEnded();
     this.#entries.reserveBytes(outcome);
     const isUnexpected = hasFailed && !verdictOf(result.error);
     const unsaved = (await this.#host.channel({ type: "save", step: outcome, isUnexpected })) as Unsaved | undefined;
@@ -203,7 +250,7 @@ export class Flow {
   async #callStep(name: string, run: () => unknown, step: Inside): Promise<{ value: unknown } | { error: unknown }> {
     const trace = this.#host.trace?.ofStep(this.#host.job, name);
     try {
-      return { value: await inside.run(step, () => (trace ? trace.run(run) : run())) };
+      return { value: await inside.run(step, async () => (trace ? trace.run(run) : run())) };
     } catch (error) {
       if (severityOf({ error }) > 0) trace?.fail(error);
       return { error };
@@ -218,8 +265,7 @@ export class Flow {
     if (error instanceof RunEnded) throw error; // of another step, which this one has awaited
     const verdict = verdictOf(error);
     const { job, told } = this.#host;
-    const isInterrupted = told() || (this.#end && Object(error).name === "AbortError"); // because another step has failed
-    const isLast = !isInterrupted && (job.lastAttempt || job.attempt >= attempts);
+    const isLast = !told() && (job.lastAttempt || job.attempt >= attempts);
     if (verdict instanceof GiveUp || (isLast && verdict?.reason)) return reasonOf(verdict?.reason);
     if (isLast && !verdict) return reasonOf(error);
     throw this.#finish({ error, step: `step "${name}"` });
@@ -288,6 +334,14 @@ function decode(codec: Codec, { Value }: StepOutcome): unknown {
 
 function wholeSeconds(what: string, seconds: number): number {
   return Math.max(0, Math.ceil(checkNumber(what, seconds, -Infinity, longestWait)));
+}
+
+function labelOf(noun: Noun, name: string): string {
+  return `${noun} "${String(name).slice(0, 200)}"`;
+}
+
+function notAwaited(label: string): End {
+  return { error: invalidStep(`${label} was not awaited. Add await, and use Promise.all or a for loop instead of forEach.`) };
 }
 
 function invalidStep(text: string): GiveUp {

@@ -1,5 +1,6 @@
 import type { Attempt } from "./attempt.js";
 import type { Job } from "./job.js";
+import { Watched } from "./watched.js";
 
 /**
  * Wraps a handler, which `next` runs. The handler's result stands, even if the middleware does not pass it on.
@@ -10,34 +11,19 @@ import type { Job } from "./job.js";
  */
 export type Middleware = (job: Job, next: () => Promise<unknown>) => unknown;
 
-/** The promise of `next`. It notes whether anyone looks at it, so that a forgotten await loses no error. */
-class Next extends Promise<unknown> {
-  static override readonly [Symbol.species] = Promise;
-  isAwaited = false;
-  hasFailed = false;
-
-  constructor(readonly outcome: Promise<unknown>) {
-    super(() => {});
-    outcome.catch(() => (this.hasFailed = true));
-  }
-
-  // biome-ignore lint/suspicious/noThenProperty: await, catch and finally all call this method
-  override then<A, B>(
-    onValue?: ((value: unknown) => A | PromiseLike<A>) | null,
-    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
-  ) {
-    this.isAwaited = true;
-    return this.outcome.then(onValue, onError);
-  }
-}
-
 /** @internal */
 export function wrap(handler: (job: Job) => unknown, middleware: Middleware | undefined): (job: Job) => unknown {
   if (!middleware) return handler;
   return async (job) => {
-    let next: Next | undefined;
+    let next: { outcome: Promise<unknown>; isAwaited?: true; hasFailed?: true } | undefined;
+    const begin = () => {
+      const run: typeof next = { outcome: runHandler(handler, job as Attempt) };
+      next = run;
+      run.outcome.catch(() => (run.hasFailed = true));
+      return new Watched(run.outcome, () => (run.isAwaited = true));
+    };
     try {
-      const own = await middleware(job, () => (next = new Next(runHandler(handler, job as Attempt))));
+      const own = await middleware(job, begin);
       return !next || (next.hasFailed && next.isAwaited) ? own : await next.outcome;
     } catch (error) {
       await next?.outcome.catch(() => {}); // the retry must not begin beside the handler
@@ -54,7 +40,7 @@ async function runHandler(handler: (job: Job) => unknown, job: Attempt): Promise
   } catch (error) {
     result = { error };
   }
-  const last = (job.flow && (await job.flow.outcome())) ?? result;
+  const last = (job.flow && (await ("value" in result ? job.flow.close() : job.flow.outcome()))) ?? result;
   if ("error" in last) throw last.error;
   return "value" in last ? last.value : undefined;
 }

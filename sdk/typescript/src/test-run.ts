@@ -97,17 +97,18 @@ export async function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
 
 type Replayed = Pick<TestRun, "error" | "progress"> & { ending: Ending | undefined };
 
-/** Each save ends its run like a stop of the worker, and the next run finds the entry. */
+/** The save of the last running step ends its run like a stop of the worker, and the next run finds the entries. */
 async function replay(task: Task, message: Pushed, world: World, signal: AbortSignal | undefined): Promise<Replayed> {
   const progress: string[] = [];
-  const channel: Channel = (call) => {
-    if (call.type === "progress") progress.push(call.text);
-    if (call.type !== "save") return undefined;
-    world.save(call.step);
-    return "stopping";
-  };
   for (;;) {
-    const attempt = new Attempt(task, { ...message, Steps: world.entries.slice() }, channel);
+    let saves = 0;
+    const channel: Channel = (call) => {
+      if (call.type === "progress") progress.push(call.text);
+      if (call.type !== "save") return undefined;
+      world.save(call.step);
+      return ++saves === attempt.flow?.begun && !attempt.flow.isClosing ? "stopping" : undefined;
+    };
+    const attempt: Attempt = new Attempt(task, { ...message, Steps: world.entries.slice() }, channel);
     const ignoreAbort = signal && onAbort(signal, () => attempt.tell("lease_lost"));
     if (signal?.aborted) attempt.tell("lease_lost");
     const ending = await attempt.run();

@@ -11,6 +11,7 @@ import { client, failure, forward, listen, newClient, newQueue, startWorker, unt
 const namesOf = ({ steps }) => steps.map(({ kind, name, error }) => `${kind}:${name}${error ? "!" : ""}`).join(" ");
 const jam = new Error("jam");
 const fail = () => Promise.reject(jam);
+const giveUp = () => Promise.reject(new GiveUp("sold_out"));
 
 test("run skips waits, takes signals and children, and replays after each step", async ({ expect }) => {
   const printing = client.queue("printing", { text: true });
@@ -48,13 +49,85 @@ test("a step fails its attempt with its own error, and for good in the last one"
   expect((await run(wrapped, 0)).state).toBe("dead");
 });
 
-test("steps that nobody awaits are saved, and their errors reject nothing unhandled", async ({ expect }) => {
-  const handler = (job) => {
-    job.step("slow", () => sleep(20));
-    job.step("fails", fail);
+test("a final failure waits for the other steps, and runs again if one of them ends the run", async ({ expect }) => {
+  const effects = [];
+  const order = (charge) => async (job) => {
+    const pay = () => job.step("charge", charge).then(() => job.step("bill", () => sleep(20)));
+    const reserve = (name) => job.step(name, () => effects.push(name) && giveUp());
+    await Promise.all([pay(), reserve("lamp"), reserve("chair")]).catch((error) => {
+      if (!isFailure(error)) throw error;
+      return job.call("refund", "q", 1);
+    });
   };
-  const done = await run(handler, 0);
-  expect([done.state, done.error, namesOf(done)]).toEqual(["retry", jam, "step:slow"]);
+  const [works, fails] = [() => sleep(20), () => sleep(20).then(fail)].map(order);
+  const done = await run(works, 0, { children: { refund: [1] } });
+  expect([done.state, effects]).toEqual(["done", ["lamp", "chair"]]);
+  expect(namesOf(done)).toBe("step:charge step:bill step:lamp! step:chair! call:refund child:refund");
+  expect(await run(fails, 0)).toMatchObject({ state: "retry", error: jam, steps: [] });
+});
+
+test("a final failure does not wait for a step that awaits it", async ({ expect }) => {
+  const handler = async (job) => {
+    const first = job.step("first", () => sleep(20).then(giveUp));
+    const second = job.step("second", async () => {
+      try {
+        await first;
+      } catch (error) {
+        return error.name;
+      }
+    });
+    return (await Promise.allSettled([first, second]))[1].value;
+  };
+  expect((await run(handler, 0)).result).toBe("StepFailedError");
+});
+
+test("a step that has used its attempts on time limits fails without running", async ({ expect }) => {
+  const handler = (job) => job.step("ship", () => "ran", { attempts: 2 }).catch((error) => error.reason);
+  for (const last of ["lease_expired", 'step "ship": time_limit: The job has reached its time limit.']) {
+    expect((await run(handler, 0, { failures: ["jam", last] })).result).toBe(last);
+    expect((await run(handler, 0, { failures: [last] })).result).toBe("ran");
+    expect((await run(handler, 0, { failures: [last, "jam"] })).result).toBe("ran");
+  }
+});
+
+test("a forgotten await makes the job dead, with a node and without", async (t) => {
+  const twoSteps = async (job, i) => [await job.step(`a${i}`, () => sleep(20)), await job.step(`b${i}`, () => 1)];
+  const mistakes = [
+    (job) => void job.step("x", () => sleep(20)),
+    (job) => void job.step("x", fail),
+    (job) => job.step("x", giveUp) && job.step("next", () => 1),
+    (job) => void job.waitFor("x", 60),
+    (job) => void job.call("x", "q", 1),
+    (job) => job.step("ship", giveUp).catch((error) => void (isFailure(error) && job.step("x", () => 1))),
+    (job, x = job.step("x", () => 1)) => job.step("awaits-it-in-one-run", () => x),
+    (job) => [1, 2].forEach((i) => void twoSteps(job, i)),
+  ];
+  const reason = /^invalid_step: \w+ "(x|b1)" was not awaited/;
+  const queue = await newQueue();
+  startWorker(t, queue, (job) => mistakes[job.data](job));
+  for (const [i, mistake] of mistakes.entries()) {
+    t.expect((await failure((await queue.send(i)).result())).reason, String(mistake)).toMatch(reason);
+    const { state, error } = await run(mistake, 0);
+    t.expect([state, error?.message], String(mistake)).toEqual(["dead", t.expect.stringMatching(reason)]);
+  }
+  const seen = [];
+  await run(mistakes[0], 0, { middleware: (_job, next) => next().catch((error) => seen.push(error)) });
+  t.expect(seen).toEqual([t.expect.any(GiveUp)]);
+});
+
+test("a race, and an await that an error has skipped, are not forgotten", async ({ expect }) => {
+  const race = (job) => Promise.race([job.step("slow", () => sleep(20)), job.step("fast", () => 1)]);
+  const skips = async (job) => {
+    const [first, second] = [job.step("first", giveUp), job.step("second", () => 1)];
+    await first.then(() => second).catch(() => {});
+  };
+  for (const handler of [race, skips]) expect(await run(handler, 0)).toMatchObject({ state: "done", steps: [{}, {}] });
+});
+
+test("a catch-all around a wait runs its step only after a timeout", async ({ expect }) => {
+  const handler = (job) => job.waitFor("approval", 60).catch(() => job.step("refund", () => 1));
+  expect(namesOf(await run(handler, 0, { signals: { approval: [1] } }))).toBe("signal:approval");
+  expect(namesOf(await run(handler, 0))).toBe("timeout:approval step:refund");
 });
 
 test("calls in Promise.all run one after the other", async ({ expect }) => {
