@@ -203,3 +203,30 @@ def test_cause_of_an_error_makes_the_job_dead(fastqueue_client):
     with working(queue, handle):
         eventually(lambda: job.status().state == "dead")
     assert 'no signal "approval"' in job.status().reason
+
+
+@pytest.mark.parametrize("was_further", [False, True])
+def test_retry_drops_a_signal_that_does_not_fit(queue, was_further):
+    def old(job):
+        job.step("charge", str)
+        job.wait_for("approval", None)
+        job.step("ship", str)
+        raise GiveUp("old code")
+
+    def new(job):
+        job.step("charge", str)
+        return job.wait_for("approval", None, result=bool)
+
+    job = queue.send(1)
+    job.signal("approval", "yes")
+    job.signal("approval", True)
+    for handler in [old] * was_further + [new]:
+        queue.work(handler, until_empty=True)
+        assert job.status().state == "dead"
+        fields = {"Action": "ReturnMessage", "MessageId": job.id}
+        queue._api.run(queue._api.request("POST", "/v1/queue/jobs", fields))
+    queue.work(new, until_empty=True)
+    if was_further:
+        assert "does not fit" in job.status().reason
+    else:
+        assert job.result(PATIENCE) is True

@@ -79,6 +79,7 @@ class Flow:
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
         self._on_step_end: list[Callable[[], object]] = []
+        self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
         self._turn: object = None  # the failing step that saves now
         self._first_failure: str | None = None  # of those that are being saved in a row
         self._retry_from: dict[str, str] = {}  # for each failure that this run has saved, the first of its row
@@ -146,7 +147,20 @@ class Flow:
         try:
             return codec.decode(text) if (text := entry.get("Value")) else codec.missing()
         except InvalidError as error:
-            self.reject(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}')
+            end = invalid_step(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}')
+            with self.lock:
+                if entry["Kind"] == "signal" and not self._misfit and not self._was_further():
+                    position = next(i for i, one in enumerate(self.job._message["Steps"], 1) if one is entry)
+                    self._misfit = end, {"FailedStep": entry["Name"], "FailedSignal": position}
+                self.leave(end)
+
+    def _was_further(self) -> bool:
+        """Reports whether an earlier run got past this place. A second wait could then time out and undo finished work."""
+        return any(name not in self._used and "Voided" not in entry for name, entry in self.named.items())
+
+    def voided_by_retry(self, end: End) -> dict[str, Any]:
+        """Returns the fields with which a retry of the dead job drops the signal that has caused an end."""
+        return self._misfit[1] if self._misfit and self._misfit[0] is end else {}
 
     def end(self, end: End) -> None:
         """The first end holds, unless a later one makes the job dead, or uses the attempt that the first one does not."""
@@ -156,8 +170,10 @@ class Flow:
             job, self.ended = self.job, end
             if isinstance(end, Outcome):
                 job._decided = end
+            elif isinstance(end, GiveUp):
+                job._decided = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
             else:
-                job._decided = failure(describe(end.reason), Dead=True) if isinstance(end, GiveUp) else None
+                job._decided = None
             if job._link:
                 job._link("decided", job._decided)
 

@@ -239,7 +239,8 @@ class Job(Generic[In]):
         """Returns the value of a signal, or raises SignalTimeout. Until then, it waits like `wait`, and takes no await.
 
         The timeout None means forever. The nth wait with a name gets the nth signal or timeout, so a late signal goes to
-        the next one. `result` is the type of the value, and one that does not fit makes the job dead. By default, any JSON fits.
+        the next one. `result` is the type of the value, and one that does not fit makes the job dead. A retry of the job
+        drops that signal, unless the job was already past this wait. By default, any JSON fits.
         """
         return _waits.wait_for(self._steps(), name, timeout, result)
 

@@ -79,7 +79,7 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     decision = decision_of(error)
     if decision and decision.delay is None:
         log.error("Job %s in %s is dead: %s", job.id, job.queue, decision.reason)
-        return failure(describe(decision.reason), Dead=True)
+        return failure(describe(decision.reason), Dead=True, **(job._flow.voided_by_retry(error) if job._flow else {}))
     if job._cause == DRAINED:
         log.warning("Job %s in %s returns to its queue, because the worker is stopping", job.id, job.queue)
         return UNUSED
