@@ -271,7 +271,7 @@ export class Attempt implements Job {
 
   #fieldsOf(end: End): ReturnFields {
     if ("fields" in end) return end.fields;
-    const fields = this.#returnFields(verdictOf(end.error) ?? end.error);
+    const fields = { ...this.#returnFields(verdictOf(end.error) ?? end.error), ...end.blame };
     return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 

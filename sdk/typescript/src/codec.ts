@@ -85,8 +85,9 @@ export class Codec {
       throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
     if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    const lost = !this.#isText && lostInText(value, text);
+    const lost = !this.#isText && lostInText(value, text, this.#what === "value");
     if (lost === "a Promise") throw this.#invalid(`The ${this.#what} contains a Promise. Add await, or await Promise.all for a list.`);
+    if (lost === "a Response") throw this.#invalid("The value contains a Response. Use its status, or await its json() or text().");
     if (lost) throw this.#invalid(`The ${this.#what} contains ${lost}, which JSON does not have. Use null, a string or an array.`);
     return text;
   }

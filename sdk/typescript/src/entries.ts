@@ -1,5 +1,5 @@
 import { invalid } from "./errors.js";
-import type { StepOutcome } from "./protocol.js";
+import type { ReturnFields, StepOutcome } from "./protocol.js";
 import type { WireEntry } from "./step-entry.js";
 
 /** Signals count for neither of the first two limits. */
@@ -16,10 +16,12 @@ export class Entries {
   /** By kind and name, with the newest one first. Timeouts belong to the signals. */
   readonly #lists = new Map<string, WireEntry[]>();
   readonly #used = new Set<string>();
+  readonly #all: readonly WireEntry[];
   #count = 0;
   #bytes = 0;
 
   constructor(entries: readonly WireEntry[] = []) {
+    this.#all = entries;
     for (const entry of entries.toReversed()) {
       const { Kind, Name, Voided } = entry;
       if (Kind !== "signal") {
@@ -48,6 +50,12 @@ export class Entries {
   /** Returns the oldest end of a wait that this run has not taken. */
   takeWait(kind: "sleep" | "signal", name: string): WireEntry | undefined {
     return this.#list(kind, name).pop();
+  }
+
+  /** Returns the fields that let a retry void a signal. A job with a step or call that this run has not reached is past that wait. */
+  blame(signal: WireEntry): ReturnFields {
+    const isPast = [...this.#named.values()].some(({ Name, Voided }) => !Voided && !this.#used.has(Name));
+    return isPast ? {} : { FailedStep: signal.Name, FailedSignal: this.#all.indexOf(signal) + 1 };
   }
 
   /** Returns the ends of the children of a call in the order of its items. */

@@ -1,6 +1,7 @@
 // The rules of durable steps, which are the same in a worker, a child process and a test.
 
 import { AsyncLocalStorage } from "node:async_hooks";
+import { inspect } from "node:util";
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
 import { nextTurn } from "./clock.js";
 import { Codec, type Schema } from "./codec.js";
@@ -35,7 +36,7 @@ export interface Host {
 }
 
 /** Why a run cannot go on: an error that takes the place of the handler's, or a return that is no failure. */
-export type End = { error: unknown; step?: string } | { fields: ReturnFields };
+export type End = { error: unknown; step?: string; blame?: ReturnFields } | { fields: ReturnFields };
 
 type Noun = "step" | "wait" | "call";
 
@@ -99,7 +100,7 @@ export class Flow {
   readonly wait = (name: string, until: number | Date): Promise<void> =>
     this.#enter("wait", name, async () => {
       const seconds = until instanceof Date ? (until.getTime() - Date.now()) / 1000 : until;
-      this.#takeWait("sleep", name, wholeSeconds("The delay", seconds));
+      this.#takeWait("sleep", name, wholeSeconds("The delay must be a Date or", seconds));
     });
 
   readonly waitFor = (name: string, timeout: number, options: { result?: Schema } = {}): Promise<unknown> =>
@@ -109,10 +110,14 @@ export class Flow {
       const entry = this.#takeWait(
         "signal",
         name,
-        timeout === Infinity ? undefined : wholeSeconds("A timeout other than Infinity", timeout),
+        timeout === Infinity ? undefined : wholeSeconds("The timeout must be Infinity or", timeout),
       );
       if (entry.Kind === "timeout") throw new SignalTimeoutError(name);
-      return decode(codec, entry);
+      try {
+        return await decode(codec, entry);
+      } catch (error) {
+        throw this.#leave("wait", name, error, this.#entries.blame(entry));
+      }
     });
 
   readonly call = (name: string, queue: string | Destination, data: unknown, options: SendOptions = {}): Promise<unknown> =>
@@ -193,11 +198,11 @@ export class Flow {
   }
 
   /** Returns what the handler gets for an error. Bad input makes the job dead, because each run would repeat it. */
-  #leave(noun: Noun, name: string, error: unknown): unknown {
+  #leave(noun: Noun, name: string, error: unknown, blame: ReturnFields = {}): unknown {
     if ([RunEnded, StepFailedError, SignalTimeoutError, ChildFailedError].some((type) => error instanceof type)) return error;
     const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
-    return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}`) });
+    return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}`), blame });
   }
 
   /** The first end holds, unless a later one makes the job dead or uses the attempt that the first one does not. */
@@ -332,8 +337,9 @@ function decode(codec: Codec, { Value }: StepOutcome): unknown {
   return Value ? codec.decode(Value) : codec.decodeMissing();
 }
 
-function wholeSeconds(what: string, seconds: number): number {
-  return Math.max(0, Math.ceil(checkNumber(what, seconds, -Infinity, longestWait)));
+function wholeSeconds(rule: string, seconds: number): number {
+  if (typeof seconds === "number" && seconds <= longestWait) return Math.max(0, Math.ceil(seconds));
+  throw invalid(`${rule} a number of seconds up to ${longestWait}, but is ${inspect(seconds, { depth: 0 })}.`);
 }
 
 function labelOf(noun: Noun, name: string): string {

@@ -5,8 +5,8 @@ import { types } from "node:util";
 const maybeHuge = /\d(?:\d{15}|[eE]\+?\d{3})/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 
-/** Returns the name of a part of the value that its JSON text has lost. */
-export function lostInText(value: unknown, text: string): string | undefined {
+/** Returns the name of a part of the value that its JSON text has lost. Payloads and results are not strict, as in version 0.3. */
+export function lostInText(value: unknown, text: string, isStrict: boolean): string | undefined {
   if (!text.includes("null") && !text.includes("{}")) return undefined;
   for (const parts = [value]; parts.length > 0; ) {
     let part = parts.pop();
@@ -18,7 +18,8 @@ export function lostInText(value: unknown, text: string): string | undefined {
     if (typeof part !== "object" || part === null) continue;
     if (types.isPromise(part)) return "a Promise";
     const members = Array.isArray(part) ? part : Object.values(part);
-    if (members.length === 0 && (types.isMap(part) || types.isSet(part)) && part.size > 0) return "a Map or Set";
+    if (members.length === 0 && (types.isMap(part) || types.isSet(part)) && (isStrict || part.size > 0)) return "a Map or Set";
+    if (isStrict && Object(part)[Symbol.toStringTag] === "Response") return "a Response";
     for (const member of members) parts.push(member);
   }
   return undefined;

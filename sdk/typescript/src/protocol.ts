@@ -132,6 +132,8 @@ export interface ReturnFields {
   DelaySeconds?: number;
   Dead?: boolean;
   FailedStep?: string;
+  /** The position of a signal among the entries, from 1. A retry voids it. */
+  FailedSignal?: number;
   /** The delivery then counts for no rate. The stream's thread drops it if the cluster is too old. */
   NotBegun?: true | undefined;
   Wait?: { Kind: "sleep" | "signal" | "call"; Name: string; Queue?: string; Children?: Entry[] };

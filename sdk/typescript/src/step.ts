@@ -62,7 +62,8 @@ export interface Steps {
    * If `run` throws, the attempt fails. In the last attempt, or with GiveUp, the failure is saved instead, and the step
    * throws StepFailedError in this and all later runs. Each save gives the job all its attempts again.
    *
-   * Steps can run at the same time. A repeated name makes the job dead, as does a step, wait or `job.send` inside `run`.
+   * Steps can run at the same time, and StepFailedError then comes only after the others are saved.
+   * A missing await or a repeated name makes the job dead, as does a step, wait or `job.send` inside `run`.
    */
   step<T>(name: string, run: () => T, options?: StepOptions): Promise<Saved<Awaited<T>>>;
 

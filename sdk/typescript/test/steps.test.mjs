@@ -6,7 +6,7 @@ import { test } from "vitest";
 import { z } from "zod";
 import { ChildFailedError, GiveUp, isFailure, NotFoundError, RetryAfter, StepFailedError } from "../dist/index.js";
 import { run } from "../dist/testing.js";
-import { client, failure, forward, listen, newClient, newQueue, startWorker, until } from "./helpers.mjs";
+import { client, failure, forward, listen, newClient, newQueue, request, startWorker, until } from "./helpers.mjs";
 
 const namesOf = ({ steps }) => steps.map(({ kind, name, error }) => `${kind}:${name}${error ? "!" : ""}`).join(" ");
 const jam = new Error("jam");
@@ -144,8 +144,10 @@ test("a schema converts a value in every run, and bad input makes the job dead",
     [(job) => job.step("x", () => new Map([[1, 2]])), "a Map or Set"],
     [(job) => job.step("x", Promise.resolve(1)), "needs a function"],
     [(job) => job.step("x", () => 1, { attempt: 3 }), "no option attempt"],
-    [(job) => job.wait("x", "1h"), "The delay must be a number"],
-    [(job) => job.waitFor("x"), "Infinity"],
+    [(job) => job.wait("x", "1h"), "The delay must be a Date or a number of seconds"],
+    [(job) => job.waitFor("x"), "The timeout must be Infinity or a number of seconds up to 315360000, but is undefined"],
+    [(job) => job.step("x", () => ({ seen: new Set() })), "a Map or Set"],
+    [(job) => job.step("x", () => new Response("paid")), "a Response"],
     [(job) => job.waitFor("x", 1, { result: z.number() }), "does not match its schema"],
     [(job) => job.call("x", typed, "text"), "does not match its schema"],
     [(job) => job.call("x", "q", 1, { key: "k" }), "no key"],
@@ -155,6 +157,29 @@ test("a schema converts a value in every run, and bad input makes the job dead",
     expect([state, error], String(mistake)).toEqual(["dead", expect.any(GiveUp)]);
     expect(error.message).toMatch(new RegExp(`^invalid_step: \\w+ "x": .*${text}`));
   }
+});
+
+test("a retry voids a signal that does not fit, unless the job is past its wait", async (t) => {
+  const queue = await newQueue();
+  let schema = z.number();
+  startWorker(t, queue, async (job) => {
+    const votes = [await job.waitFor("vote", 600, { result: schema }), await job.waitFor("vote", 600, { result: schema })];
+    await job.step("count", () => votes);
+    await job.waitFor("close", 600);
+  });
+  const job = await queue.send(0);
+  const diesAndIsRetried = async () => {
+    t.expect((await failure(job.result())).reason).toMatch(/^invalid_step: wait "vote"/);
+    await request("POST", `/queue/${queue.name}`, { Action: "ReturnMessage", MessageId: job.id });
+    return (await job.status()).steps.filter((entry) => entry.voided).map((entry) => entry.value);
+  };
+  for (const vote of [1, "two", 3]) await job.signal("vote", vote);
+  t.expect(await diesAndIsRetried()).toEqual(["two"]);
+  const { steps } = await until(() => job.status().then((status) => status.waiting?.name === "close" && status));
+  t.expect(steps.at(-1).value).toEqual([1, 3]);
+  schema = z.string();
+  await job.signal("close");
+  t.expect(await diesAndIsRetried()).toEqual(["two"]);
 });
 
 test("middleware sees no error for a wait, and the step's own for a failed attempt, which it cannot undo", async ({ expect }) => {
