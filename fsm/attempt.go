@@ -31,7 +31,7 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 		s.recordFailure(q, m, reason, next, at)
 	}
 	if died && r.GetFailedStep() != "" {
-		s.blame(q, m, r.FailedStep)
+		s.blame(q, m, r)
 	}
 	if r != nil || died || reason == "" {
 		m.received = 0 // the consumer can no longer renew the lease

@@ -133,6 +133,7 @@ func hostileSteps(r *fsmpb.Receipt) (entries [][]byte) {
 		{Wait: &fsmpb.Wait{Kind: call, Name: "b", Children: []*fsmpb.NewMessage{{}}}},
 		{Wait: &fsmpb.Wait{Kind: call, Name: "b", Queue: "q0", Children: []*fsmpb.NewMessage{{}, {KeepS: most, Set: "missing"}}}},
 		{Dead: true, FailedStep: "a"},
+		{Dead: true, FailedStep: "a", FailedSignal: 1 << 16},
 	} {
 		wait.Receipt = r
 		odd := &fsmpb.Step{Kind: call, Name: "a", Error: "failed", VoidMs: -1, Children: []uint64{0}}

@@ -390,7 +390,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 		wait += int64(hashOfAttempt(x.number, x.attempts) % uint64(wait/4+1))
 	}
 	if died {
-		x.blame(r.FailedStep)
+		x.blame(r.FailedStep, r.FailedSignal)
 		m.childEnds(x, "", strings.TrimSuffix("dead: "+r.Error, ": "))
 	}
 	m.move(q, to, x, died)

@@ -80,7 +80,9 @@ func (s *speaker) deaths(t *rapid.T, queue string) (all []*fsmpb.MessageReturn) 
 	for _, x := range s.model.queues[queue].all() {
 		if x.place == "leased" && len(x.entries) > 0 {
 			r := &fsmpb.Receipt{Queue: s.model.queues[queue].id, Number: x.number, Delivery: x.deliveries}
-			all = append(all, &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: one(t, "entry", x.entries).Name})
+			at := draw(t, "entry", 0, len(x.entries)-1)
+			signal := one(t, "failed signal", []uint32{0, 0, uint32(at + 1), uint32(at + 2)})
+			all = append(all, &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: x.entries[at].Name, FailedSignal: signal})
 		}
 	}
 	return all
@@ -124,7 +126,10 @@ func (s *speaker) signal(t *rapid.T, queue string, x *modelMessage) *fsmpb.Comma
 
 // workOn returns what a worker does with a job. One with a failed entry often dies of it, and a child mostly ends.
 func (s *speaker) workOn(t *rapid.T, x *modelMessage, r *fsmpb.Receipt) *fsmpb.Operation {
-	for _, e := range slices.Backward(x.entries) {
+	for i, e := range slices.Backward(x.entries) {
+		if e.Kind == signalEntry && draw(t, "unfit signal", 0, 7) == 7 {
+			return &fsmpb.Operation{Return: &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: e.Name, FailedSignal: uint32(i + 1)}}
+		}
 		if e.VoidMs == 0 && (e.Error != "" || e.Kind == timeoutEntry) && rapid.Bool().Draw(t, "uncaught") {
 			return &fsmpb.Operation{Return: &fsmpb.MessageReturn{Receipt: r, Error: "uncaught", Dead: true, FailedStep: e.Name}}
 		}

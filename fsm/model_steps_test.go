@@ -214,16 +214,22 @@ func (m *model) returnFlow(x *modelMessage, r *fsmpb.MessageReturn, died bool) i
 	return int64(r.GetDelayS()) * 1000
 }
 
-// blame finds the newest failure with a name, unless a step or a call has come after it.
-func (x *modelMessage) blame(name string) {
+// blame finds the newest failure with a name, unless a step or a call has come after it. Failed steps may follow a
+// failed step. A signal is found by its position, counted from 1.
+func (x *modelMessage) blame(name string, signal uint32) {
 	var cause *fsmpb.Step
-	for _, e := range x.entries {
+	for i, e := range x.entries {
 		switch {
 		case e.VoidMs != 0:
+		case signal != 0:
+			if uint32(i+1) == signal && e.Kind == signalEntry && e.Name == name {
+				cause = e
+			}
 		case e.Name == name && (e.Kind == timeoutEntry || e.Kind == stepEntry && e.Error != ""):
 			cause = e
 		case e.Name == name && e.Kind == childEntry && e.Error != "":
 			cause = x.lastNamed(name)
+		case e.Kind == stepEntry && e.Error != "" && cause.GetKind() == stepEntry:
 		case e.Kind == stepEntry || e.Kind == callEntry:
 			cause = nil
 		}
@@ -234,9 +240,11 @@ func (x *modelMessage) blame(name string) {
 }
 
 func (m *model) voidCause(x *modelMessage) {
-	for _, e := range x.entries {
+	at := slices.Index(x.entries, x.cause)
+	for i, e := range x.entries {
 		isChild := x.cause.GetKind() == callEntry && e.Kind == childEntry && e.Name == x.cause.Name
-		if e == x.cause || isChild && e.Error != "" && e.VoidMs == 0 {
+		isLaterStep := x.cause != nil && x.cause.Kind == stepEntry && e.Kind == stepEntry && i > at
+		if e == x.cause || (isChild || isLaterStep) && e.Error != "" && e.VoidMs == 0 {
 			e.VoidMs = m.now
 		}
 	}

@@ -203,6 +203,7 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 	for _, r := range c.Returns {
 		r.Error, r.DelayS, r.Dead = a.options["error"], s.seconds(a, "delay"), a.options["dead"] != ""
 		r.Queue, r.FailedStep = a.options["to"], a.options["failed-step"]
+		r.FailedSignal = uint32(s.number(a, "failed-signal", 0))
 		r.NotBegun = a.options["not-begun"] == "true"
 	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})

@@ -19,9 +19,10 @@ type messageReturn struct {
 	Dead  bool     `json:"Dead"`
 	Queue string   `json:"Queue"` // moves the message
 
-	Wait       *jobWait `json:"Wait"`
-	FailedStep *string  `json:"FailedStep"` // name of the entry of which the job dies
-	NotBegun   bool     `json:"NotBegun"`   // the delivery does not count for a rate
+	Wait         *jobWait `json:"Wait"`
+	FailedStep   *string  `json:"FailedStep"`   // name of the entry of which the job dies
+	FailedSignal integer  `json:"FailedSignal"` // position of that entry if it is a signal, counted from 1
+	NotBegun     bool     `json:"NotBegun"`     // the delivery does not count for a rate
 }
 
 // returnRequest is the JSON of ReturnMessage.

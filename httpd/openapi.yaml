@@ -3144,6 +3144,7 @@ components:
         Queue: {$ref: '#/components/schemas/TargetQueue'}
         Wait: {$ref: '#/components/schemas/Wait'}
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
+        FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
         Filter: {$ref: '#/components/schemas/MessageFilter'}
         PerSecond: {$ref: '#/components/schemas/TaskRate'}
@@ -3275,6 +3276,7 @@ components:
         Queue: {$ref: '#/components/schemas/TargetQueue'}
         Wait: {$ref: '#/components/schemas/Wait'}
         FailedStep: {$ref: '#/components/schemas/FailedStep'}
+        FailedSignal: {$ref: '#/components/schemas/FailedSignal'}
         NotBegun: {$ref: '#/components/schemas/NotBegun'}
     PeekMessage:
       type: object
@@ -3529,7 +3531,14 @@ components:
       type: string
       description: |
         Only with `ReceiptHandle` and `Dead`: the name of the failed step, timeout or call of which the job dies. A retry makes that
-        entry void, unless the job has saved a step or a call after it.
+        entry void, unless the job has saved a step or a call after it. Failed steps after a failed step become void, too.
+    FailedSignal:
+      type: integer
+      minimum: 1
+      maximum: 2000
+      description: |
+        Only with `FailedStep`: the job dies of a signal with that name, which has this position in `Steps`, counted from 1. A retry
+        makes the signal void, whatever follows it.
     SignalMessage:
       type: object
       additionalProperties: false

@@ -146,6 +146,8 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 		`"Filter":{"State":"any"},"Wait":{"Kind":"signal","Name":"n"}`: "Wait must be given only with ReceiptHandle",
 		`"Filter":{"State":"any"},"Dead":true,"FailedStep":"n"`:        "FailedStep must be given only with",
 		`"ReceiptHandle":"` + h + `","FailedStep":"n"`:                 "FailedStep must be given only with",
+		`"ReceiptHandle":"` + h + `","Dead":true,"FailedSignal":1`:     "FailedSignal must be given only with FailedStep",
+		`"ReceiptHandle":"` + h + `","Dead":true,"FailedSignal":0`:     "FailedSignal must be a whole number from 1 to 2000",
 	} {
 		a.rejectsWith(a.action("q", "ReturnMessage", "%s", fields), 400, fsm.CodeInvalid, detail)
 	}

@@ -48,7 +48,12 @@ func (m *messageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 		}
 		out.FailedStep = *m.FailedStep
 	}
-	switch {
+	signal, err := m.FailedSignal.between(field("FailedSignal"), 1, 2*fsm.MaxSteps, 0)
+	switch out.FailedSignal = uint32(signal); {
+	case err != nil:
+		return err
+	case signal > 0 && m.FailedStep == nil:
+		return invalid(field("FailedSignal"), "be given only with FailedStep, which is the name of the signal")
 	case m.Wait == nil:
 		return nil
 	case m.Handle == "":

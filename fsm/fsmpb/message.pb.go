@@ -1068,13 +1068,14 @@ func (x *ReturnMessage) GetReturns() []*MessageReturn {
 type MessageReturn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Receipt       *Receipt               `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
-	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`                             // why the attempt failed. Empty: it did not fail and does not count
-	DelayS        *uint32                `protobuf:"varint,3,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"`      // absent: the back-off of the queue after an error, otherwise 0
-	Dead          bool                   `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`                              // no further attempts
-	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                             // move the message to this queue. Empty: see destination in fsm/move.go
-	Wait          *Wait                  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`                               // only with the receipt of a delivery. Absent: none
-	FailedStep    string                 `protobuf:"bytes,7,opt,name=failed_step,json=failedStep,proto3" json:"failed_step,omitempty"` // with dead: the name of the entry of which the job dies
-	NotBegun      bool                   `protobuf:"varint,8,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`      // without an error: the delivery no longer counts for a rate
+	Error         string                 `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`                                    // why the attempt failed. Empty: it did not fail and does not count
+	DelayS        *uint32                `protobuf:"varint,3,opt,name=delay_s,json=delayS,proto3,oneof" json:"delay_s,omitempty"`             // absent: the back-off of the queue after an error, otherwise 0
+	Dead          bool                   `protobuf:"varint,4,opt,name=dead,proto3" json:"dead,omitempty"`                                     // no further attempts
+	Queue         string                 `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`                                    // move the message to this queue. Empty: see destination in fsm/move.go
+	Wait          *Wait                  `protobuf:"bytes,6,opt,name=wait,proto3" json:"wait,omitempty"`                                      // only with the receipt of a delivery. Absent: none
+	FailedStep    string                 `protobuf:"bytes,7,opt,name=failed_step,json=failedStep,proto3" json:"failed_step,omitempty"`        // with dead: the name of the entry of which the job dies
+	NotBegun      bool                   `protobuf:"varint,8,opt,name=not_begun,json=notBegun,proto3" json:"not_begun,omitempty"`             // without an error: the delivery no longer counts for a rate
+	FailedSignal  uint32                 `protobuf:"varint,9,opt,name=failed_signal,json=failedSignal,proto3" json:"failed_signal,omitempty"` // with failed_step: the position of a signal with that name, plus 1; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1163,6 +1164,13 @@ func (x *MessageReturn) GetNotBegun() bool {
 		return x.NotBegun
 	}
 	return false
+}
+
+func (x *MessageReturn) GetFailedSignal() uint32 {
+	if x != nil {
+		return x.FailedSignal
+	}
+	return 0
 }
 
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
@@ -3838,7 +3846,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\t_progress\"]\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xa4\x02\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xcf\x02\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -3848,7 +3856,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04wait\x18\x06 \x01(\v2\x13.fastqueue.fsm.WaitB\x04\x88\xb5\x18\x03R\x04wait\x12%\n" +
 	"\vfailed_step\x18\a \x01(\tB\x04\x88\xb5\x18\x03R\n" +
 	"failedStep\x12!\n" +
-	"\tnot_begun\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\bnotBegunB\n" +
+	"\tnot_begun\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\bnotBegun\x12)\n" +
+	"\rfailed_signal\x18\t \x01(\rB\x04\x88\xb5\x18\x03R\ffailedSignalB\n" +
 	"\n" +
 	"\b_delay_s\"\x94\x01\n" +
 	"\x04Wait\x12+\n" +

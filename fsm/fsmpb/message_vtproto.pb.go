@@ -862,6 +862,11 @@ func (m *MessageReturn) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.FailedSignal != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.FailedSignal))
+		i--
+		dAtA[i] = 0x48
+	}
 	if m.NotBegun {
 		i--
 		if m.NotBegun {
@@ -3612,6 +3617,9 @@ func (m *MessageReturn) SizeVT() (n int) {
 	}
 	if m.NotBegun {
 		n += 2
+	}
+	if m.FailedSignal != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.FailedSignal))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -7005,6 +7013,25 @@ func (m *MessageReturn) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.NotBegun = bool(v != 0)
+		case 9:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FailedSignal", wireType)
+			}
+			m.FailedSignal = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.FailedSignal |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
