@@ -97,8 +97,11 @@ type ReturnOptions struct {
 	// Dead or Queue. nil means no wait. In a job of Work, use Delivery.Wait, WaitFor and Call.
 	Wait *JobWait
 	// FailedStep names the failed step, timeout or call of which a job dies. A retry of the job then repeats it, unless
-	// a later step was saved. It needs ByReceipt, Dead and a cluster of version 0.4. Empty means none.
+	// a later step has succeeded. It needs ByReceipt, Dead and a cluster of version 0.4. Empty means none.
 	FailedStep string
+	// FailedSignal says that FailedStep names a signal, and is its position in Delivery.Steps, counted from 1. After a
+	// retry, workers skip that signal, whatever steps follow it. 0 means none.
+	FailedSignal int
 	// NotBegun says that the job has not begun, so that its delivery no longer counts for the rates of its queue and
 	// group. It needs ByReceipt and a cluster of version 0.4, and no other option but Delay. Work sets it by itself.
 	NotBegun bool
@@ -154,6 +157,9 @@ func (c *Client) returnMessage(ctx context.Context, queue string, m Ref, o Retur
 	}
 	if e, err = e.withText("FailedStep", o.FailedStep); err != nil {
 		return "", err
+	}
+	if o.FailedSignal != 0 {
+		e = e.withNumber("FailedSignal", int64(o.FailedSignal))
 	}
 	if e, err = e.withWait(o.Wait); err != nil {
 		return "", err

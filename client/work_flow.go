@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,20 +29,24 @@ type insideStep struct{}
 type flow struct {
 	host        stepHost
 	maxAttempts *int // nil: the cluster has no steps
+	delivered   []StepEntry
+	failures    []Failure
 
-	mu       sync.Mutex
-	named    map[string]*StepEntry    // the newest step or call of the delivery, which can be void
-	waits    map[waitKey][]*StepEntry // those that no wait of this run has taken
-	children map[string][]*StepEntry
-	names    map[string]bool // of all entries that are not void
-	used     map[string]bool // by the steps and calls of this run
-	entries  int             // towards MaxSteps, with the running steps
-	bytes    int             // towards maxStepsBytes
-	attempt  int
-	running  int       // steps
-	idle     sync.Cond // running is 0
-	ended    *runEnded // nil: the run goes on
-	spoiled  bool      // a running step has done what a replay would skip, so it must not be saved
+	mu         sync.Mutex
+	named      map[string]*StepEntry    // the newest step or call of the delivery, which can be void
+	waits      map[waitKey][]*StepEntry // those that no wait of this run has taken
+	children   map[string][]*StepEntry
+	names      map[string]bool // of all entries that are not void
+	used       map[string]bool // by the steps and calls of this run
+	entries    int             // towards MaxSteps, with the running steps
+	bytes      int             // towards maxStepsBytes
+	attempt    int
+	running    int               // steps. Those that wait to save their last failures count as one
+	left       sync.Cond         // running has fallen
+	failing    *lastFailures     // nil: no step waits to save its last failure
+	failedWith map[string]string // for each failure that this run has saved, the first one of its lastFailures
+	ended      *runEnded         // nil: the run goes on
+	spoiled    bool              // a running step has done what a replay would skip, so it must not be saved
 }
 
 // flow returns the flow of a job, and creates it if necessary.
@@ -66,11 +71,11 @@ func (d *Delivery) begunFlow() *flow {
 
 func newFlow(d *Delivery) *flow {
 	f := &flow{
-		host: d.output.host, maxAttempts: d.MaxAttempts, attempt: d.ReceiveCount(),
+		host: d.output.host, maxAttempts: d.MaxAttempts, delivered: d.Steps, failures: d.Failures, attempt: d.ReceiveCount(),
 		named: map[string]*StepEntry{}, waits: map[waitKey][]*StepEntry{}, children: map[string][]*StepEntry{},
-		names: map[string]bool{}, used: map[string]bool{},
+		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
 	}
-	f.idle.L = &f.mu
+	f.left.L = &f.mu
 	for i := range d.Steps {
 		e := &d.Steps[i]
 		if e.Kind != KindSignal {
@@ -210,14 +215,14 @@ func (f *flow) outcome(err error) (*ReturnOptions, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.running > 0 {
-		f.idle.Wait()
+		f.left.Wait()
 	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err
 	}
 	name, ok := failedEntry(err)
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
-		err = &jobError{err: err, dead: true, step: name}
+		err = &jobError{err: err, dead: true, step: cmp.Or(f.failedWith[name], name)}
 	}
 	return nil, err
 }

@@ -15,6 +15,9 @@ type stepOptions struct{ attempts int }
 
 // Attempts limits the attempts of a step, after which it returns a *StepFailedError. It cannot raise MaxAttempts of the
 // queue. By default, and with 0, only that applies, so in a queue without a limit the step is retried forever.
+//
+// Failures of the job since its last saved step or wait count, too. If the last one was a time limit or an expired
+// lease, and no attempt is left, the step fails without running.
 func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n } }
 
 // Step returns the value that the job has saved under a name. Without one, it calls run, and saves the value as JSON on
@@ -27,8 +30,8 @@ func Attempts(n int) StepOption { return func(o *stepOptions) { o.attempts = n }
 //
 // Each step and call of a job needs its own name. Steps can run in several goroutines, but run must not begin a step or
 // a wait, or call d.Send. These mistakes make the job dead, as does a value that is not JSON or has more than
-// MaxStepBytes. Do not cancel the context of one step because another has failed for good, as errgroup.WithContext
-// does: each later run would cancel it again, until its attempts are used.
+// MaxStepBytes. A last failure is saved and returned only after the other running steps have been saved, so these must
+// not wait for it. If one of them fails the attempt, the failure is not saved, and its step runs again.
 //
 // Step needs a cluster of version 0.4, and panics outside a job of Work or clienttest.Run.
 func Step[T any](ctx context.Context, d Delivery, name string, run func(context.Context) (T, error), options ...StepOption) (T, error) {
@@ -112,39 +115,57 @@ func (f *flow) beginStep(ctx context.Context, name string) (*StepEntry, error) {
 	return nil, nil
 }
 
-// runStep calls the function of a step that has begun, and saves its value or its last failure.
+// runStep returns the saved outcome of a step that has begun.
 func (f *flow) runStep(ctx context.Context, name string, o stepOptions, run func(context.Context) (string, error)) (*StepEntry, error) {
+	s := StepOutcome{Name: name}
+	failures, err := f.attemptStep(ctx, &s, o, run)
+	if failures != nil {
+		err = failures.save()
+	}
+	return &StepEntry{Value: s.Value, Error: s.Error}, err
+}
+
+// attemptStep calls the function of a step, and fills its outcome. It saves a value, but only hands in a last failure.
+func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, run func(context.Context) (string, error)) (*lastFailures, error) {
 	defer f.leaveStep()
-	ctx, endSpan := f.host.traceStep(context.WithValue(ctx, insideStep{}, f), name)
+	if s.Error = f.lostLastAttempt(o); s.Error != "" {
+		return f.failForGood(*s), nil
+	}
+	ctx, endSpan := f.host.traceStep(context.WithValue(ctx, insideStep{}, f), s.Name)
 	value, err := callStep(ctx, run)
 	endSpan(err)
-	s := StepOutcome{Name: name, Value: value}
+	if s.Value = value; err == nil {
+		return nil, f.save(*s)
+	}
 	if bad, ok := errors.AsType[unsavable](err); ok {
-		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", name, bad))
+		return nil, f.endLocking(invalidStep("the value of step %q cannot pass through JSON: %v", s.Name, bad))
 	}
-	if err != nil {
-		if ended := f.endThatCaused(err); ended != nil {
-			return nil, ended
-		}
-		verdict := returnAfter(err)
-		if interrupted := f.host.interruption(err); interrupted != nil && !verdict.Dead {
-			return nil, f.endLocking(interrupted)
-		}
-		if !verdict.Dead && (verdict.Error == "" || !f.isLastFailure(o)) {
-			return nil, f.endLocking(fmt.Errorf("step %q: %w", name, err))
-		}
-		s.Error = verdict.Error
+	if ended := f.endThatCaused(err); ended != nil {
+		return nil, ended
 	}
+	verdict := returnAfter(err)
+	if interrupted := f.host.interruption(err); interrupted != nil && !verdict.Dead {
+		return nil, f.endLocking(interrupted)
+	}
+	if !verdict.Dead && (verdict.Error == "" || !f.isLastFailure(o)) {
+		return nil, f.endLocking(fmt.Errorf("step %q: %w", s.Name, err))
+	}
+	s.Error = verdict.Error
+	return f.failForGood(*s), nil
+}
+
+// save stores the outcome of a step, or ends the run.
+func (f *flow) save(s StepOutcome) error {
 	if err := f.reserve(s); err != nil {
-		return nil, err
+		return err
 	}
 	if err := f.host.saveStep(s); err != nil {
-		return nil, f.endLocking(err)
+		return f.endLocking(err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.attempt, f.names[name] = 1, true
-	return &StepEntry{Value: s.Value, Error: s.Error}, nil
+	f.attempt, f.names[s.Name] = 1, true
+	return nil
 }
 
 func callStep(ctx context.Context, run func(context.Context) (string, error)) (value string, err error) {
@@ -170,13 +191,6 @@ func (f *flow) endThatCaused(err error) error {
 	return nil
 }
 
-// isLastFailure reports whether a step that has failed has no attempt left.
-func (f *flow) isLastFailure(o stepOptions) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return o.attempts > 0 && f.attempt >= o.attempts || f.isLastAttempt()
-}
-
 // reserve counts the bytes of an outcome, or ends the run if it must not be saved.
 func (f *flow) reserve(s StepOutcome) error {
 	f.mu.Lock()
@@ -199,9 +213,8 @@ func (f *flow) reserve(s StepOutcome) error {
 func (f *flow) leaveStep() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.running--; f.running == 0 {
-		f.idle.Broadcast()
-	}
+	f.running--
+	f.left.Broadcast()
 }
 
 // decode reads the value of an entry. An empty one leaves the zero value.

@@ -75,7 +75,7 @@ func (e *ChildFailedError) Error() string {
 
 // IsFailure reports whether err is or wraps a *StepFailedError, a *SignalTimeoutError or a *ChildFailedError. After
 // these, a job can go on with other steps, for example to undo earlier ones. If it returns such an error, it is dead at
-// once, and a retry of the job repeats what has failed, unless a later step was saved.
+// once, and a retry of the job repeats what has failed, unless a later step has succeeded.
 func IsFailure(err error) bool {
 	_, ok := failedEntry(err)
 	return ok

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -31,7 +33,8 @@ func (d *Delivery) WaitUntil(ctx context.Context, name string, t time.Time) erro
 // waits as in Delivery.Wait. The timeout can be Forever, and 0 only looks for a signal that has come.
 //
 // The nth WaitFor with a name gets the nth signal or timeout, so a late signal goes to the next one. A signal without
-// a value gives the zero value. One whose JSON does not fit T makes the job dead.
+// a value gives the zero value. One whose JSON does not fit T makes the job dead, and a retry of the job
+// skips that signal.
 func WaitFor[T any](ctx context.Context, d Delivery, name string, timeout time.Duration) (value T, err error) {
 	f, delay := d.flow(), &timeout
 	if timeout == Forever {
@@ -42,10 +45,31 @@ func WaitFor[T any](ctx context.Context, d Delivery, name string, timeout time.D
 	case err != nil:
 	case e.Kind == KindTimeout:
 		err = &SignalTimeoutError{Name: name}
-	default:
-		err = f.decode(e.Value, &value, "the value of signal", name)
+	case e.Value != "":
+		if err = json.Unmarshal([]byte(e.Value), &value); err != nil {
+			err = f.rejectSignal(e, err)
+		}
 	}
 	return value, err
+}
+
+// rejectSignal makes the job dead because of a signal, which a retry voids. It stays if the job was past this wait with
+// older code, because a second wait could time out and undo finished work.
+func (f *flow) rejectSignal(signal *StepEntry, why error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	dead := &jobError{err: fmt.Errorf(CodeInvalidStep+": the value of signal %q does not fit its type: %v", signal.Name, why), dead: true}
+	for name, e := range f.named {
+		if e.Voided == nil && !f.used[name] {
+			return f.end(dead)
+		}
+	}
+	for i := range f.delivered {
+		if &f.delivered[i] == signal {
+			dead.step, dead.signal = signal.Name, i+1
+		}
+	}
+	return f.end(dead)
 }
 
 // Call sends a child job, waits for it as in Delivery.Wait, and returns its result or a *ChildFailedError. The child is

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +13,8 @@ type jobError struct {
 	wait time.Duration
 	dead bool
 	step string // the entry of which the job dies; empty: none
+
+	signal int // as ReturnOptions.FailedSignal
 }
 
 // Error returns the text of the job's error.
@@ -47,7 +48,9 @@ func returnAfter(err error) ReturnOptions {
 	for _, part := range joined(err) {
 		decided, ok := errors.AsType[*jobError](part)
 		if ok {
-			o.Dead, o.FailedStep = o.Dead || decided.dead, cmp.Or(o.FailedStep, decided.step)
+			if o.Dead = o.Dead || decided.dead; o.FailedStep == "" {
+				o.FailedStep, o.FailedSignal = decided.step, decided.signal
+			}
 			if o.Delay == nil || decided.wait > *o.Delay {
 				o.Delay = &decided.wait
 			}

@@ -195,3 +195,34 @@ func TestEndOfRunIsNoFailureOfAnotherStep(t *testing.T) {
 		}
 	}
 }
+
+func TestRunSavesALastFailureAfterTheOtherSteps(t *testing.T) {
+	runs := 0
+	a := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error {
+		var others sync.WaitGroup
+		begun, failed := make(chan struct{}), make(chan struct{})
+		others.Go(func() {
+			begin := sync.OnceFunc(func() { close(begun) })
+			defer begin()
+			_ = d.Do(ctx, "charge", func(context.Context) error {
+				begin()
+				<-failed
+				time.Sleep(20 * time.Millisecond) // a failure that does not wait would be saved now
+				return nil
+			})
+		})
+		<-begun
+		err := d.Do(ctx, "ship", func(context.Context) error {
+			runs++
+			close(failed)
+			return client.GiveUp(errors.New("out of stock"))
+		})
+		if others.Wait(); client.IsFailure(err) {
+			return d.Do(ctx, "refund", func(context.Context) error { return nil })
+		}
+		return err
+	})
+	if got, want := entries(a), "step:charge step:ship! step:refund"; got != want || runs != 1 {
+		t.Errorf("the entries are %q after %d runs of ship, want %q after 1", got, runs, want)
+	}
+}
