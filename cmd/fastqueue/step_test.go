@@ -13,6 +13,7 @@ func TestJobsWithSteps(t *testing.T) {
 	for name, test := range map[string]func(fieldTest){
 		"signal-values": fieldTest.signalValues,
 		"wrong-signals": fieldTest.wrongSignals,
+		"other-signal":  fieldTest.signalWithOtherName,
 		"waiting":       fieldTest.waitingJob,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,6 +62,18 @@ func (f fieldTest) receiptOfNextJob() string {
 func (f fieldTest) letWait(receipt string, w *client.JobWait) {
 	if _, err := f.api.Return(f.Context(), f.name, client.ByReceipt(receipt), client.ReturnOptions{Wait: w}); err != nil {
 		f.Fatal(err)
+	}
+}
+
+func (f fieldTest) signalWithOtherName() {
+	id := f.sendKept("x")
+	f.letWait(f.receiptOfNextJob(), &client.JobWait{Kind: client.KindSignal, Name: "approval"})
+	for _, c := range []struct{ name, hint string }{
+		{"aproval", `The job has got the signal "aproval", and now waits for the signal "approval".` + "\n"}, {"approval", ""},
+	} {
+		if _, stderr, err := typed(f.T, "", "signal", f.name, id, c.name); err != nil || stderr != c.hint {
+			f.Errorf("the signal %s prints %q, want %q: %v", c.name, stderr, c.hint, err)
+		}
 	}
 }
 

@@ -2,12 +2,14 @@ package job
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -54,6 +56,9 @@ func NewSignalCommand() *cobra.Command {
 		if o.isQuoted {
 			c.PrintErrf("The value is not JSON, so the job gets the string %s.\n", cell(o.value, maxDetails))
 		}
+		if other := o.otherSignal(c.Context(), api, args[0], id); other != "" {
+			c.PrintErrf("The job has got the signal %q, and now waits for the signal %q.\n", o.name, other)
+		}
 		return o.out.Print(c.OutOrStdout(), map[string]string{"MessageId": id}, func(t *tabwriter.Writer) { fmt.Fprintln(t, id) })
 	})
 	c.Flags().StringVar(&o.key, "key", "", "key of the job, instead of its ID")
@@ -61,6 +66,18 @@ func NewSignalCommand() *cobra.Command {
 	c.Flags().StringVar(&o.idempotencyKey, "idempotency-key", "",
 		"key that makes it safe to run the command again; 1 to 128 bytes of printable UTF-8 (default: a random key)")
 	return c
+}
+
+// otherSignal returns the name of another signal for which the job waits now, or "".
+// It is only a hint, so it ignores errors, such as a missing right.
+func (o *signalOptions) otherSignal(ctx context.Context, api *client.Client, queue, id string) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	m, err := api.PeekOne(ctx, queue, client.ByID(id))
+	if err != nil || m.Waiting == nil || m.Waiting.Kind != client.KindSignal || m.Waiting.Name == o.name {
+		return ""
+	}
+	return m.Waiting.Name
 }
 
 // parse reads the arguments after the queue.
