@@ -32,17 +32,25 @@ func lastFailureWaits(s *scene) {
 	s.counts("run fails a", 2)
 }
 
-// The job dies of the step that fails later.
+// Workers can save the failures in any order, so one job dies of the earlier one, and one of the later one.
 func retryRepeatsBothFailures(s *scene) {
 	s.createForSteps(0)
-	s.send(flow("job", background(step("first", s.released().orElse("sleep 2", "give-up boom"))),
-		step("second", s.released("sleep 1").orElse("sleep 3", "give-up boom"))))
-	s.start(options{})
-	s.dies(nodes.Timeout, "job", "second")
+	both := func(job, other, own string) string {
+		return flow(job, background(step("other", s.released().orElse(other, "give-up boom"))),
+			step("own", s.released("sleep 1").orElse(own, "give-up boom")))
+	}
+	s.send(both("early", "sleep 3", "sleep 1"), both("late", "sleep 2", "sleep 3"))
+	s.start(options{slots: 2})
+	s.dies(nodes.Timeout, "early", "own")
+	s.dies(nodes.Timeout, "late", "own")
 	s.release()
-	s.retry("job")
-	s.ends("job", 1)
-	s.hasEntries("job", "step:first!~ step:second!~ step:first step:second")
+	for _, job := range []string{"early", "late"} {
+		s.retry(job)
+		s.ends(job, 1)
+		s.counts("run "+job+" other", 2)
+		s.counts("run "+job+" own", 2)
+		s.counts("got "+job, 2)
+	}
 }
 
 func retrySkipsUnfitSignal(s *scene) {
