@@ -1,6 +1,7 @@
 """What systemtest/contract does not check: types, producers, middleware, asyncio and tests without a node."""
 
 import asyncio
+import gc
 import logging
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -58,6 +59,20 @@ def test_run_returns_failures():
     assert 'children={"one"' in str(testing.run(lambda job: job.call("one", "q", 1), 1).error)
 
 
+@pytest.mark.parametrize("error", ["lease_expired", "time_limit: killed", "the job has reached its time limit: JobCancelled"])
+def test_step_that_was_cut_off_keeps_to_its_attempts(error):
+    def ship(job):
+        return job.step("ship", str, "shipped", attempts=2)
+
+    async def ship_async(job):
+        return await job.step_async("ship", str, "shipped", attempts=2)
+
+    for handler in ship, ship_async:
+        assert testing.run(handler, 1, failures=["OSError", error]).error.reason == error
+        assert testing.run(handler, 1, failures=[error]).result == "shipped"
+        assert testing.run(handler, 1, failures=[error, "OSError"]).result == "shipped"
+
+
 @pytest.mark.parametrize(
     ("handler", "reason"),
     [
@@ -65,6 +80,9 @@ def test_run_returns_failures():
         (lambda job: job.step("a", str, result=Payment), "must be an object"),
         (lambda job: job.step("a", str, result=[]), "must be a type"),
         (lambda job: job.step("a", str, attempts="3"), "attempts"),
+        (lambda job: job.step("a", dict, amount=5), 'no option "amount"'),
+        (lambda job: job.step_async("a", dict, amount=5), 'no option "amount"'),
+        (lambda job: job.step("a", "its value"), "needs a function"),
         (lambda job: job.step(str, "a"), "must be a str"),
         (lambda job: job.wait("a", datetime(2000, 1, 1)), "time zone"),
         (lambda job: job.wait("a", None), "number of seconds"),
@@ -76,6 +94,34 @@ def test_run_returns_failures():
 def test_mistake_makes_the_job_dead(handler, reason):
     error = testing.run(handler, 1, signals={"go": "yes"}).error
     assert isinstance(error, GiveUp) and error.reason.startswith("invalid_step: ") and reason in error.reason
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_step_without_await_makes_the_job_dead(queue):
+    def forget(job):
+        job.step_async("charge", str)
+
+    async def forget_async(job):
+        forget(job)
+
+    reason = 'invalid_step: step "charge" was not awaited'
+    for handler in forget, forget_async:
+        assert testing.run(handler, 1).error.reason.startswith(reason)
+        job = queue.send(1)
+        queue.work(handler, until_empty=True)
+        assert job.status().state == "dead" and job.status().reason.startswith(reason)
+    gc.collect()
+
+
+def test_bare_except_around_a_wait_runs_a_step_only_after_the_timeout():
+    def handle(job):
+        try:
+            job.wait_for("approval", 60)
+        except BaseException:
+            job.step("refund", str)
+
+    assert entries(testing.run(handle, 1, signals={"approval": True})) == ["signal:approval"]
+    assert entries(testing.run(handle, 1)) == ["timeout:approval", "step:refund"]
 
 
 @pytest.mark.parametrize("is_async", [False, True])
@@ -105,7 +151,7 @@ def test_task_group_can_be_compensated(queue):
     async def handle(job):
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(job.step_async("hotel", asyncio.sleep, 600))
+                group.create_task(job.step_async("hotel", asyncio.sleep, 0.05))
                 group.create_task(job.step_async("flight", decline))
         except* StepFailed:
             job.wait("pause", 0)
@@ -114,7 +160,7 @@ def test_task_group_can_be_compensated(queue):
     job = queue.send(1)
     with working(queue, handle):
         assert job.result(PATIENCE) == ["a", "b"]
-    assert entries(job.status()) == ["step:flight", "sleep:pause", "step:a", "step:b"]
+    assert entries(job.status()) == ["step:hotel", "step:flight", "sleep:pause", "step:a", "step:b"]
 
 
 def test_producer_signals_and_sees_the_run(connect, queue, fastqueue_client, key_with, caplog):
@@ -157,3 +203,30 @@ def test_cause_of_an_error_makes_the_job_dead(fastqueue_client):
     with working(queue, handle):
         eventually(lambda: job.status().state == "dead")
     assert 'no signal "approval"' in job.status().reason
+
+
+@pytest.mark.parametrize("was_further", [False, True])
+def test_retry_drops_a_signal_that_does_not_fit(queue, was_further):
+    def old(job):
+        job.step("charge", str)
+        job.wait_for("approval", None)
+        job.step("ship", str)
+        raise GiveUp("old code")
+
+    def new(job):
+        job.step("charge", str)
+        return job.wait_for("approval", None, result=bool)
+
+    job = queue.send(1)
+    job.signal("approval", "yes")
+    job.signal("approval", True)
+    for handler in [old] * was_further + [new]:
+        queue.work(handler, until_empty=True)
+        assert job.status().state == "dead"
+        fields = {"Action": "ReturnMessage", "MessageId": job.id}
+        queue._api.run(queue._api.request("POST", "/v1/queue/jobs", fields))
+    queue.work(new, until_empty=True)
+    if was_further:
+        assert "does not fit" in job.status().reason
+    else:
+        assert job.result(PATIENCE) is True
