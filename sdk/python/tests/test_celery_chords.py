@@ -1,6 +1,7 @@
 """Chords and other ways to wait for results. The tests play the worker, except for those with the fixture app."""
 
 import json
+import os
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -8,40 +9,59 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from celery import chord, group
 from celery.app.task import Context
-from celery.exceptions import ChordError, WorkerLostError
+from celery.exceptions import ChordError, Retry, WorkerLostError
 from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery_app import make
 from conftest import PATIENCE
+from kombu import Message
 from test_celery import action, app, node, worker  # noqa: F401
+
+from fastqueue.celery import _envelope
+from fastqueue.celery._chord_log import Tally
 
 # ruff: noqa: F811
 
 
 class Chord:
-    """A chord whose tasks no worker runs."""
+    """A chord whose tasks no worker runs. An old worker is one of version 0.3; systemtest/compatibility has real ones."""
 
-    def __init__(self, node, size, **settings):
+    def __init__(self, node, size, is_taken_over=True, **settings):
         self.node, self.prefix = node, uuid.uuid4().hex
         self.app = make(self.prefix, **settings)
         self.callback = self.app.tasks["total"].s()
         self.result = self.callback.freeze()
         self.start(size)
+        if is_taken_over:
+            self.unlock()
 
     def start(self, size):
-        self.app.backend.apply_chord(("chord", []), self.callback)
-        self.app.backend.set_chord_size("chord", size)
+        self.app.backend.apply_chord(("chord", [self.app.AsyncResult(f"task{i}") for i in range(size)]), self.callback)
 
-    def request(self, index, id=None):
-        return Context(id=id or f"task{index}", group="chord", group_index=index, chord=dict(self.callback))
+    def end(self, index, value=None, is_old=False):
+        request = Context(id=f"task{index}", group="chord", group_index=index, chord=None if is_old else dict(self.callback))
+        self.app.backend.mark_as_done(request.id, index if value is None else value, request, store_result=is_old)
 
-    def end(self, index, value=None, id=None):
-        self.app.backend.mark_as_done(id or f"task{index}", index if value is None else value, self.request(index, id), store_result=False)
+    def take(self, task):
+        """Removes the messages of a task from the broker, also delayed ones."""
+        queue, selected = f"{self.prefix}.celery", {"Attributes": {"task": task}}
+        for found in action(self.node, queue, Action="PeekMessage", Filter=selected, MaxNumberOfMessages=10)["Messages"]:
+            action(self.node, queue, Action="DeleteMessage", MessageId=found["MessageId"])
+            yield Message(**_envelope.unwrap(json.loads(found["Body"])))
+
+    def unlock(self, is_old=False):
+        """Runs chord_unlock without waiting for its time. Returns the seconds until its next run, if it has one."""
+        (message,), task = self.take("celery.chord_unlock"), self.app.tasks["celery.chord_unlock"]
+        args, kwargs, _ = message.decode()
+        task.push_request(message.headers, args=args, kwargs=kwargs, delivery_info=message.delivery_info, called_directly=False)
+        try:
+            return type(task).run(task, *args, **kwargs) if is_old else task.run(*args, **kwargs)
+        except Retry as retry:
+            return retry.when
+        finally:
+            task.pop_request()
 
     def sent(self):
-        """Takes the first arguments of the tasks in the broker."""
-        queue = self.node.client().queue(f"{self.prefix}.celery").create()
-        messages = action(self.node, queue.name, Action="ReceiveMessage", MaxNumberOfMessages=10, VisibilityTimeout=3600)["Messages"]
-        return [json.loads(json.loads(message["Body"])["body"])[0][0] for message in messages]
+        return [message.decode()[0][0] for message in self.take("total")]
 
     def stored(self):
         return self.node.client().queue(f"{self.prefix}.celery.chords").details()["message_count"]
@@ -66,18 +86,10 @@ def test_nested_chords(app):
     assert chord([inner, add.s(1, 1) | add.s(3)], total.s()).delay().get(PATIENCE) == 15
 
 
-def test_chord_that_polls_ends_once(app, node):
-    """Version 0.3 starts its chords in this way."""
-    with make("shop", result_backend_transport_options={"poll_chords": True}) as old:
-        result = chord([old.tasks["add"].s(i, i) for i in range(3)], old.tasks["total"].s()).delay()
-        assert result.get(PATIENCE) == 6
-
-
-def test_tasks_of_a_chord_that_polls_send_no_callback(node):
-    one = Chord(node, 5)
-    one.app.backend.apply_chord(("chord", []), one.callback)  # now it has no size
-    one.end(0)
-    assert one.sent() == []
+def test_nested_group_needs_no_stored_results(app):
+    quiet = app.tasks["add"].s().set(ignore_result=True)
+    header = [quiet.clone((1, 1)), quiet.clone((1, 2)) | group(quiet.clone((1,)), quiet.clone((2,)))]
+    assert chord(header, app.tasks["add"].s([6])).delay().get(PATIENCE) == [2, [4, 5], 6]
 
 
 def test_last_task_sends_the_results_in_order(node):
@@ -88,17 +100,64 @@ def test_last_task_sends_the_results_in_order(node):
     one.end(1)
     one.end(1)
     assert one.sent() == [["", 1, "2" * 4000]]
-    one.start(1)
-    one.end(1)
-    assert (one.sent(), one.stored()) == ([[1]], 0)
+    assert (one.unlock(), one.sent()) == (None, [])
+    one.start(2)
+    one.end(0)
+    assert one.unlock()
+    one.end(1, 7)
+    assert (one.sent(), one.stored()) == ([[0, 7]], 0)
 
 
-def test_added_task_counts(node):
-    one = Chord(node, 1)
-    one.app.backend.add_to_chord("chord", None)
+def test_chord_whose_tasks_have_ended_before_it_is_taken_over(node):
+    one = Chord(node, 1, is_taken_over=False)
     one.end(0)
     assert one.sent() == []
-    one.end(0, 7, id="added")
+    assert (one.unlock(), one.sent(), one.stored()) == (None, [[0]], 0)
+
+
+def test_old_worker_ends_a_chord_that_nobody_has_taken_over(node):
+    one = Chord(node, 1, is_taken_over=False)
+    assert one.unlock(is_old=True) == 1
+    one.end(0, is_old=True)
+    one.end(0)
+    assert (one.unlock(is_old=True), one.sent()) == (None, [[0]])
+
+
+def test_check_ends_a_chord_whose_tasks_have_not_all_counted(node):
+    one = Chord(node, 3)
+    one.end(0)
+    one.end(2, is_old=True)
+    assert [one.unlock() for _ in range(5)] == [10, 20, 40, 60.03, 60.03]
+    one.end(1, is_old=True)
+    assert (one.unlock(is_old=True), one.sent()) == (1, [])
+    assert (one.unlock(), one.sent(), one.stored()) == (None, [[0, 1, 2]], 0)
+
+
+@pytest.mark.parametrize("step", ["_has_stored_the_rest", "_results"])
+def test_check_and_last_task_send_one_callback(node, monkeypatch, step):
+    """The task has stored its result, and counts after a step of the check."""
+    one = Chord(node, 1)
+    one.end(0, is_old=True)
+    original = getattr(one.app.backend, step)
+
+    def interrupted(*args):
+        monkeypatch.undo()
+        result = original(*args)
+        one.end(0)
+        return result
+
+    monkeypatch.setattr(type(one.app.backend), step, staticmethod(interrupted))
+    assert (one.unlock(), one.sent()) == (None, [[0]])
+
+
+def test_check_waits_for_an_added_task(node):
+    one = Chord(node, 1)
+    one.app.backend.add_to_chord("chord", one.app.AsyncResult("task7"))
+    one.end(0, is_old=True)
+    assert one.unlock()
+    one.end(0)
+    assert one.sent() == []
+    one.end(7)
     assert one.sent() == [[0, 7]]
 
 
@@ -110,30 +169,51 @@ def test_tasks_that_end_together_send_one_callback(node):
 
 
 def test_task_of_a_long_chord_reads_few_events(node, monkeypatch):
-    from fastqueue.celery._chord_log import _Tally
-
-    one, count, counted = Chord(node, 120), _Tally.count, []
-    monkeypatch.setattr(_Tally, "count", lambda *args: counted.append(count(*args)))
+    one, count, counted = Chord(node, 120), Tally.count, []
+    monkeypatch.setattr(Tally, "count", lambda tally, events: counted.extend(events) or count(tally, events))
     for index in range(120):
         one.end(index)
     assert len(counted) < 120 * 17
     assert (one.sent(), one.stored()) == ([list(range(120))], 0)
 
 
-@pytest.mark.parametrize("sizes", [[1 << 20], [600_000, 600_000]])
-def test_results_that_are_too_large_fail_the_chord(node, sizes):
-    one = Chord(node, len(sizes))
-    for index, size in enumerate(sizes):
-        one.end(index, "x" * size)
+def test_header_that_fits_into_no_message(node):
+    one = Chord(node, 1)
+    one.end(0)
+    assert (one.unlock(), one.sent()) == (None, [[0]])
+    one.app.backend.apply_chord(("chord", [one.app.AsyncResult("task" + "1" * 4000)] * 300), one.callback)
+    assert one.unlock() == 10
+    one.end(int("1" * 4000), 1)
+    assert (one.sent(), one.stored()) == ([[1] * 300], 0)
+
+
+def test_large_results_are_compressed(node):
+    one = Chord(node, 2)
+    for index in range(2):
+        one.end(index, "ü" * 600_000)
+    assert one.sent() == [["ü" * 600_000] * 2]
+
+
+def test_results_that_are_too_large_fail_the_chord(node):
+    one = Chord(node, 2)
+    for index in range(2):
+        one.end(index, os.urandom(500_000).hex())
     with pytest.raises(ChordError, match="limit is 1048576"):
         one.result.get(PATIENCE)
 
 
-def test_chords_poll_without_the_right_to_create_their_queue(node, key_with, caplog):
-    one = Chord(node, 1, result_backend_transport_options={"api_key": key_with("send *", "receive *")})
+@pytest.mark.parametrize("has_queue", [False, True])
+def test_chords_poll_without_the_rights_on_their_queue(node, key_with, caplog, has_queue):
+    one = Chord(node, 1, is_taken_over=False)
+    if has_queue:
+        node.client().queue(f"{one.prefix}.celery.chords").create(deduplication_window=0)
+    key = key_with("send *", f"manage {one.prefix}.celery.results")
+    one.app = make(one.prefix, result_backend_transport_options={"api_key": key})
+    assert one.unlock() == 1
+    one.end(0, is_old=True)
     one.end(0)
-    assert f"fastqueue queue create {one.prefix}.celery.chords" in caplog.text
-    assert one.sent() == ["chord"]  # the argument of chord_unlock
+    assert (one.unlock(), one.sent()) == (None, [[0]])
+    assert caplog.text.count("Chords poll instead of counting") == 1
 
 
 def test_get_reports_states(node):
@@ -171,7 +251,8 @@ def test_task_whose_last_lease_expires_fails_with_its_chord(node):
     queue = node.client().queue("lost.celery").create(max_attempts=1)
     with make("lost") as app:
         result = chord([app.tasks["add"].s(1, 2)], app.tasks["total"].s()).delay()
-        assert action(node, queue.name, Action="ReceiveMessage", VisibilityTimeout=1)["Messages"]
+        unlock, _ = action(node, queue.name, Action="ReceiveMessage", VisibilityTimeout=1, MaxNumberOfMessages=2)["Messages"]
+        action(node, queue.name, Action="ReturnMessage", MessageId=unlock["MessageId"])
         with worker(node, "lost", "--pool", "solo"):
             with pytest.raises(WorkerLostError):
                 result.get(PATIENCE)

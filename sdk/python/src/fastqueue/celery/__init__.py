@@ -5,7 +5,6 @@ app = Celery("shop", broker="fastqueue://127.0.0.1:9080", backend="fastqueue://1
 
 broker_transport_options and result_backend_transport_options take fastqueue.ClientOptions. In workers and beat,
 the default of `retry_timeout` is 120. Both take `global_keyprefix`, which begins the names of their queues.
-The backend takes `poll_chords`, which starts chords that workers of version 0.3 can end, too. Default: False.
 The broker warns of options that have no effect, and also takes these:
 
 - `lease_time`: seconds until others get the tasks of a worker that has died, from 2.
@@ -20,6 +19,7 @@ from celery.app.backends import BACKEND_ALIASES
 from kombu.transport import TRANSPORT_ALIASES
 
 from ._backend import Backend
+from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
 from ._dead_tasks import watch_dead_tasks
 from ._request import watch
@@ -33,3 +33,4 @@ signals.worker_init.connect(become_worker)
 signals.beat_init.connect(become_worker)
 signals.task_received.connect(watch)
 signals.worker_ready.connect(watch_dead_tasks)
+count_chords()

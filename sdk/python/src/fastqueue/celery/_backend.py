@@ -25,7 +25,7 @@ from .._queue_settings import QueueSettings
 from . import _cluster
 from ._chords import ChordBackend
 from ._envelope import LONGEST_DELAY
-from ._waiting import Meta, WaitingBackend
+from ._waiting import Meta
 
 _QUEUE = "celery.results"  # the console and the alerts know this end of a name
 
@@ -38,7 +38,7 @@ def _key(kind: str, id: object) -> str:
     return f"{kind}:{text}" if fits else f"{kind}#{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()}"
 
 
-class Backend(ChordBackend, WaitingBackend):
+class Backend(ChordBackend):
     supports_autoexpire = True
     supports_result_compression = True
 

@@ -1,128 +1,147 @@
 """Counts the tasks of a chord.
 
 The events of a chord are the ready messages of one group, which a peek returns in the order in which they were stored. So all readers
-agree on the task that has completed the chord, and need no lock. A checkpoint lets them skip the events that others have counted.
+agree on the event that has closed the chord, and need no lock. A checkpoint lets them skip the events that others have counted.
 A set could count too, but it expires after a day without a new member, and reading its members scans their whole queue.
 """
 
 import hashlib
 import json
-import os
-from collections.abc import Iterator
+from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from typing import Any
 
 from .._client import Queue
-from .._errors import FastQueueError, NotFoundError
+from .._errors import NotFoundError
 from .._message import entry
+from .._queue_settings import QueueSettings
+from . import _cluster
 
-Event = dict[str, Any]  # has its "key", and "size", "added", "header" or, for a task that has ended, "index"
+SETTINGS = QueueSettings(deduplication_window=0, retention=30 * 86400)
+
+# An event has a "name", a "value" or the number of its "parts", and one of these kinds:
+HEADER = "header"  # "size" tasks must end. Without this event, nothing closes the chord
+ADDED = "added"  # "size" more tasks must end
+ENDED = "ended"  # a task has ended
+POLLED = "polled"  # all tasks that have not counted have a stored result
+Event = dict[str, Any]
 
 _PAGE = 16  # events between two checkpoints
 _BATCH = 1000
-_LONGEST_INLINE = 1000  # a longer value has its own message, so that counting does not read it
+_LONGEST_INLINE = 1000  # a longer value has its own messages, so that counting does not read it
+_PART = 1_000_000
+_CHECKPOINT = "checkpoint"
 
 
-def digest(*names: object) -> str:
-    return hashlib.sha256(ascii(names).encode()).hexdigest()[:32]
+def _digest(id: object) -> str:
+    return hashlib.sha256(str(id).encode(errors="surrogatepass")).hexdigest()[:32]
+
+
+def name_of(kind: str, task_id: object) -> str:
+    return kind if task_id is None else f"{kind}-{_digest(task_id)}"
 
 
 @dataclass
-class _Tally:
-    first: str  # the ID of the first event; Celery can run a chord again with the same ID
+class Tally:
     after: str | None = None
-    size: int | None = None
-    added: int = 0
+    has_header: bool = False
+    size: int = 0
     ended: int = 0
-    closer: str | None = None  # the key of the event that has completed the chord
+    closer: str | None = None  # the name of an event. Its writer ends the chord
 
-    def count(self, event: Event) -> None:
-        self.size = event.get("size", self.size)
-        self.added += event.get("added", 0)
-        if "index" in event:
-            self.ended += 1
-            if self.closer is None and self.size is not None and self.ended >= self.size + self.added:
-                self.closer = event["key"]
+    def count(self, events: Iterable[Event]) -> "Tally":
+        for event in events:
+            self.has_header |= event["kind"] == HEADER
+            self.size += event.get("size", 0)
+            self.ended += event["kind"] == ENDED
+            if self.closer is None and self.has_header and (self.ended >= self.size or event["kind"] == POLLED):
+                self.closer = event["name"]
+        return self
 
 
 class ChordLog:
     def __init__(self, queue: Queue[str, str], group_id: object) -> None:
         self._queue = queue
-        self._group = digest(str(group_id))
-        self._checkpoint = f"{self._group}:checkpoint"
+        self._group = _digest(group_id)
 
-    def append(self, event: Event, name: str | None = None, value: str = "") -> str:
-        """Stores an event, unless one has the same name. Returns its key."""
-        key = f"{self._group}:{name or os.urandom(16).hex()}"
-        if len(value) > _LONGEST_INLINE:
-            self._send(entry(value, {"key": key + ":value"}))
-        inline = value if len(value) <= _LONGEST_INLINE else None
-        self._send(entry(json.dumps(event | {"key": key, "value": inline}), {"key": key, "group": self._group}))
-        return key
+    def append(self, kind: str, value: object = None, task_id: object = None, **more: int) -> Event:
+        """Stores an event, unless the same one exists."""
+        event: Event = {"kind": kind, "name": name_of(kind, task_id), **more}
+        if len(text := json.dumps(value, separators=(",", ":"))) <= _LONGEST_INLINE:
+            event["value"] = value
+        else:
+            event["parts"] = -(-len(text) // _PART)
+            for i, name in enumerate(_parts(event)):
+                self._send(name, text[i * _PART : (i + 1) * _PART])
+        self._send(event["name"], json.dumps(event, separators=(",", ":")), group=self._group)
+        return event
 
-    def events_if_closed_by(self, key: str) -> list[Event] | None:
-        """Returns all events if the one with this key has completed the chord."""
-        page = self._page(None, _PAGE)
-        if not page["Messages"]:
-            return None
-        tally, is_short = _Tally(page["Messages"][0]["MessageId"]), not page.get("Next")
-        if not is_short and (saved := self._read(self._checkpoint)) and (known := _Tally(**json.loads(saved))).first == tally.first:
-            tally, page = known, self._page(known.after, _PAGE)
+    def closer(self, is_long: bool) -> str | None:
+        """Reads only the newest events. is_long saves a request if the chord has a checkpoint."""
+        tally, page = Tally(), None if is_long else self._page(None, _PAGE)
+        if page is None or page.get("Next"):
+            tally = Tally(**json.loads(self._read(_CHECKPOINT) or "{}"))
+            page = self._page(tally.after, _PAGE)
         checkpoint = None
-        while True:
-            events = _events(page)
-            for event in events:
-                tally.count(event)
-            if not page.get("Next"):
-                break
-            tally.after = page["Next"]
-            checkpoint, page = json.dumps(asdict(tally)), self._page(tally.after, _PAGE)
-        if tally.closer == key:
-            return events if is_short else list(self.events())
-        if checkpoint and not tally.closer:  # one that replaces a newer one is still correct
-            self._send(entry(checkpoint, {"key": self._checkpoint, "if_exists": "replace"}))
-        return None
+        while page.get("Next"):
+            tally.count(_events(page)).after = page["Next"]
+            checkpoint, page = json.dumps(vars(tally)), self._page(tally.after, _PAGE)
+        if not tally.count(_events(page)).closer and checkpoint:  # one that replaces a newer one is still correct
+            self._send(_CHECKPOINT, checkpoint, if_exists="replace")
+        return tally.closer
 
-    def events(self) -> Iterator[Event]:
+    def events(self) -> list[Event]:
         page = self._page(None, _BATCH)
-        yield from _events(page)
+        events = _events(page)
+        if not page.get("Next"):
+            return events
         while page.get("Next"):
             page = self._page(page["Next"], _BATCH)
-            yield from _events(page)
+            events += _events(page)
+        if self._read(HEADER) is None:  # a deletion has begun, so some can be missing
+            return [event for event in events if event["kind"] != HEADER]
+        return events
 
-    def value_of(self, event: Event) -> str:
-        value = self._read(event["key"] + ":value") if event["value"] is None else event["value"]
-        if value is None:
-            raise LookupError(f"A result of the chord has expired or was deleted in the queue {self._queue.name}.")
-        return value
+    def value_of(self, event: Event) -> Any:
+        if "value" in event:
+            return event["value"]
+        parts = [self._read(name) or "" for name in _parts(event)]
+        if not all(parts):
+            raise LookupError(f"A part of the chord has expired or was deleted in the queue {self._queue.name}.")
+        return json.loads("".join(parts))
 
     def delete(self, events: list[Event]) -> None:
-        events = sorted(events, key=lambda event: "size" not in event)  # without its size, the rest completes nothing
-        keys = [event["key"] for event in events] + [event["key"] + ":value" for event in events if event["value"] is None]
-        keys += [self._checkpoint] * (len(events) > _PAGE)
-        for start in range(0, len(keys), _BATCH):
-            entries = [{"Id": str(i), "MessageDeduplicationId": key} for i, key in enumerate(keys[start : start + _BATCH])]
+        events = sorted(events, key=lambda event: event["kind"] != HEADER)
+        names = [name for event in events for name in (event["name"], *_parts(event))] + [_CHECKPOINT] * bool(events)
+        for start in range(0, len(names), _BATCH):
+            keys = [f"{self._group}:{name}" for name in names[start : start + _BATCH]]
+            entries = [{"Id": str(i), "MessageDeduplicationId": key} for i, key in enumerate(keys)]
             self._action("DeleteMessageBatch", "repeatable", Entries=entries)
 
     def _action(self, action: str, effect: str, **fields: object) -> Any:
         api = self._queue._api
         return api.run(api.request("POST", f"/v1/queue/{self._queue.name}", {"Action": action, **fields}, effect=effect))
 
-    def _send(self, fields: dict[str, Any]) -> None:
-        (sent,) = self._queue._api.run(self._queue._send_batch([fields]))
-        if isinstance(sent, FastQueueError):
-            raise sent
+    def _send(self, name: str, body: str, **options: Any) -> None:
+        fields: Any = {"key": f"{self._group}:{name}", **options}
+        _cluster.send(self._queue, entry(body, fields), SETTINGS)
 
-    def _read(self, key: str) -> str | None:
+    def _read(self, name: str) -> str | None:
         with suppress(NotFoundError):
-            return str(self._action("PeekMessage", "none", MessageDeduplicationId=key)["Messages"][0]["Body"])
+            return str(self._action("PeekMessage", "none", MessageDeduplicationId=f"{self._group}:{name}")["Messages"][0]["Body"])
         return None
 
     def _page(self, after: str | None, limit: int) -> Any:
         selected = {"State": "ready", "MessageGroupId": self._group}
-        return self._action("PeekMessage", "none", Filter=selected, MaxNumberOfMessages=limit, After=after)
+        with suppress(NotFoundError):
+            return self._action("PeekMessage", "none", Filter=selected, MaxNumberOfMessages=limit, After=after)
+        return {"Messages": []}
 
 
 def _events(page: Any) -> list[Event]:
     return [json.loads(message["Body"]) for message in page["Messages"]]
+
+
+def _parts(event: Event) -> list[str]:
+    return [f"{event['name']}:{i}" for i in range(event.get("parts", 0))]

@@ -1,38 +1,60 @@
-"""The chords of the result backend. The worker whose task ends last sends the callback."""
+"""The chords of the result backend.
+
+A chord begins with Celery's task chord_unlock, and only the worker that holds this task decides how it ends. One that cannot count,
+such as one of version 0.3, polls the stored results. Any other takes the chord over: it stores the header in the chord's log, and then
+the task that ends last sends the callback. It also turns chord_unlock into a rare check for tasks that have ended without counting.
+The check names a result that never exists, so a worker that cannot count only passes it on.
+"""
 
 import base64
-import math
+from collections.abc import Iterator
 from contextlib import suppress
-from functools import cache
 from typing import Any
 
 from celery import states
-from celery.backends.base import BaseBackend
+from celery._state import _get_active_apps, connect_on_app_finalize
 from celery.canvas import maybe_signature
 from celery.exceptions import ChordError
-from celery.result import GroupResult, allow_join_result, result_from_tuple
 from kombu.exceptions import EncodeError
 
 from .._calls import log
-from .._errors import AuthError, FastQueueError, NotFoundError, invalid
+from .._errors import AuthError, FastQueueError
 from .._message import MAX_MESSAGE_BYTES
-from .._queue_settings import QueueSettings
 from . import _cluster
-from ._chord_log import ChordLog, Event, digest
+from ._chord_log import ADDED, ENDED, HEADER, POLLED, SETTINGS, ChordLog, Event, Tally, name_of
+from ._waiting import WaitingBackend
+
+Shape = list[Any]  # the IDs of tasks, with a list for each nested group
 
 _QUEUE = "celery.chords"  # the console and the alerts know this end of a name
-_SETTINGS = QueueSettings(deduplication_window=0, retention=30 * 86400)
+_NEVER = "fastqueue.never"
+_FIRST_PAUSE = 5  # seconds until the first check. Each later pause is twice as long
+_LONGEST_PAUSE = 60
+_PAUSE_PER_TASK = 0.01  # is added to the longest pause, because a check reads all events
+_LONG_CHORD = 16
 
 
-@cache
-def _warn_once(text: str) -> None:
-    log.warning("%s", text)
+def count_chords() -> None:
+    """Wraps the task chord_unlock of each application, also in pool processes that are not forked."""
+    connect_on_app_finalize(lambda app: app.on_after_finalize.connect(_wrap_unlock))
+    for app in list(_get_active_apps()):
+        if app.finalized:
+            _wrap_unlock(app)
 
 
-class ChordBackend(BaseBackend):
-    """A chord without a size was started by a process that polls, as version 0.3 does. Celery's task chord_unlock ends it."""
+def _wrap_unlock(sender: Any, **_: object) -> None:
+    task = sender._tasks["celery.chord_unlock"]
+    poll = task.run
 
-    _cluster: _cluster.Cluster
+    def run(*args: Any, **options: Any) -> Any:
+        if isinstance(task.backend, ChordBackend) and task.backend._can_count():
+            return task.backend._unlock(task, *args, **options)
+        return poll(*args, **options)
+
+    task.run = run
+
+
+class ChordBackend(WaitingBackend):
     _counts: bool | None = None  # None: the queue is not checked
 
     def _log(self, group_id: object) -> ChordLog:
@@ -40,83 +62,102 @@ class ChordBackend(BaseBackend):
 
     def _can_count(self) -> bool:
         if self._counts is None:
-            self._counts = not (self.app.conf.result_backend_transport_options or {}).get("poll_chords") and self._check_chord_queue()
+            try:
+                obstacle = self._obstacle()
+            except FastQueueError as error:
+                if error.code != "forbidden":
+                    log.warning("Cannot count the tasks of a chord: %s", error)
+                    return False
+                obstacle = error.detail
+            if obstacle:
+                log.warning("Chords poll instead of counting. %s", obstacle)
+            self._counts = not obstacle
         return self._counts
 
-    def _check_chord_queue(self) -> bool:
+    def _obstacle(self) -> str | None:
         queue = self._cluster.queue(_QUEUE)
-        try:
-            details = _cluster.details(queue, _SETTINGS)
-        except AuthError as error:
-            if error.code != "forbidden":
-                raise
-            _warn_once(f"Chords poll instead of counting. {error.detail}")
-            return False
+        details = _cluster.details(queue, SETTINGS)
         if details["deduplication_window"] != 0 or details["fifo"] or details["delay"]:
-            advice = f'Run "fastqueue queue update {queue.name} --deduplication-window 0 --delay 0", and do not use a FIFO queue.'
-            raise invalid(f"The queue {queue.name} cannot count the tasks of chords. {advice}")
-        return True
-
-    def _pack(self, value: object) -> str:
-        encoded = self.encode(value)
-        packed = "t" + encoded if isinstance(encoded, str) else "b" + base64.b64encode(encoded).decode()
-        if (size := len(packed.encode(errors="surrogatepass"))) > MAX_MESSAGE_BYTES:
-            raise EncodeError(f"The result cannot be stored. It has {size} bytes, and the limit is {MAX_MESSAGE_BYTES}.")
-        return packed
-
-    def _unpack(self, packed: str) -> Any:
-        return self.decode(packed[1:] if packed[0] == "t" else base64.b64decode(packed[1:]))
+            return f'Run "fastqueue queue update {queue.name} --deduplication-window 0 --delay 0", and do not use a FIFO queue.'
+        trial = self._log(_NEVER)  # needs both rights
+        trial.append(POLLED)
+        trial.delete(trial.events())
+        return None
 
     def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
-        group_id, results = header_result_args
-        if self._can_count():
-            chord = self._log(group_id)
-            try:
-                with suppress(AuthError):  # a producer needs only the right send
-                    chord.delete(list(chord.events()))  # of an earlier run of a frozen chord
-            except NotFoundError:
-                self._counts = None  # the queue was deleted
-        if not self._can_count():
-            super().apply_chord(header_result_args, body, **options)
-        elif type(results) is list and any(isinstance(one, GroupResult) for one in results):  # a generator must stay lazy
-            self._log(group_id).append({"header": True}, "header", self._pack(self.app.GroupResult(group_id, results).as_tuple()))
-
-    def set_chord_size(self, group_id: str, chord_size: int) -> None:
-        if self._can_count():
-            self._log(group_id).append({"size": chord_size})
+        header = self.app.GroupResult(*header_result_args)
+        chord = self._log(header.id)
+        with suppress(AuthError):  # a producer needs only the right send
+            chord.delete(chord.events())  # of an earlier run of a frozen chord
+        try:
+            self.fallback_chord_unlock(header, body, **options | {"countdown": 0})
+        except FastQueueError as error:
+            if error.code != "message_too_long":
+                raise
+            _take_over(chord, [one.as_tuple() for one in header])
+            never = self.app.GroupResult(header.id, [self.app.AsyncResult(_NEVER)])
+            self.fallback_chord_unlock(never, body, countdown=_FIRST_PAUSE, pause=_FIRST_PAUSE)
 
     def add_to_chord(self, chord_id: str, result: Any) -> None:
         if not self._can_count():
-            raise NotImplementedError(f"add_to_chord needs chords that count: the queue {_QUEUE}, and no option poll_chords.")
-        self._log(chord_id).append({"added": 1})
+            raise NotImplementedError(f"add_to_chord needs chords that count, and so the queue {_QUEUE}.")
+        shape = _shape([result.as_tuple()])
+        self._log(chord_id).append(ADDED, shape, result.id, size=len(set(_ids(shape))))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
-        if not request.id or not request.group:
+        if not request.id or not request.group or not self._can_count():
             return
         try:
-            value = self._pack([request.id, state, self.encode_result(result, state)])
+            value = self._pack(self.encode_result(result, state))
         except EncodeError as error:
-            value = self._pack([request.id, states.FAILURE, self.prepare_exception(EncodeError(str(error)[:1000]))])
-        chord, index = self._log(request.group), request.group_index
-        try:
-            events = chord.events_if_closed_by(chord.append({"index": index}, digest(str(request.id), index), value))
-        except FastQueueError as error:
-            if error.code == "forbidden":
-                _warn_once(f"This worker can end only chords that poll. {error.detail}")
-            elif error.code != "queue_not_found":  # without the queue, all chords poll
-                raise
-            return
-        if events is not None:
-            self._end_chord(maybe_signature(request.chord, app=self.app), chord, events)
-            try:
-                chord.delete(events)  # only now, so that a task with acks_late ends the chord again after a crash
-            except FastQueueError as error:
-                log.warning("The counts of the chord %s stay until their retention is over: %s", request.group, error)
+            state, value = states.FAILURE, self._pack(self.prepare_exception(EncodeError(str(error)[:1000])))
+        chord = self._log(request.group)
+        name = chord.append(ENDED, [str(request.id), state, value], request.id)["name"]
+        if chord.closer(is_long=(request.group_index or 0) > _LONG_CHORD) == name:
+            events = chord.events()
+            if Tally().count(events).closer == name:  # a checkpoint can be from an earlier run
+                self._end(chord, events, request.chord)
 
-    def _end_chord(self, callback: Any, chord: ChordLog, events: list[Event]) -> None:
+    def _unlock(self, task: Any, group_id: str, callback: Any, result: Any, pause: float = 0, **options: Any) -> None:
+        """Runs as chord_unlock. Only a check has a pause."""
+        chord, size = self._log(group_id), 0
+        route = {"exchange_type": kind} if (kind := options.get("_chord_unlock_exchange_type")) else {}
+        if not pause:
+            try:
+                _take_over(chord, result)
+            except FastQueueError as error:
+                raise task.retry(exc=error, **route) from error
+        try:
+            events = chord.events()
+            tally = Tally().count(events)
+            size, is_new = tally.size, not task.request.eta  # without a delay, it is ahead of the tasks of its chord
+            if tally.has_header and not tally.closer and not is_new and self._has_stored_the_rest(chord, events):
+                polled = chord.append(POLLED)
+                events = chord.events()
+                if (tally := Tally().count(events)).closer != POLLED:
+                    chord.delete([polled])
+            if tally.closer in (HEADER, POLLED):
+                self._end(chord, events, callback)
+            if tally.closer or not tally.has_header:
+                return
+        except FastQueueError as error:
+            log.warning("Cannot check the chord %s: %s", group_id, error)
+        pause = min(2 * pause or _FIRST_PAUSE, _LONGEST_PAUSE + size * _PAUSE_PER_TASK)
+        check = {"result": [((_NEVER, None), None)], "pause": pause, "_chord_unlock_exchange_type": kind}
+        raise task.retry(kwargs=check, countdown=pause, **route)
+
+    def _has_stored_the_rest(self, chord: ChordLog, events: list[Event]) -> bool:
+        counted = {event["name"] for event in events}
+        ids = reversed(list(_ids(_header(chord, events))))  # the last one is the least likely to have ended
+        return all(name_of(ENDED, id) in counted or self._await_final(id, 0) for id in ids)
+
+    def _end(self, chord: ChordLog, events: list[Event], signature: Any) -> None:
+        callback = maybe_signature(signature, app=self.app)
         try:
             try:
-                callback.delay(self._results_of(chord, events))
+                results = self._results(chord, events)
+                is_large = not callback.immutable and len(repr(results)) > MAX_MESSAGE_BYTES // 4
+                callback.apply_async((results,), **{"compression": "zlib"} if is_large else {})
             except ChordError:
                 raise
             except Exception as error:
@@ -124,20 +165,54 @@ class ChordBackend(BaseBackend):
         except ChordError as error:  # Celery reads the traceback of the current exception
             log.exception("The chord of the callback %s has failed", callback.id)
             self.chord_error_from_stack(callback, error)
+        try:
+            chord.delete(events)  # only now, so that a task with acks_late ends the chord again after a crash
+        except FastQueueError as error:
+            log.warning("The counts of the chord of %s stay until their retention is over: %s", callback.id, error)
 
-    def _results_of(self, chord: ChordLog, events: list[Event]) -> Any:
-        values = []
-        ended = (event for event in events if "index" in event)
-        for event in sorted(ended, key=lambda event: math.inf if event["index"] is None else event["index"]):
-            id, state, value = self._unpack(chord.value_of(event))
-            if state in states.EXCEPTION_STATES:
-                value = self.exception_to_python(value)
+    def _results(self, chord: ChordLog, events: list[Event]) -> Shape:
+        header, values = _header(chord, events), {}
+        ended = {id: (state, value) for id, state, value in (chord.value_of(one) for one in events if one["kind"] == ENDED)}
+        ids = dict.fromkeys([*_ids(header), *ended])  # a failed chain can report a group instead of its tasks
+        for id in sorted(ids, key=lambda id: id not in ended):
+            if id in ended:
+                state, value = ended[id][0], self._unpack(ended[id][1])
+                value = self.exception_to_python(value) if state in states.EXCEPTION_STATES else value
+            else:
+                meta = self.wait_for(id, self.app.conf.result_chord_join_timeout)
+                state, value = meta["status"], meta["result"]
             if state in states.PROPAGATE_STATES:
                 raise ChordError(f"Dependency {id} raised {value!r}") from value
-            values.append(value)
-        for event in events:
-            if "header" in event:  # only Celery's results have the structure of nested groups
-                header = result_from_tuple(self._unpack(chord.value_of(event)), self.app)
-                with allow_join_result():
-                    return header.join(timeout=self.app.conf.result_chord_join_timeout)
-        return values
+            values[id] = value
+        return _filled(header, values)
+
+    def _pack(self, value: object) -> str:
+        encoded = self.encode(value)
+        return "t" + encoded if isinstance(encoded, str) else "b" + base64.b64encode(encoded).decode()
+
+    def _unpack(self, packed: str) -> Any:
+        return self.decode(packed[1:] if packed[0] == "t" else base64.b64decode(packed[1:]))
+
+
+def _take_over(chord: ChordLog, results: Any) -> None:
+    shape = _shape(results)
+    chord.append(HEADER, shape, size=len(set(_ids(shape))))
+
+
+def _header(chord: ChordLog, events: list[Event]) -> Shape:
+    """Tasks from add_to_chord come last."""
+    return [one for kind in (HEADER, ADDED) for event in events if event["kind"] == kind for one in chord.value_of(event)]
+
+
+def _shape(results: Any) -> Shape:
+    """Reads the tuples of Celery's results."""
+    return [str(id) if members is None else _shape(members) for (id, _), members in results]
+
+
+def _ids(shape: Shape) -> Iterator[str]:
+    for one in shape:
+        yield from _ids(one) if isinstance(one, list) else [one]
+
+
+def _filled(shape: Shape, values: dict[str, Any]) -> Shape:
+    return [_filled(one, values) if isinstance(one, list) else values[one] for one in shape]
