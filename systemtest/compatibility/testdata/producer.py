@@ -33,6 +33,10 @@ else:
     for setting in {"max_per_period": 5}, {"max_per_period_per_group": 5}, {"rate_period": 5}, {"fresh_attempts": True}:
         calls.append(partial(client.queue("new").create, **setting))
         calls.append(partial(queue.update, max_attempts=9, **setting))
+    for setting in {"topic": True}, {"topics": ["paid"]}, {"delete_when_idle": 60}:
+        calls.append(partial(client.queue("new").create, **setting))
+    for setting in {"topics": ["paid"]}, {"remove_subscribers": ["new"]}:
+        calls.append(partial(queue.update, max_attempts=9, **setting))
     for number, call in enumerate(calls):
         try:
             call()

@@ -24,7 +24,7 @@ from ._errors import (
 )
 from ._job import Failure, Job
 from ._message import Message, SendOptions
-from ._queue_settings import QueueSettings
+from ._queue_settings import QueueSettings, QueueUpdate
 from ._settings import ClientOptions
 from ._status import FoundJob, JobStatus, Parent, SetCounts, SetStatus, StepEntry, Waiting
 from ._step import StepOptions
@@ -60,6 +60,7 @@ __all__ = [
     "Queue",
     "QueueFullError",
     "QueueSettings",
+    "QueueUpdate",
     "RetryAfter",
     "RunEnded",
     "SendOptions",

@@ -6,7 +6,7 @@ from typing import Any, Literal, Self, Unpack, overload
 from ._calls import Api
 from ._message import Message, SendOptions
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
-from ._queue_settings import QueueSettings
+from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find
 from ._sets import SetCalls
 from ._settings import ClientOptions, Settings
@@ -86,19 +86,26 @@ class AsyncQueue(QueueCalls[In, Out]):
         """Creates the queue with QueueSettings. An existing queue stays as it is, and any right on it is enough.
 
         If the given settings differ from those of that queue, it logs a warning. `update` changes them.
+        It raises ConflictError if that queue lacks one of the `topics`, or is no topic despite `topic`.
         By default, a queue holds 10,000 jobs (`max_length`), retries them forever (`max_attempts`),
         and keeps no results (`keep_finished`).
         """
         await self._api.run_async(self._create(settings))
         return self
 
-    async def update(self, **settings: Unpack[QueueSettings]) -> Self:
-        """Changes the given QueueSettings, and leaves the others. Tags are added to the existing ones. It needs the right manage."""
+    async def update(self, **settings: Unpack[QueueUpdate]) -> Self:
+        """Changes the settings in a QueueUpdate, and leaves the others. It needs the right manage.
+
+        Tags are added to the existing ones, but `topics` replaces all subscriptions.
+        """
         await self._api.run_async(self._update(settings))
         return self
 
     async def details(self) -> dict[str, Any]:
-        """Returns the settings and the numbers of messages, with the names of the API."""
+        """Returns the settings and the numbers of messages, with the names of the API.
+
+        A topic also has "published", "unheard" and "subscribers", and a subscriber "blocks_topics" and "missed".
+        """
         return await self._api.run_async(self._details())
 
     async def delete(self) -> bool:

@@ -58,7 +58,7 @@ class ConflictError(FastQueueError):
 
 
 class QueueFullError(FastQueueError):
-    """The queue has `max_length` messages."""
+    """The queue, or a blocking subscriber of the topic, has `max_length` messages."""
 
 
 class UnavailableError(FastQueueError):
@@ -123,7 +123,8 @@ def from_fields(status: int, fields: Mapping[str, Any]) -> FastQueueError:
     """Returns the error for the fields of an error response."""
     code, detail = fields["code"], fields.get("detail", "")
     is_about_issuer = code == "unauthenticated" and "issuer" in str(detail)  # an API key is not what is missing
-    advice = "" if is_about_issuer else _ADVICE.get(code, "")
+    is_about_topic = str(detail).startswith("The topic ")  # the node's text has the advice
+    advice = "" if is_about_issuer or is_about_topic else _ADVICE.get(code, "")
     return (_BY_CODE.get(code) or _BY_STATUS.get(status, UnavailableError))(
         f"{with_option_names(str(detail))} {advice}".strip(),
         code=code,

@@ -115,6 +115,12 @@ class Job(Generic[In]):
         return self._system("DeadLetterQueueSource")
 
     @property
+    def topic(self) -> str | None:
+        """The topic from which the job is a copy, or None if it was sent to its queue."""
+        topic: str | None = self._message.get("Topic")
+        return topic
+
+    @property
     def group(self) -> str | None:
         return self._system("MessageGroupId")
 

@@ -28,7 +28,7 @@ from ._errors import (
 from ._lanes import Lane
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._option_names import with_position
-from ._queue_settings import LEVEL_3_SETTINGS, QueueSettings, api_fields, differences
+from ._queue_settings import LEVEL_3_SETTINGS, QueueSettings, QueueUpdate, api_fields, check_topics, differences
 from ._status import JobStatus
 
 In = TypeVar("In")
@@ -102,14 +102,15 @@ class QueueCalls(Generic[In, Out]):
         try:
             actual = yield from self._details()
         except FastQueueError as error:
-            if rejected.code == "queue_exists":
+            if rejected.code == "queue_exists" and not (fields.get("topic") or fields.get("topics")):
                 return
             raise (error if is_temporary(error) else rejected) from None
+        check_topics(self.name, fields, actual)
         if found := differences(fields, actual):
             log.warning("Queue %s exists with other settings: %s. queue.update() changes them.", self.name, "; ".join(found))
 
-    def _update(self, settings: QueueSettings) -> Call[None]:
-        fields = api_fields(settings)
+    def _update(self, settings: QueueUpdate) -> Call[None]:
+        fields = api_fields(settings, QueueUpdate)
         yield from self._configure("PATCH", f"/v1/queues/{self.name}", fields)
         yield from self._check_dead_letter_queue(fields)
 
@@ -120,7 +121,8 @@ class QueueCalls(Generic[In, Out]):
             log.warning("Queue %s: %s", self.name, warning)
 
     def _details(self) -> Call[dict[str, Any]]:
-        return self._api.request("GET", f"/v1/queues/{self.name}", effect="none", expect="name")
+        details: dict[str, Any] = yield from self._api.request("GET", f"/v1/queues/{self.name}", effect="none", expect="name")
+        return {"subscribers": [], **details} if details.get("topic") else details
 
     def _delete(self) -> Call[bool]:
         return deleted(self._api.request("DELETE", f"/v1/queues/{self.name}"), "queue_not_found")

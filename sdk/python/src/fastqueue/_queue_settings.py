@@ -1,14 +1,19 @@
 """The settings of a queue. A node would ignore a misspelt name, so the library checks them."""
 
+import json
 import math
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, TypedDict, get_args
 
+from ._errors import ConflictError, invalid
 from ._message import Named, seconds
 from ._settings import check_names
 
-LEVEL_3_SETTINGS = ("max_per_period", "max_per_period_per_group", "rate_period", "fresh_attempts")  # older clusters ignore them
+LEVEL_3_SETTINGS = (  # older clusters ignore them
+    *("max_per_period", "max_per_period_per_group", "rate_period", "fresh_attempts"),
+    *("topic", "topics", "delete_when_idle", "remove_subscribers"),
+)
 
 
 class QueueSettings(TypedDict, total=False):
@@ -76,22 +81,63 @@ class QueueSettings(TypedDict, total=False):
     max_finished: int
     """The number of finished jobs that stay, up to 100,000,000. Above it, the oldest ones are deleted early.
     Default: 1,000,000."""
+    topic: bool
+    """The queue stores nothing, and gives a copy of each job to each queue that has it in `topics`. It can have only
+    fifo, max_message_bytes, tags and the settings for deduplication. This setting can never change. Default: False."""
+    topics: Sequence[str | Named]
+    """Up to 100 existing topics or their names, of whose later jobs the queue gets copies. Each needs the right receive.
+    If the caller also manages the topic and the queue is permanent, a send to the topic fails while the queue is full.
+    Otherwise the queue misses that job. `update` replaces the whole list. Default: none."""
+    delete_when_idle: int | timedelta
+    """The queue is deleted with its jobs when it has had no consumer for this many seconds, from 10 to 7 days.
+    `work` then raises NotFoundError. This setting can never change. Default: 0, so the queue is permanent."""
     tags: dict[str, str]
     """Up to 50 names and values by which operators find the queue. Default: none."""
     sqs_attributes: dict[str, str]
     """Attributes that have an effect only for clients of Amazon SQS. Default: none."""
 
 
-def api_fields(settings: QueueSettings) -> dict[str, object]:
+class QueueUpdate(QueueSettings, total=False):
+    """What `update` takes."""
+
+    remove_subscribers: Sequence[str | Named]
+    """Queues or their names, whose subscriptions to this topic end. They keep their jobs. Default: none."""
+
+
+def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str, object]:
     """Returns the settings as the API takes them. The node checks their ranges."""
-    check_names(settings, QueueSettings)
+    check_names(settings, known)
     fields = dict(settings)
     for name, value in settings.items():
-        if isinstance(value, timedelta) and timedelta in get_args(QueueSettings.__annotations__[name]):
+        if isinstance(value, timedelta) and timedelta in get_args(known.__annotations__[name]):
             fields[name] = math.ceil(seconds(name, value))
         elif name == "dead_letter_queue":
             fields[name] = getattr(value, "name", value)
+        elif name in ("topics", "remove_subscribers") and value is not None:
+            fields[name] = _names(name, value)
     return fields
+
+
+def _names(setting: str, queues: object) -> list[str]:
+    """Returns the names as the cluster stores them."""
+    if isinstance(queues, Iterable) and not isinstance(queues, str):
+        names: list[Any] = [getattr(one, "name", one) for one in queues]
+        if all(isinstance(name, str) for name in names):
+            return sorted(set(names))
+    raise invalid(f'{setting} must be a list of queues or their names, such as ["orders.paid"], but is {queues!r}.')
+
+
+def check_topics(queue: str, given: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
+    """Raises an error if jobs would not reach their subscribers. After a mere warning, they would be lost."""
+    has = actual.get("topics", [])
+    if given.get("topic") and not actual.get("topic"):
+        detail = f"The queue {queue} exists, and cannot become a topic. Delete it, or choose another name."
+    elif missing := [name for name in given.get("topics") or () if name not in has]:
+        detail = f"The queue {queue} exists, and does not subscribe to {', '.join(missing)}. "
+        detail += f"Subscribe with queue.update(topics={json.dumps(has + missing)})."
+    else:
+        return
+    raise ConflictError(detail, code="queue_exists", status=409)
 
 
 def differences(given: Mapping[str, Any], actual: Mapping[str, Any]) -> list[str]:

@@ -104,6 +104,8 @@ class JobStatus:
     """The time, signal or children that it waits for. Its state is then "delayed"."""
     parent: Parent | None = None
     """The job that has sent this one with `job.call`."""
+    topic: str | None = None
+    """The topic from which the job is a copy."""
 
     @property
     def reason(self) -> str | None:
@@ -130,6 +132,7 @@ class JobStatus:
             steps=[StepEntry._of(one) for one in peeked.get("Steps", ())],
             waiting=wait and Waiting(wait["Kind"], wait["Name"], _time(peeked.get("Until")), wait.get("Children", 0), wait.get("Open", 0)),
             parent=parent and Parent(parent["Queue"], parent["MessageId"], parent.get("Index", 0)),
+            topic=peeked.get("Topic"),
         )
 
 

@@ -35,6 +35,8 @@ class RunOptions(TypedDict, total=False):
     """The value of `job.last_attempt`. With True, a step that raises gives StepFailed. Default: False."""
     died_in: str
     """The value of `job.died_in`. Default: none."""
+    topic: str
+    """The value of `job.topic`. Default: none."""
     key: str
     """The value of `job.key`. Default: none."""
     group: str
@@ -106,6 +108,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
     return {
         "MessageId": "00000000-0000-0000-0000-000000000001",
         "Body": body,
+        "Topic": options.get("topic"),
         "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
         "SystemAttributes": system,
         "Failures": [{"Error": error, "Worker": "test", "Failed": "2000-01-01T00:00:00Z"} for error in errors],

@@ -95,11 +95,17 @@ class Node:
         return Client(self.url, api_key=self.api_key)
 
     def reset(self) -> None:
-        """Deletes all schedules, sets and queues."""
-        for kind in ("schedules", "sets", "queues"):
+        """Deletes all schedules, sets and queues, also topics and temporary queues."""
+        for kind in ("schedules", "sets"):
             while items := self._call(self.api_key, "GET", f"/v1/{kind}")[kind]:
                 for item in items:
                     self._call(self.api_key, "DELETE", f"/v1/{kind}/{item['name']}")
+        has_topics = self._call(self.api_key, "GET", "/v1/cluster")["level"] >= 3
+        path = "/v1/queues?details=true&temporary=true" if has_topics else "/v1/queues"
+        with self.client() as client:
+            while items := self._call(self.api_key, "GET", path)["queues"]:
+                for item in sorted(items, key=lambda queue: queue.get("topic", False)):  # subscribers first
+                    client.queue(item["name"]).delete()
 
     def close(self) -> None:
         """Ends the node and deletes its folder."""
