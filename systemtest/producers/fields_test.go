@@ -77,6 +77,8 @@ func samples(t *testing.T, schemas map[string]schema, of string) fields {
 			all[name] = "2040-01-02T03:04:05Z"
 		case s.Type == "string":
 			all[name] = "text"
+		case s.Type == "array":
+			all[name] = []any{"a", "b"}
 		case s.Type == "object" && s.Properties == nil:
 			all[name] = fields{"any_Name": "text"}
 		default:

@@ -96,6 +96,10 @@ export class Attempt implements Job {
     return this.#message.SystemAttributes.DeadLetterQueueSource;
   }
 
+  get topic(): string | undefined {
+    return this.#message.Topic;
+  }
+
   get group(): string | undefined {
     return this.#message.SystemAttributes.MessageGroupId;
   }

@@ -50,7 +50,7 @@ export class ConflictError extends FastQueueError {
   override name = "ConflictError";
 }
 
-/** The queue has its maximum length. */
+/** The queue, or a blocking subscriber of the topic, has its maximum length. */
 export class QueueFullError extends FastQueueError {
   override name = "QueueFullError";
 }
@@ -104,8 +104,9 @@ const advice: Record<string, string> = {
 export function describe({ status, code, detail, outcome }: Failure): string {
   const doubt = outcome === "unknown" && "The outcome is unknown: an attempt may have had an effect.";
   const isAboutIssuer = code === "unauthenticated" && detail.includes("issuer"); // an API key is not what is missing
+  const isAboutTopic = /^The (topic|subscriber) /.test(detail); // the node's text has the advice
   const text = detail.replace("with KeepSeconds, or set keep_finished", "with keep, or set keepFinished");
-  return [status, `${code}:`, text, !isAboutIssuer && advice[code], doubt].filter(Boolean).join(" ");
+  return [status, `${code}:`, text, !isAboutIssuer && !isAboutTopic && advice[code], doubt].filter(Boolean).join(" ");
 }
 
 /** Adds the name of a missing queue, which nodes leave out. */

@@ -21,7 +21,7 @@ export type { IfExists, Message, SendOptions } from "./message.js";
 export type { Middleware } from "./middleware.js";
 export type { Module } from "./module.js";
 export { Queue, type QueueOptions } from "./queue.js";
-export type { GivenSettings, QueueDetails, QueueSettings } from "./queue-settings.js";
+export type { GivenSettings, QueueDetails, QueueSettings, QueueUpdate, Subscriber } from "./queue-settings.js";
 export type { FoundJob } from "./search.js";
 export type { ClientOptions, Logger } from "./settings.js";
 export type { CallManyOptions, ChildOptions, Saved, StepOptions } from "./step.js";

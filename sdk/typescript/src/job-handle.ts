@@ -27,6 +27,8 @@ export interface JobStatus {
   waiting?: { kind: "sleep" | "signal" | "call"; name: string; until?: Date; children?: number; open?: number };
   /** The job that has called this one, and the position in that call. */
   parent?: { queue: string; id: string; index: number };
+  /** The topic from which the job is a copy. */
+  topic?: string;
 }
 
 /** @internal */
@@ -41,6 +43,7 @@ export interface Peeked {
   MessageDeduplicationId?: string;
   MessageGroupId?: string;
   DeadLetterQueueSource?: string;
+  Topic?: string;
   WaitsFor?: string;
   ReplacedBy?: string;
   Until?: string;
@@ -60,6 +63,7 @@ export function statusOf(job: Peeked): JobStatus {
     reason: errors.at(-1),
     errors,
   };
+  if (job.Topic) status.topic = job.Topic;
   if (job.WaitsFor) status.waitsFor = job.WaitsFor;
   if (job.ReplacedBy) status.replacedBy = job.ReplacedBy;
   if (job.Steps) status.steps = job.Steps.map(entryOf);

@@ -18,6 +18,8 @@ export interface Job<In = unknown> extends Steps {
   readonly failures: readonly JobFailure[];
   /** The queue in which the job died, if it has moved to this dead-letter queue. */
   readonly diedIn: string | undefined;
+  /** The topic from which the job is a copy. */
+  readonly topic: string | undefined;
   readonly group: string | undefined;
   readonly key: string | undefined;
   /** The set of which the job is a member. */

@@ -73,6 +73,7 @@ export interface Pushed {
   Body: string;
   Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
   SystemAttributes: Record<string, string | undefined>;
+  Topic?: string;
   Confirm?: boolean;
   Alone?: boolean;
   Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];

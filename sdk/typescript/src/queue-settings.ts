@@ -1,3 +1,5 @@
+import { ConflictError, invalid } from "./errors.js";
+
 /** The settings of a queue. Times are whole seconds. */
 export interface QueueSettings {
   /**
@@ -90,6 +92,18 @@ export interface QueueSettings {
    * Default: 1,000,000.
    */
   maxFinished?: number;
+  /**
+   * The queue stores nothing, and gives a copy of each job to each queue that has it in `topics`. It can have only
+   * fifo, maxMessageBytes, tags and the settings for deduplication. This setting can never change. Default: false.
+   */
+  topic?: boolean;
+  /** The names of the topics of whose jobs the queue gets copies. Default: none. */
+  topics?: string[];
+  /**
+   * The queue is deleted with its jobs when it has had no consumer for this many seconds, from 10 to 7 days.
+   * `work` then throws NotFoundError. This setting can never change. Default: 0, so the queue is permanent.
+   */
+  deleteWhenIdle?: number;
   /** Up to 50 names and values by which operators find the queue. Default: none. */
   tags?: Record<string, string>;
   /** Attributes that have an effect only for clients of Amazon SQS. Default: none. */
@@ -97,21 +111,53 @@ export interface QueueSettings {
 }
 
 /** What `create` and `update` take. */
-export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue"> {
+export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "topics"> {
   /**
    * The queue to which jobs move when they die, or its name. They are ready there, so its workers run them.
    * If it is full or missing, they stay dead in their own queue. Default: none.
    */
   deadLetterQueue?: string | { name: string };
+  /**
+   * Up to 100 existing topics or their names, of whose later jobs the queue gets copies. Each needs the right receive.
+   * If the caller also manages the topic and the queue is permanent, a send to the topic fails while the queue is full.
+   * Otherwise the queue misses that job. `update` replaces the whole list. Default: none.
+   */
+  topics?: readonly (string | { name: string })[];
 }
 
-/** @internal Replaces a queue by its name. */
-export function withNames(given: GivenSettings): QueueSettings {
+/** What `update` takes. */
+export interface QueueUpdate extends Omit<GivenSettings, "fifo" | "topic" | "deleteWhenIdle"> {
+  /** Queues or their names, whose subscriptions to this topic end. They keep their jobs. Default: none. */
+  removeSubscribers?: readonly (string | { name: string })[];
+}
+
+/** @internal Replaces queues by their names. */
+export function withNames(given: GivenSettings & QueueUpdate): QueueSettings {
   const queue = given?.deadLetterQueue;
-  return (typeof queue === "object" && queue?.name ? { ...given, deadLetterQueue: queue.name } : given) as QueueSettings;
+  let settings = typeof queue === "object" && queue?.name ? { ...given, deadLetterQueue: queue.name } : given;
+  for (const setting of ["topics", "removeSubscribers"] as const) {
+    if (given?.[setting] != null) settings = { ...settings, [setting]: namesOf(setting, given[setting]) };
+  }
+  return settings as QueueSettings;
 }
 
-type Level3Setting = "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod" | "freshAttempts";
+/** Returns the names as the cluster stores them. */
+function namesOf(setting: string, queues: unknown): string[] {
+  const names = Array.isArray(queues) ? queues.map((one) => one?.name ?? one) : undefined;
+  if (names?.every((name) => typeof name === "string")) return [...new Set(names)].sort();
+  throw invalid(`${setting} must be an array of queues or their names, such as ["orders.paid"].`);
+}
+
+type Level3Setting = "maxPerPeriod" | "maxPerPeriodPerGroup" | "ratePeriod" | "freshAttempts" | "topic" | "topics" | "deleteWhenIdle";
+
+/** A queue that gets the jobs of a topic. */
+export interface Subscriber {
+  queue: string;
+  /** A send to the topic fails if the queue cannot take its copy. Otherwise the queue misses it. */
+  blocking: boolean;
+  /** The queue has deleteWhenIdle. */
+  temporary: boolean;
+}
 
 /** The settings of a queue, and its jobs by state. Nodes of 0.3 lack the optional settings. */
 export interface QueueDetails extends Required<Omit<QueueSettings, Level3Setting>>, Pick<QueueSettings, Level3Setting> {
@@ -126,6 +172,16 @@ export interface QueueDetails extends Required<Omit<QueueSettings, Level3Setting
   dead: number;
   finished: number;
   oldestMessageAge: number;
+  /** The jobs that a topic has accepted. */
+  published?: number;
+  /** The jobs of a topic that found no subscriber. */
+  unheard?: number;
+  /** The subscribers of a topic, by name. */
+  subscribers?: Subscriber[];
+  /** The topics of a subscriber whose sends fail if it cannot take its copy. */
+  blocksTopics?: string[];
+  /** The jobs of its other topics that a subscriber could not take. */
+  missed?: number;
   /** Names settings that contradict each other. */
   warning?: string;
 }
@@ -156,19 +212,41 @@ export const settingNames = Object.keys({
   deduplicatePerGroup: true,
   keepFinished: true,
   maxFinished: true,
+  topic: true,
+  topics: true,
+  deleteWhenIdle: true,
   tags: true,
   sqsAttributes: true,
 } satisfies Record<keyof QueueSettings, true>);
 
 /** @internal Older clusters ignore these. */
-export const level3Settings: Level3Setting[] = ["maxPerPeriod", "maxPerPeriodPerGroup", "ratePeriod", "freshAttempts"];
+export const level3Settings: string[] = [
+  "maxPerPeriod",
+  "maxPerPeriodPerGroup",
+  "ratePeriod",
+  "freshAttempts",
+  "topic",
+  "topics",
+  "deleteWhenIdle",
+  "removeSubscribers",
+] satisfies (Level3Setting | keyof QueueUpdate)[];
+
+/** @internal Throws if jobs would not reach their subscribers. After a mere warning, they would be lost. */
+export function checkTopics(queue: string, given: QueueSettings, { topic, topics = [] }: QueueSettings): void {
+  const conflict = (text: string) => new ConflictError({ code: "queue_exists", status: 409, detail: `The queue ${queue} exists, ${text}` });
+  if (given.topic && !topic) throw conflict("and cannot become a topic. Delete it, or choose another name.");
+  const missing = given.topics?.filter((name) => !topics.includes(name)) ?? [];
+  if (missing.length === 0) return;
+  const all = JSON.stringify([...topics, ...missing]);
+  throw conflict(`and does not subscribe to ${missing.join(", ")}. Subscribe with queue.update({ topics: ${all} }).`);
+}
 
 /** @internal Describes the given settings that a queue does not have. It can have more tags than the given ones. */
 export function differences(given: QueueSettings, actual: QueueSettings): string[] {
   return Object.entries(given).flatMap(([name, value]) => {
     let has = actual[name as keyof QueueSettings];
     if (value == null || has === undefined) return [];
-    if (typeof has === "object") {
+    if (typeof has === "object" && !Array.isArray(has)) {
       const tags = has;
       has = Object.fromEntries(Object.keys(value).map((tag) => [tag, tags[tag] ?? ""]));
     }

@@ -9,11 +9,13 @@ import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
 import {
+  checkTopics,
   differences,
   type GivenSettings,
   level3Settings,
   type QueueDetails,
   type QueueSettings,
+  type QueueUpdate,
   settingNames,
   withNames,
 } from "./queue-settings.js";
@@ -69,6 +71,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /**
    * Creates the queue. An existing queue stays as it is, and any right on it is enough.
    * If the given settings differ from those of that queue, it logs a warning. `update` changes them.
+   * It throws ConflictError if that queue lacks one of the `topics`, or is no topic despite `topic`.
    * By default, a queue holds 10,000 jobs, retries them forever, and keeps no results.
    */
   async create(given: GivenSettings = {}): Promise<this> {
@@ -83,8 +86,11 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return this;
   }
 
-  /** Changes the given settings, and leaves the others. Tags are added to the existing ones. It needs the right manage. */
-  async update(given: Omit<GivenSettings, "fifo">): Promise<this> {
+  /**
+   * Changes the given settings, and leaves the others. It needs the right manage.
+   * Tags are added to the existing ones, but `topics` replaces all subscriptions.
+   */
+  async update(given: QueueUpdate): Promise<this> {
     const settings = withNames(given);
     await this.#configure("PATCH", pathOf("queues", this.name), settings);
     await this.#checkDeadLetterQueue(settings);
@@ -93,7 +99,9 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
 
   /** Returns the settings, and the numbers of jobs in each state. */
   async details(): Promise<QueueDetails> {
-    return camelCase(await this.#source.http.call({ method: "GET", path: pathOf("queues", this.name), expect: "name", isRead: true }));
+    const path = pathOf("queues", this.name);
+    const details = camelCase<QueueDetails>(await this.#source.http.call({ method: "GET", path, expect: "name", isRead: true }));
+    return details.topic ? { subscribers: [], ...details } : details;
   }
 
   /** Deletes the queue with its jobs. It returns false if there was none. */
@@ -219,9 +227,9 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   }
 
   async #configure(method: "POST" | "PATCH", path: string, settings: QueueSettings, name?: string): Promise<void> {
-    checkOptions(settings, settingNames);
+    checkOptions(settings, method === "POST" ? settingNames : [...settingNames, "removeSubscribers"]);
     const { http, logger } = this.#connection;
-    const newSetting = level3Settings.find((setting) => settings[setting] != null);
+    const newSetting = level3Settings.find((setting) => settings[setting as keyof QueueSettings] != null);
     if (newSetting) await http.requireLevel3(newSetting);
     const { warning } = await http.call<{ warning?: string }>({ method, path, body: { ...snakeCase(settings), name }, expect: "name" });
     if (warning) logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
@@ -242,9 +250,11 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   /** Any right on a queue is enough to see that it exists. */
   async #compare(settings: QueueSettings, rejected: FastQueueError): Promise<void> {
     const actual = await this.details().catch((error) => {
-      if (rejected.code === "forbidden") throw error instanceof UnavailableError ? error : rejected;
+      const mustKnow = rejected.code === "forbidden" || settings.topic || settings.topics?.length;
+      if (mustKnow) throw error instanceof UnavailableError ? error : rejected;
       return {};
     });
+    checkTopics(this.name, settings, actual);
     const found = differences(settings, actual).join("; ");
     if (found)
       this.#connection.logger.warn(`fastqueue: queue ${this.name} exists with other settings: ${found}. queue.update() changes them.`);

@@ -28,6 +28,8 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   failures?: readonly string[] | undefined;
   /** The value of `job.diedIn`. Default: none. */
   diedIn?: string | undefined;
+  /** The value of `job.topic`. Default: none. */
+  topic?: string | undefined;
   /** The value of `job.attributes`. Default: none. */
   attributes?: Record<string, string> | undefined;
   /** The value of `job.group`. Default: none. */
@@ -60,7 +62,20 @@ export interface TestRun<Out = unknown> {
   children: ({ queue: string; data: unknown } & SendOptions)[];
 }
 
-const optionNames = ["queue", "middleware", "signal", "attempt", "lastAttempt", "failures", "diedIn", "attributes", "group", "key", "set"];
+const optionNames = [
+  "queue",
+  "middleware",
+  "signal",
+  "attempt",
+  "lastAttempt",
+  "failures",
+  "diedIn",
+  "topic",
+  "attributes",
+  "group",
+  "key",
+  "set",
+];
 
 /**
  * Runs a handler once, without a node. Values pass through JSON, as in production.
@@ -128,6 +143,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     ReceiptHandle: "",
     Body,
     Attributes: options.attributes,
+    Topic: options.topic,
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),

@@ -29,6 +29,12 @@ if (process.argv[2] === "old") {
     calls.push(() => client.queue("new").create(setting));
     calls.push(() => queue.update({ maxAttempts: 9, ...setting }));
   }
+  for (const setting of [{ topic: true }, { topics: ["paid"] }, { deleteWhenIdle: 60 }]) {
+    calls.push(() => client.queue("new").create(setting));
+  }
+  for (const setting of [{ topics: ["paid"] }, { removeSubscribers: ["new"] }]) {
+    calls.push(() => queue.update({ maxAttempts: 9, ...setting }));
+  }
   for (const call of calls) await assert.rejects(call, { name: "UpgradeError", outcome: "not_applied" }, String(call));
   const { messageCount, maxAttempts } = await queue.details();
   assert.deepEqual([messageCount, maxAttempts], [1, 3]);
