@@ -7,6 +7,9 @@ from kombu import Connection, Exchange, Queue
 from kombu.exceptions import OperationalError
 from test_celery import action, node  # noqa: F401
 
+from fastqueue import InvalidError
+from fastqueue.celery import _bus
+
 # ruff: noqa: F811
 
 
@@ -20,6 +23,48 @@ def test_exchange_routes_by_all_bindings_in_task_queues(node):
         for key in ("order.new", "order.paid"):
             app.tasks["now"].apply_async(exchange="work", routing_key=key)
     assert (ready(node, "topic.orders"), ready(node, "topic.new")) == (2, 1)
+
+
+def consume_once(prefix, *queues):
+    with Connection(f"fastqueue:///{prefix}") as connection, connection.Consumer(queues):
+        pass
+
+
+def test_producer_needs_only_exchange_and_routing_key(node):
+    work = Exchange("work", "topic")
+    orders, new = Queue("orders", work, "order.#"), Queue("new", work, "*.new")
+    with make("stored") as app:
+
+        def send(key):
+            app.send_task("now", exchange="work", routing_key=key)
+
+        with pytest.raises(InvalidError, match="routing key"):
+            send("order.new")
+        for _ in range(2):
+            consume_once("stored", orders, new)
+        send("order.new")
+        send("order.paid")
+        assert (ready(node, "stored.orders"), ready(node, "stored.new")) == (2, 1)
+        assert node.client().queue("stored.celery.bus._bindings").details()["delayed"] == 2
+
+        with app.connection() as connection:
+            orders(connection.default_channel).unbind_from(work, "order.#")
+        assert node.client().queue("stored.celery.bus._bindings").details()["delayed"] == 1
+        node.client().queue("stored.new").delete()
+        with pytest.raises(InvalidError, match="routing key"):
+            send("user.new")
+
+
+def test_producer_that_cannot_read_bindings_says_so(node, key_with, caplog, monkeypatch):
+    monkeypatch.setattr(_bus, "_has_warned", False)
+    orders = Queue("orders", Exchange("work", "topic"), "order.#")
+    consume_once("blind", orders)
+    with make("blind", task_queues=[orders]) as app:
+        app.conf.broker_url = f"fastqueue://:{key_with('send blind.*')}@/blind"
+        for _ in range(2):
+            app.tasks["now"].apply_async(queue="orders", routing_key="order.new")
+    assert ready(node, "blind.orders") == 2
+    assert caplog.text.count("receive blind.celery.bus._bindings") == 1
 
 
 def test_named_queues_of_a_fanout_exchange_are_permanent_subscribers(node):
@@ -82,6 +127,6 @@ def test_second_delivery_is_redelivered(node):
 def test_ensure_connection_asks_a_node(node, no_node):
     with Connection("fastqueue://") as connection:
         connection.ensure_connection(max_retries=0)
-    with Connection(no_node.replace("http", "fastqueue"), transport_options={"retry_timeout": 0}) as connection:
-        with pytest.raises(OperationalError, match="No response"):
-            connection.ensure_connection(max_retries=0)
+    lost = Connection(no_node.replace("http", "fastqueue"), transport_options={"retry_timeout": 0})
+    with lost, pytest.raises(OperationalError, match="No response"):
+        lost.ensure_connection(max_retries=0)

@@ -4,9 +4,10 @@ All their names begin with celery.bus, so one right covers them.
 """
 
 import hashlib
+import json
 import math
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal
@@ -14,7 +15,7 @@ from typing import Any, Literal
 from .. import _clock as time
 from .._calls import Api, Call, log
 from .._client import Queue
-from .._errors import FastQueueError, UpgradeError, too_old
+from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
 from . import _cluster
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
@@ -38,8 +39,12 @@ def note_command() -> None:
     _commanded = time.monotonic()
 
 
-def is_refusal(error: FastQueueError) -> bool:
-    return isinstance(error, UpgradeError) or error.code == "forbidden"
+def warn_once(text: str) -> None:
+    """A process has one warning for all that its key or its cluster does not allow."""
+    global _has_warned
+    if not _has_warned:
+        _has_warned = True
+        log.warning("%s", text)
 
 
 @dataclass
@@ -138,25 +143,35 @@ class Bus:
                 self._has_topics = True
             action()
         except FastQueueError as error:
-            if not is_refusal(error):
+            if not isinstance(error, UpgradeError) and error.code != "forbidden":
                 raise
             return self._explain(error)
         return ""
 
     def _explain(self, error: FastQueueError) -> str:
-        global _has_warned
         advice = error.detail if isinstance(error, UpgradeError) else f'The API key needs the right "manage {self.queue("").name}*".'
         text = f"Celery's remote control, events, Broadcast queues and rpc:// do not work. {advice}"
-        if not _has_warned:
-            _has_warned = True
-            log.warning("%s Tasks work as usual.", text)
+        warn_once(f"{text} Tasks work as usual, and exchanges route by the task_queues of each producer.")
         return text
+
+    def read(self, name: str, deadline: Callable[[], float] = lambda: math.inf, **conditions: object) -> Iterator[Any]:
+        """Yields the JSON of the messages in a queue that serves as a list."""
+        queue = self.queue(name)
+        fields: dict[str, Any] = {"Action": "PeekMessage", "Filter": {"State": "any", **conditions}, "MaxNumberOfMessages": 100}
+        with suppress(NotFoundError):
+            while True:
+                peek = queue._api.request("POST", f"/v1/queue/{queue.name}", fields, effect="none", deadline=deadline())
+                page = queue._api.run(peek)
+                yield from (json.loads(message["Body"]) for message in page["Messages"])
+                if "Next" not in page:
+                    return
+                fields["After"] = page["Next"]
 
     def broadcast(self, exchange: str, entry: dict[str, Any]) -> None:
         topic = self.queue(exchange)
 
         def send() -> None:
-            if not _send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
+            if not _cluster.send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
                 topic._api.run(create(topic._api, topic.name, {"topic": True}))
 
         if refusal := self.attempt(send):
@@ -164,14 +179,15 @@ class Bus:
 
     def reply(self, name: str, entry: dict[str, Any]) -> None:
         """Sends to the private queue of another process, which may have ended."""
-        self.attempt(lambda: _send_if_exists(self.queue(name), entry))
+        self.attempt(lambda: _cluster.send_if_exists(self.queue(name), entry))
 
     def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
         """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them."""
         topic, now = self.queue(exchange), time.monotonic()
         api, deadline = topic._api, now + _BRIEF_SECONDS
         try:
-            if _commanded > self._looked or now - self._looked > (_LOOK_SECONDS if is_heartbeat or self._is_heard else 1):
+            is_old = now - self._looked > (_LOOK_SECONDS if is_heartbeat or self._is_heard else 1)
+            if is_old or (_commanded > self._looked and not self._is_heard):
                 self._looked, self._is_heard = now, False
                 details = api.run(api.request("GET", f"/v1/queues/{topic.name}", effect="none", deadline=deadline))
                 self._is_heard = bool(details.get("subscribers"))
@@ -185,15 +201,3 @@ class Bus:
                 log.info("An event was not sent: %s", error)
             if error.status not in (400, 404, 413):
                 self._looked, self._is_heard = time.monotonic() + _LOOK_SECONDS, False
-
-
-def _send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
-    try:
-        (sent,) = queue._api.run(queue._send_batch([entry]))
-    except FastQueueError as error:
-        if error.code == "queue_not_found":
-            return False
-        raise
-    if isinstance(sent, FastQueueError):
-        raise sent
-    return True

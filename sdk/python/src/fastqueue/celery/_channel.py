@@ -20,7 +20,7 @@ from .._reason import describe
 from . import _cluster, _envelope, _revoked
 from ._bus import Private, note_command
 from ._consumer import Consumer, TaskMessage
-from ._listener import Listener
+from ._listener import Listener, take_unread
 from ._order import Order
 from ._routes import RoutingChannel
 
@@ -66,6 +66,7 @@ class Channel(RoutingChannel):
             self._broadcasts[consumer_tag] = private
         else:
             _cluster.details(own, {}, _cluster.connect_deadline())
+            self._store_bindings(queue)
         if _cluster.is_worker() and not self._knows_revoked:  # after its subscription to commands, so that it misses none
             _revoked.recall(self._bus)
             self._knows_revoked = True
@@ -83,22 +84,23 @@ class Channel(RoutingChannel):
         elif listening := self._listeners.pop(consumer_tag, None):
             listener, _, private = listening
             listener.stop()
-            if private.kind != "results":  # rpc:// cancels after each result, while others are on their way
+            if private.kind != "results":  # rpc:// cancels to connect again, while results are on their way
                 self._bus.delete(private)
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
-        """The backend rpc:// reads states in this way."""
+        """The backend rpc:// reads states in this way, while the listener of an earlier `get` goes on."""
         if not (private := self._bus.privates.get(queue)):
             raise NotImplementedError("FastQueue pushes messages, so use a Consumer.")
         if private.refusal:
             raise NotImplementedError(private.refusal)
-        received = _act(private.queue, Action="ReceiveMessage").get("Messages")
-        if not received:
-            return None
-        self._fetched[received[0]["ReceiptHandle"]] = private.queue
+        if not (received := take_unread(private.queue.name)):
+            if not (messages := _act(private.queue, Action="ReceiveMessage").get("Messages")):
+                return None
+            received = messages[0]
+        self._fetched[received["ReceiptHandle"]] = private.queue
         if no_ack:
-            self.basic_ack(received[0]["ReceiptHandle"])
-        return self._as_message(received[0])
+            self.basic_ack(received["ReceiptHandle"])
+        return self._as_message(received)
 
     def _as_message(self, received: dict[str, Any]) -> Message:
         return Message(channel=self, delivery_tag=received["ReceiptHandle"], **_envelope.unwrap(json.loads(received["Body"])))
@@ -116,6 +118,9 @@ class Channel(RoutingChannel):
         while self._calls:
             self._calls.popleft()()
         for listener, callback, private in list(self._listeners.values()):
+            if listener.has_missed and private.kind == "commands":
+                listener.has_missed = False
+                _revoked.recall(self._bus)
             if received := listener.take():
                 has_tried = True
                 self._pass_on(received, callback, private)

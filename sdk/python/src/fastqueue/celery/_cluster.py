@@ -122,7 +122,7 @@ def purge(queue: Queue[str, str]) -> int:
         id = api.run(api.request("POST", f"/v1/queue/{queue.name}", fields, effect="keyed", expect="TaskId"))["TaskId"]
         while True:
             tasks = api.run(api.request("GET", f"/v1/tasks?queue={queue.name}", effect="none", expect="tasks"))["tasks"]
-            task = next((task for task in tasks if task["id"] == id), {"status": "", "done": 0})
+            task: dict[str, Any] = next((task for task in tasks if task["id"] == id), {"status": "", "done": 0})
             if task["status"] != "running":
                 break
             time.sleep(0.1)
@@ -156,12 +156,26 @@ def details(queue: Queue[str, str], settings: QueueSettings, deadline: float = m
 def send(queue: Queue[str, str], entry: dict[str, Any], settings: QueueSettings) -> bool:
     """Sends a message without a span, and creates its queue if it is missing. Returns False if its key is taken."""
     try:
-        (sent,) = queue._api.run(queue._send_batch([entry]))
+        return _send(queue, entry)
     except FastQueueError as error:
         if error.code != "queue_not_found":
             raise
-        create(queue, settings)
-        (sent,) = queue._api.run(queue._send_batch([entry]))
+    create(queue, settings)
+    return _send(queue, entry)
+
+
+def send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
+    try:
+        _send(queue, entry)
+    except FastQueueError as error:
+        if error.code != "queue_not_found":
+            raise
+        return False
+    return True
+
+
+def _send(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
+    (sent,) = queue._api.run(queue._send_batch([entry]))
     if isinstance(sent, FastQueueError):
         raise sent
     return not sent.duplicate

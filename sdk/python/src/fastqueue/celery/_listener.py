@@ -8,12 +8,13 @@ import socket
 from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any
+from weakref import WeakValueDictionary
 
 from .. import _clock as time
 from .._calls import Api, Call, log
 from .._client import Queue
 from .._errors import FastQueueError
-from .._gevent import start_real_thread
+from .._gevent import current_hub, start_real_thread
 from .._stream import Stream, Write
 
 _BUFFER = 200  # messages
@@ -21,6 +22,14 @@ _LEASE = 30  # seconds, like the following
 _HEARTBEAT = 20
 _STEP = 0.5
 _STOP_TIME = 3
+
+_listeners: WeakValueDictionary[str, "Listener"] = WeakValueDictionary()  # by the name of their queue
+
+
+def take_unread(queue: str) -> dict[str, Any] | None:
+    """Returns a leased message that a listener of this process has not passed on."""
+    listener = _listeners.get(queue)
+    return listener._oldest() if listener else None
 
 
 class Listener:
@@ -33,6 +42,7 @@ class Listener:
         worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
         self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
         self.wants_jobs = True
+        self.has_missed = current_hub() is not None  # with gevent, Celery subscribes to commands while it takes tasks
         self._queue = queue
         self._create = create
         self._wake_loop = wake_loop
@@ -42,6 +52,7 @@ class Listener:
         self._is_missing = False
         self._error: Exception | None = None
         self._stopped = math.inf
+        _listeners[queue.name] = self
         start_real_thread(lambda: asyncio.run(self._serve()), "fastqueue-listener")
 
     def take(self) -> dict[str, Any] | None:
@@ -122,6 +133,8 @@ class Listener:
             await asyncio.sleep(_HEARTBEAT)
         else:
             self._is_missing, self.wants_jobs = False, self._stopped == math.inf
+            self.has_missed = True
+            self._wake_loop()
             stream.wake()
         finally:
             await api.close_async()

@@ -6,10 +6,9 @@ from typing import Any
 
 from kombu.serialization import loads
 
-from .._errors import FastQueueError
 from .._message import entry
 from . import _cluster
-from ._bus import Bus, is_refusal
+from ._bus import Bus
 from ._envelope import LONGEST_DELAY
 
 _QUEUE = "_revoked"
@@ -39,18 +38,8 @@ def recall(bus: Bus) -> None:
     """Gives the stored IDs to the worker in this process."""
     from celery.worker.state import revoked
 
-    queue = bus.queue(_QUEUE)
-    fields: dict[str, Any] = {"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}
-    while True:
-        peek = queue._api.request("POST", f"/v1/queue/{queue.name}", fields, effect="none", deadline=_cluster.connect_deadline())
-        try:
-            page = queue._api.run(peek)
-        except FastQueueError as error:
-            if error.code == "queue_not_found" or is_refusal(error):
-                return
-            raise
-        for message in page["Messages"]:
-            revoked.update(json.loads(message["Body"]))
-        if "Next" not in page:
-            return
-        fields["After"] = page["Next"]
+    def read() -> None:
+        for ids in bus.read(_QUEUE, _cluster.connect_deadline):
+            revoked.update(ids)
+
+    bus.attempt(read)

@@ -1,4 +1,4 @@
-"""Exchanges and bindings. They exist only in the process, and come from declarations and from Celery's task_queues."""
+"""Exchanges, and the queues that a message goes to. Bindings come from declarations, Celery's task_queues and the cluster."""
 
 import re
 from contextlib import suppress
@@ -9,9 +9,11 @@ from celery.events.event import EVENT_EXCHANGE_NAME
 from kombu.exceptions import OperationalError
 from kombu.transport import virtual
 
+from .._calls import log
 from .._client import Queue
 from .._errors import NotFoundError, QueueFullError, UnavailableError, invalid
 from . import _cluster, _envelope, _revoked
+from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
@@ -32,6 +34,7 @@ class RoutingChannel(virtual.Channel):
         super().__init__(connection, **options)
         self._cluster: _cluster.Cluster = connection.cluster
         self._bus: Bus = connection.bus
+        self._bindings: Bindings = connection.bindings
         self._client = connection.client
         self._auto_delete: set[str] = set()
         self._known_queues = 0
@@ -107,6 +110,17 @@ class RoutingChannel(virtual.Channel):
         else:
             self._bus.subscribe(self._cluster.queue(queue), name)
 
+    def queue_unbind(self, queue: str, exchange: str | None = None, routing_key: str = "", *arguments: Any, **options: Any) -> None:
+        super().queue_unbind(queue, exchange, routing_key, *arguments, **options)
+        self._bindings.remove(self._binding(queue, exchange or "", routing_key))
+
+    def _binding(self, queue: str, exchange: str, routing_key: str) -> Binding:
+        return Binding(exchange, self.typeof(exchange).type, routing_key or "", queue)
+
+    def _store_bindings(self, queue: str) -> None:
+        for exchange, routing_key, _ in list(self.state.queue_bindings(queue)):
+            self._bindings.add(self._binding(queue, exchange, routing_key))
+
     def queue_delete(self, queue: str, *arguments: Any, **options: Any) -> None:
         if private := self._bus.privates.get(queue):
             self._bus.delete(private)
@@ -145,12 +159,25 @@ class RoutingChannel(virtual.Channel):
                 if is_mailbox(exchange):  # first, so that a worker that is starting gets one of the two
                     _revoked.remember(self._bus, message)
                 self._bus.broadcast(exchange, entry)
-                return
-            queues = self._lookup(exchange, routing_key)
-            if not queues and is_task:
-                raise invalid(f'No queue in task_queues has the exchange "{exchange}" and the routing key "{routing_key}".')
-            for queue in sorted(queues):
-                _cluster.send(self._cluster.queue(queue), entry, {})
+            elif not self._send_to_bound(entry, exchange, routing_key):
+                self._bindings.forget()  # a worker may have just started
+                if not self._send_to_bound(entry, exchange, routing_key):
+                    text = f'No queue in task_queues has the exchange "{exchange}" and the routing key "{routing_key}".'
+                    if is_task:
+                        raise invalid(text)
+                    log.warning("A message is dropped. %s", text)
+
+    def _send_to_bound(self, entry: dict[str, Any], exchange: str, routing_key: str) -> bool:
+        """Reports whether a queue got the message. A stored binding has no effect once its queue is deleted."""
+        own, stored = set(self._lookup(exchange, routing_key)), set()
+        for binding in self._bindings.of(exchange):
+            kind = self.exchange_types[binding.type]
+            row = kind.prepare_bind(binding.queue, exchange, binding.routing_key, None)
+            stored |= kind.lookup([row], exchange, routing_key, None)
+        for queue in sorted(own):
+            _cluster.send(self._cluster.queue(queue), entry, {})
+        sent = [_cluster.send_if_exists(self._cluster.queue(queue), entry) for queue in sorted(stored - own)]
+        return bool(own) or any(sent)
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
         with suppress(NotFoundError):
@@ -168,5 +195,7 @@ class RoutingChannel(virtual.Channel):
             return _cluster.purge(self._queue(queue))
         return 0
 
-    def _delete(self, queue: str, *_: Any, **__: Any) -> None:
+    def _delete(self, queue: str, exchange: str, routing_key: str, *_: Any, **__: Any) -> None:
+        """Kombu calls it for each binding."""
         self._cluster.queue(queue).delete()
+        self._bindings.remove(self._binding(queue, exchange, routing_key))

@@ -6,6 +6,7 @@ import socket
 import sys
 import traceback
 from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 from kombu.transport import virtual
@@ -13,6 +14,7 @@ from kombu.transport import virtual
 from .. import _clock as time
 from .._errors import UnavailableError
 from . import _cluster
+from ._bindings import Bindings
 from ._bus import Bus
 from ._channel import Channel
 
@@ -33,7 +35,6 @@ class Transport(virtual.Transport):
         super().__init__(client, **options)
         self.delivered = 0
         self._cluster: _cluster.Cluster | None = None
-        self._bus: Bus | None = None
         self._bell: tuple[socket.socket, socket.socket] | None = None  # the threads of the streams wake the event loop with it
         self._is_woken = False
         self._hub: Any = None
@@ -45,11 +46,13 @@ class Transport(virtual.Transport):
             self._cluster = _cluster.Cluster(self.client.alt or [self.client.hostname], self.client.transport_options)
         return self._cluster
 
-    @property
+    @cached_property
     def bus(self) -> Bus:
-        if self._bus is None:
-            self._bus = Bus(self.cluster)
-        return self._bus
+        return Bus(self.cluster)
+
+    @cached_property
+    def bindings(self) -> Bindings:
+        return Bindings(self.bus)
 
     def establish_connection(self) -> Any:
         """Only ensure_connection asks a node. A send has its own retries, and those of kombu would multiply them."""
