@@ -43,7 +43,7 @@ func newQueueCollector(n *Node, match func(string) bool) *queueCollector {
 		schedules: desc("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue"),
 		published: desc("queue_published_messages_total", "Messages that the topic has accepted. Topics only.", "queue"),
 		unheard:   desc("queue_unheard_messages_total", "Published messages that found no subscriber. Topics only.", "queue"),
-		missed:    desc("queue_missed_messages_total", "Messages of its topics that the queue could not take. Subscribers only.", "queue"),
+		missed:    desc("queue_missed_messages_total", "Messages that a subscriber could not take. A topic counts those of its temporary subscribers.", "queue"),
 	}
 }
 
@@ -154,7 +154,7 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 		out <- prometheus.MustNewConstMetric(c.published, prometheus.CounterValue, float64(s.published), queue)
 		out <- prometheus.MustNewConstMetric(c.unheard, prometheus.CounterValue, float64(s.unheard), queue)
 	}
-	if s.hasSubscriber || s.missed > 0 { // from 0, so that an alert sees the first increase
+	if s.hasTopic || s.hasSubscriber || s.missed > 0 { // from 0, so that an alert sees the first increase
 		out <- prometheus.MustNewConstMetric(c.missed, prometheus.CounterValue, float64(s.missed), queue)
 	}
 	if leads {

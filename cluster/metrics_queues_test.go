@@ -77,8 +77,9 @@ func TestTopicMetrics(t *testing.T) {
 		create("cache", &fsmpb.QueueSettings{Topics: []string{"events"}, MaxLength: 1, DeleteWhenIdleS: 3_600})
 		c.send(0, "events", "a")
 		c.send(0, "events", "b")
-		want := `# HELP fastqueue_queue_missed_messages_total Messages of its topics that the queue could not take. Subscribers only.
+		want := `# HELP fastqueue_queue_missed_messages_total Messages that a subscriber could not take. A topic counts those of its temporary subscribers.
 # TYPE fastqueue_queue_missed_messages_total counter
+fastqueue_queue_missed_messages_total{queue="events"} 1
 fastqueue_queue_missed_messages_total{queue="mail"} 0
 # HELP fastqueue_queue_published_messages_total Messages that the topic has accepted. Topics only.
 # TYPE fastqueue_queue_published_messages_total counter

@@ -65,7 +65,7 @@ func (s *state) applyCommand(c *fsmpb.Command) *fsmpb.Result {
 	if r.Error == CodeUnauthenticated { // nobody knows who it was
 		return result
 	}
-	if temporary && r.Error != CodeForbidden {
+	if temporary && r.Error != CodeForbidden || result.Error.GetCode() == CodeTooManyCopies { // the node proposes that one again
 		return result
 	}
 	if r.Error != "" {

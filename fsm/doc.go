@@ -45,6 +45,9 @@
 // A job can have durable steps (step.go). It then waits as a delayed message (step_wait.go), for a time, a signal (step_signal.go)
 // or child jobs (step_child.go).
 //
+// A topic stores nothing, and gives a copy of each message to its subscribers (topic.go, topic_subscriber.go). The leader has a
+// temporary queue deleted when it has had no consumer for a while (queue_temporary.go).
+//
 // # Credentials
 //
 // The node checks the signature of an access token, or hashes an API key, and sends a principal with

@@ -52,14 +52,18 @@ func (d *driver) apply(commands ...*fsmpb.Command) []*fsmpb.Result {
 
 // applyAs applies commands of these users, in turn, as one entry.
 func (d *driver) applyAs(senders []*fsmpb.Principal, commands ...*fsmpb.Command) []*fsmpb.Result {
-	d.index++
 	d.now++
 	e := &fsmpb.Entry{NowMs: d.now}
 	for i, c := range commands {
 		c.Principal = senders[i%len(senders)]
 		e.Commands = append(e.Commands, encode(c))
 	}
-	return d.fsm.Apply(&raft.Log{Index: d.index, Term: 1, Type: raft.LogCommand, Data: encode(e)}).([]*fsmpb.Result)
+	return d.applyEntry(encode(e))
+}
+
+func (d *driver) applyEntry(entry []byte) []*fsmpb.Result {
+	d.index++
+	return d.fsm.Apply(&raft.Log{Index: d.index, Term: 1, Type: raft.LogCommand, Data: entry}).([]*fsmpb.Result)
 }
 
 // applyEach applies one command for each of these queues, 500 in an entry.

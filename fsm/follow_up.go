@@ -47,8 +47,8 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 
 // checkFollowUps returns the first follow-up job that cannot be sent after the message m of q is deleted, and the reason.
 func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
-	added, keys := map[*queue]uint64{}, map[keyInQueue]bool{}
-	fullAt, full, copied := 0, (*fsmpb.Error)(nil), 0
+	room, keys := followUpRoom{from: q, overflow: c.Overflow, added: map[*queue]uint64{}}, map[keyInQueue]bool{}
+	fullAt, full := 0, (*fsmpb.Error)(nil)
 	for i, f := range c.Send {
 		to := s.queues[f.Queue]
 		if to == nil {
@@ -71,52 +71,76 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.Delete
 		if exists {
 			continue
 		}
-		takers, size := []*queue{to}, 0
 		if to.isTopic() {
-			if takers, size, err = s.checkCopies(to, f.Message); err != nil {
-				return i, err
-			}
+			err = s.addCopies(&room, to, f.Message)
+		} else {
+			err = room.add(to)
 		}
-		if copied += size; copied > s.budget.copiesBytes {
-			return i, copiesTooLarge(copied, s.budget.copiesBytes)
-		}
-		for _, taker := range takers {
-			added[taker]++
-			switch err := noRoomForFollowUp(q, taker, added[taker], c.Overflow); {
-			case err.GetCode() == CodeNeverFits:
-				return i, err
-			case err != nil && full == nil:
-				if fullAt, full = i, err; taker != to {
-					full.Code, full.Queue = CodeSubscriberFull, taker.rec.Name
-				}
-			}
-		}
-		if full != nil && !c.Overflow { // otherwise the worker would wait for room, although a later job can never be sent
-			break
+		switch {
+		case err == nil:
+		case !c.Overflow, err.Code != CodeQueueFull && err.Code != CodeSubscriberFull:
+			return i, err
+		case full == nil: // go on, or the worker would wait for room, although a later job can never be sent
+			fullAt, full = i, err
 		}
 	}
-	if full == nil && copied > 0 && !s.hasRoomForCopies(copied) {
+	if full == nil && room.copied > 0 && s.hasCopiedEnough() {
 		return 0, reject(CodeTooManyCopies)
 	}
 	return fullAt, full
 }
 
-// noRoomForFollowUp returns an error if the queue to cannot take the nth follow-up job of a job in q.
-func noRoomForFollowUp(q, to *queue, nth uint64, overflow bool) *fsmpb.Error {
-	length, limit := to.length()+nth-1, to.maxLength()
-	if to == q {
-		length--
+// followUpRoom counts what the follow-up jobs of a job in the queue from will store.
+type followUpRoom struct {
+	from     *queue
+	overflow bool
+	added    map[*queue]uint64
+	copied   int // bytes
+}
+
+// length returns that of a queue after the delete, and after the follow-up jobs so far.
+func (r *followUpRoom) length(q *queue) uint64 {
+	if q == r.from {
+		return q.length() + r.added[q] - 1
 	}
-	if overflow {
+	return q.length() + r.added[q]
+}
+
+// add counts a message, and returns an error if its queue has no room for it.
+func (r *followUpRoom) add(to *queue) *fsmpb.Error {
+	length, limit := r.length(to), to.maxLength()
+	if r.added[to]++; r.overflow {
 		limit *= 2
 	}
-	if overflow && nth > limit {
-		return &fsmpb.Error{Code: CodeNeverFits, Count: nth, Limit: limit, Queue: to.rec.Name}
+	if r.overflow && r.added[to] > limit {
+		return &fsmpb.Error{Code: CodeNeverFits, Count: r.added[to], Limit: limit, Queue: to.rec.Name}
 	}
 	if length >= limit {
 		return &fsmpb.Error{Code: CodeQueueFull, Count: length, Limit: limit}
 	}
 	return nil
+}
+
+// addCopies is followUpRoom.add for a topic. A full subscriber is the reason only if there is no other one.
+func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (full *fsmpb.Error) {
+	all := s.topics.subscribers[topic.rec.Name]
+	if err := s.uncopyable(all, n); err != nil {
+		return err
+	}
+	if r.copied += sizeOfCopies(all, n); r.copied > s.budget.copiesBytes {
+		return copiesTooLarge(r.copied, s.budget.copiesBytes)
+	}
+	for _, one := range all {
+		if s.misses(one, r.length(one.q), n) {
+			continue
+		}
+		if err := r.add(one.q); err.GetCode() == CodeNeverFits {
+			return err
+		} else if err != nil && full == nil {
+			full = &fsmpb.Error{Code: CodeSubscriberFull, Count: err.Count, Limit: err.Limit, Queue: one.Queue}
+		}
+	}
+	return full
 }
 
 type keyInQueue struct {

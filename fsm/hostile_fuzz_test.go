@@ -123,6 +123,32 @@ func hostileCommands() (commands [][]byte) {
 	return append(commands, undecodableCommands()...)
 }
 
+// hostileTopics returns an entry with topics and subscribers that no handler creates. r belongs to a leased job of q0.
+func hostileTopics(r *fsmpb.Receipt) []byte {
+	create := func(name string, s *fsmpb.QueueSettings) *fsmpb.Command {
+		return &fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: name, Settings: s}}}
+	}
+	const most = 1<<32 - 1
+	e := &fsmpb.Entry{NowMs: 100}
+	for _, c := range []*fsmpb.Command{
+		create("", &fsmpb.QueueSettings{Topic: 7, DeduplicationWindowS: most}),
+		create("t", &fsmpb.QueueSettings{Topic: 1, DeduplicationWindowS: 1}),
+		create("own", &fsmpb.QueueSettings{Topics: []string{"own"}}),
+		create("idle", &fsmpb.QueueSettings{Topics: []string{"t", "", "t"}, DeleteWhenIdleS: most}),
+		updateQueue(&fsmpb.UpdateQueue{Name: "q0", Topics: &fsmpb.TopicList{Names: []string{"t", "t", ""}}}),
+		updateQueue(&fsmpb.UpdateQueue{Name: "t", Topics: &fsmpb.TopicList{Names: []string{"t"}}}),
+		sendAll("t", &fsmpb.NewMessage{}, &fsmpb.NewMessage{Key: "\x00", Content: []byte{0xff}}, &fsmpb.NewMessage{DelayS: new(uint32(most))}),
+		{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: &fsmpb.DeleteMessage{Queue: "q0", Receipts: []*fsmpb.Receipt{r}, Send: []*fsmpb.QueuedMessage{
+			{Queue: "t", Message: &fsmpb.NewMessage{Key: "k"}}, {Message: &fsmpb.NewMessage{}}}}}},
+		updateQueue(&fsmpb.UpdateQueue{Name: "t", RemoveSubscribers: []string{"q0", "t", "", "q0"}}),
+		deleteQueue(""), deleteQueue("t"), deleteIdleQueue(0), deleteIdleQueue(r.Queue),
+	} {
+		c.Principal = &fsmpb.Principal{User: 1, Version: 1}
+		e.Commands = append(e.Commands, encode(c))
+	}
+	return encode(e)
+}
+
 // hostileSteps returns entries with steps and waits that no handler creates, for a leased job of q0.
 func hostileSteps(r *fsmpb.Receipt) (entries [][]byte) {
 	call, most := fsmpb.StepKind_CALL, new(uint32(1<<32-1))
@@ -194,6 +220,7 @@ func FuzzKnownCommands(f *testing.F) {
 	for _, entry := range hostileSteps(g.receipts[len(g.receipts)-1]) {
 		f.Add(entry)
 	}
+	f.Add(hostileTopics(g.receipts[len(g.receipts)-1]))
 	for range 8 {
 		f.Add(g.entry())
 	}

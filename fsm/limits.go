@@ -71,8 +71,8 @@ const (
 
 	MaxTopics      = 100   // to which a queue subscribes
 	MaxSubscribers = 1_000 // of a topic
-	// MaxCopiesBytes is the size of the copies of one message, of the follow-up jobs of one job, and of one log entry. A copy counts
-	// for at least minCopyBytes.
+	// MaxCopiesBytes is the size of the copies of one message, or of the follow-up jobs of one job. A log entry that has stored as
+	// much takes no others. A copy counts for at least minCopyBytes.
 	MaxCopiesBytes = 16 << 20
 	minCopyBytes   = 1 << 10
 	MinIdle        = 10 * time.Second // of delete_when_idle, so that a consumer has time to find another node

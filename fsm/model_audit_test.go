@@ -16,10 +16,12 @@ import (
 // members.
 func (m *model) command(c *fsmpb.Command) *fsmpb.Result {
 	r := m.auditRecord(c)
+	temporary := r.GetOfQueue() && m.queues[r.Target].isTemporary() ||
+		m.queues[r.GetTarget()] == nil && c.GetCreateQueue().GetSettings().GetDeleteWhenIdleS() > 0
 	result := m.carryOut(c)
 	m.tellParents()
 	m.endSets()
-	if r == nil || result.Error.GetCode() == CodeUnauthenticated {
+	if code := result.Error.GetCode(); r == nil || code == CodeUnauthenticated || code == "busy" || temporary && code != CodeForbidden {
 		return result
 	}
 	if r.Error = result.Error.GetCode(); r.Error != "" {

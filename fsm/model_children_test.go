@@ -65,6 +65,9 @@ func (m *model) cannotCall(by *modelCaller, q, to *modelQueue, x *modelMessage, 
 	if to == nil {
 		return &fsmpb.Error{Code: CodeQueueNotFound}
 	}
+	if to.isTopic() {
+		return &fsmpb.Error{Code: CodeInvalid}
+	}
 	for i, item := range items {
 		_, err := m.setToJoin(by, item.Set, x)
 		switch code := m.unsendable(to, item); {

@@ -163,6 +163,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 			DelayS: one(t, "delay", []uint32{0, 0, 3, 6}), KeepFinishedS: keep, MaxFinished: most,
 		}}}
 		s.addJobSettings(t, c.GetCreateQueue().Settings)
+		s.addTopicSettings(t, c.GetCreateQueue())
 	case n < 11:
 		c.Op = &fsmpb.Command_UpdateQueue{UpdateQueue: s.update(t, queue)}
 	case n < 12:

@@ -38,7 +38,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 // full queue is the reason only if there is no other one, because the worker then waits.
 func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
 	var full []int
-	added, keys := map[string]int{}, map[string]bool{}
+	added, keys, copied := map[*modelQueue]int{}, map[string]bool{}, 0
 	for i, f := range c.Send {
 		to := m.queues[f.Queue]
 		if to == nil {
@@ -68,22 +68,42 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *f
 		if older != nil || isSecond {
 			continue // a replacement
 		}
-		length, limit := len(to.messages)+added[f.Queue], int(to.settings.MaxLength)
-		if to == q {
-			length--
+		takers := []*modelQueue{to}
+		if to.isTopic() {
+			if code := m.cannotCopy(to, f.Message); code != "" {
+				return i, &fsmpb.Error{Code: code}
+			}
+			if copied += m.copiesBytes(to, f.Message); copied > m.budget.copiesBytes {
+				return i, &fsmpb.Error{Code: CodeMessageTooLong}
+			}
+			takers = m.subscribers(to)
 		}
-		added[f.Queue]++
-		switch {
-		case !c.Overflow && length >= limit:
-			return i, &fsmpb.Error{Code: CodeQueueFull}
-		case c.Overflow && added[f.Queue] > 2*limit:
-			return i, &fsmpb.Error{Code: CodeInvalid}
-		case c.Overflow && length >= 2*limit:
-			full = append(full, i)
+		for _, taker := range takers {
+			length, limit := len(taker.messages)+added[taker], int(taker.settings.MaxLength)
+			if taker == q {
+				length--
+			}
+			if taker != to && !m.blocks(taker, to) {
+				if m.wouldTake(taker, f.Message, length) {
+					added[taker]++
+				}
+				continue
+			}
+			switch added[taker]++; {
+			case !c.Overflow && length >= limit:
+				return i, &fsmpb.Error{Code: CodeQueueFull}
+			case c.Overflow && added[taker] > 2*limit:
+				return i, &fsmpb.Error{Code: CodeInvalid}
+			case c.Overflow && length >= 2*limit:
+				full = append(full, i)
+			}
 		}
 	}
 	if len(full) > 0 {
 		return full[0], &fsmpb.Error{Code: CodeQueueFull}
+	}
+	if copied > 0 && m.copied >= m.budget.copiesBytes {
+		return 0, &fsmpb.Error{Code: "busy"}
 	}
 	return 0, nil
 }

@@ -9,6 +9,9 @@ import (
 )
 
 func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmpb.Result {
+	if q.isTopic() {
+		return coded(CodeInvalid)
+	}
 	if c.Pushed && m.level >= 3 {
 		c = proto.CloneOf(c)
 		c.History = true
@@ -69,7 +72,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	}
 	for i, x := range received {
 		last := q.isLast(x) && !c.Pushed
-		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && to != nil && to.settings.Fifo == q.settings.Fifo {
+		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && q.canMoveTo(to) {
 			result.Deliveries[i].DeadLetterQueue = to.id
 		}
 		m.lease(q, x, visibility, false)

@@ -14,6 +14,9 @@ import (
 
 // send stores messages. parent is the job that they follow, or nil.
 func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessage, parent *modelMessage) *fsmpb.Result {
+	if q.isTopic() {
+		return m.publish(by, q, messages, parent != nil)
+	}
 	result := &fsmpb.SendResult{Queue: q.id, First: m.sent + 1}
 	for i, n := range messages {
 		key := q.keyOf(n)

@@ -11,7 +11,7 @@ import (
 func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (to *modelQueue, code string) {
 	to = m.queues[name]
 	full := to != nil && uint64(len(to.messages)) >= to.settings.MaxLength
-	other := to != nil && to.settings.Fifo != q.settings.Fifo
+	other := to != nil && !q.canMoveTo(to)
 	switch {
 	case name == "" || to == q || died && (to == nil || full || other):
 		return q, ""
@@ -25,6 +25,11 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (
 		return nil, "busy"
 	}
 	return to, ""
+}
+
+// canMoveTo reports whether the other queue exists, stores messages, and has the same order.
+func (q *modelQueue) canMoveTo(to *modelQueue) bool {
+	return to != nil && !to.isTopic() && to.settings.Fifo == q.settings.Fifo
 }
 
 // moveCost counts a small message as its share of the bytes.
@@ -65,10 +70,10 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	slices.SortFunc(to.messages, func(a, b *modelMessage) int { return cmp.Compare(a.number, b.number) })
 }
 
-// cannotDieIn reports whether another queue is no dead-letter queue for a queue: dead letters would come back, or only one of
-// them is a FIFO queue.
+// cannotDieIn reports whether another queue is no dead-letter queue for a queue: it is a topic, dead letters would come back, or
+// only one of them is a FIFO queue.
 func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
-	if to := m.queues[next]; to != nil && to.settings.Fifo != fifo {
+	if to := m.queues[next]; to.isTopic() || to != nil && to.settings.Fifo != fifo {
 		return true
 	}
 	for m.queues[next] != nil && next != name {
@@ -86,7 +91,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	died, name := r.Dead && r.Queue == "", r.Queue
 	if died {
 		name = q.settings.DeadLetterQueue
-	} else if source := m.queues[x.source]; name == "" && x.wait == nil && source != nil && source.settings.Fifo == q.settings.Fifo {
+	} else if name == "" && x.wait == nil && q.canMoveTo(m.queues[x.source]) {
 		name = x.source
 	}
 	if to, code = m.target(q, x, name, died); code != "" {

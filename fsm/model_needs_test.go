@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
@@ -21,6 +23,9 @@ func (m *model) neededBy(name string) *fsmpb.QueueNeeds {
 	for _, q := range m.queues {
 		if q.settings.GetDeadLetterQueue() == name {
 			n.Queues++
+		}
+		if slices.Contains(q.settings.Topics, name) && !q.isTemporary() {
+			n.Subscribers++
 		}
 	}
 	for _, r := range m.schedules {

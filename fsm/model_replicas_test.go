@@ -64,6 +64,7 @@ func modelRound(t *rapid.T) {
 		"finish jobs":  c.finishJobs,
 		"name jobs":    c.nameJobs,
 		"run flows":    c.runFlows,
+		"publish":      c.publishJobs,
 		"limit rates":  c.limitRates,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
@@ -231,6 +232,9 @@ func (c *comparison) hand(t *rapid.T, r *modelReplica, from, to int) {
 func withPublicErrors(r *fsmpb.Result) *fsmpb.Result {
 	r = proto.CloneOf(r)
 	r.Audit = nil
+	if q := r.GetQueue(); q != nil {
+		q.Topics = unlessEmpty(q.Topics)
+	}
 	if schedule := r.GetSchedule(); schedule != nil {
 		schedule.Error, _, _ = strings.Cut(schedule.Error, ".")
 	}

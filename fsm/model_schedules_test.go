@@ -106,8 +106,11 @@ func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 	if r == nil || r.Paused || r.NextMs != c.PlannedMs {
 		return &fsmpb.Result{}
 	}
-	r.LastMs, r.NextMs = c.PlannedMs, c.NextMs
 	result := m.sendScheduled(&modelCaller{}, r)
+	if result.Error.GetCode() == "busy" {
+		return &fsmpb.Result{}
+	}
+	r.LastMs, r.NextMs = c.PlannedMs, c.NextMs
 	r.DuplicateOf = m.duplicateOf(result)
 	if r.Error = result.Error.GetCode(); r.NextMs == 0 {
 		r.Error = CodeInvalid

@@ -141,6 +141,8 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	switch {
 	case q == nil:
 		return coded(CodeQueueNotFound)
+	case q.isTopic():
+		return coded(CodeInvalid)
 	case m.sets[c.Name] != nil:
 		return coded(CodeSetExists)
 	case t.HasMessage && q.invalid(t.withCounts()) != "":
@@ -273,7 +275,7 @@ func (m *model) sendSetMessage(t *modelSet) (code string) {
 	switch {
 	case !t.HasMessage:
 		return ""
-	case q == nil:
+	case q == nil, q.isTopic():
 		return CodeQueueNotFound
 	case uint64(len(q.messages)) >= q.settings.MaxLength:
 		return CodeQueueFull

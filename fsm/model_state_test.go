@@ -22,6 +22,7 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 		m.wantDeliverable(t, f, name, q)
 	}
 	m.wantGroups(t, f)
+	m.wantTopics(t, f)
 	m.wantClientUses(t, f)
 	if f.Level() != m.level {
 		t.Fatalf("the level is %d, the model's %d", f.Level(), m.level)
@@ -55,7 +56,7 @@ func (m *model) state() string {
 			members += t.openIn(q)
 		}
 		lines = append(lines, fmt.Sprintf(finishedCounters, q.id, len(q.finished), notes, q.toTrim, q.trimmed, members))
-		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines())
+		lines = slices.Concat(lines, q.jobLines(), q.rateLines(), q.flowLines(), q.topicLines())
 		for _, k := range q.keys {
 			lines = append(lines, k.line(q.id))
 		}
@@ -155,6 +156,7 @@ func (s *stored) add(key, value []byte) {
 		all := q.Finished
 		s.note(finishedCounters, q.Id, all.GetCount(), all.GetNotes(), all.GetToTrim(), all.GetTrimmed(), q.Members)
 		s.note(ratesOfQueue, q.Id, deliveriesIn(q.InPeriod), q.GroupRates.GetReviewFrom())
+		s.note(topicsOfQueue, q.Id, encode(q.Topics))
 	case store.GroupRateKey(0, 0)[0]:
 		r := decoded(s.t, value, &fsmpb.GroupRate{})
 		s.note(rateOfGroup, bigEndian(key[1:9]), store.Number(key), deliveriesIn(r.Recent), r.Limited, r.DueMs)
@@ -313,6 +315,9 @@ func (s *stored) addMessage(queue, number uint64, content *fsmpb.Message) {
 	}
 	if m.unconfirmed && m.state == leased {
 		s.note("unconfirmed %d/%d", queue, number)
+	}
+	if content.Topic != "" {
+		s.note(topicOfCopy, queue, number, content.Topic)
 	}
 	if content.DeadLetterMs != 0 {
 		s.note("dead letter %d/%d since %d", queue, number, content.DeadLetterMs)

@@ -53,6 +53,8 @@ func (r modelRate) used(now int64) (n int) {
 // invalid returns an error code if the queue does not accept a message.
 func (q *modelQueue) invalid(n *fsmpb.NewMessage) string {
 	switch {
+	case q.isTopic() && (n.IfExists != byWindow || n.GetKeepS() > 0 || n.Set != ""):
+		return CodeInvalid
 	case q.settings.Fifo != 0 && (n.Group == "" || n.Priority != 0 || n.DelayS != nil):
 		return CodeInvalid
 	case n.IfExists > fsmpb.IfExists_UPDATE, n.IfExists != fsmpb.IfExists_BY_WINDOW && q.keyOf(n) == "",
@@ -182,14 +184,14 @@ func (m *model) outlive(q *modelQueue, x *modelMessage) {
 
 // contradicts returns an error code if settings do not fit together.
 func contradicts(s *fsmpb.QueueSettings) string {
-	if s.RetentionS > 0 && s.DelayS >= s.RetentionS {
+	if s.RetentionS > 0 && s.DelayS >= s.RetentionS || s.Topic != 0 && !fitsTopic(s) {
 		return CodeInvalid
 	}
 	return ""
 }
 
-// updateSwitches changes settings, or returns an error code.
-func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
+// updateSwitches changes settings.
+func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) {
 	next := proto.CloneOf(q.settings)
 	for _, change := range []struct{ to, from *uint32 }{
 		{&next.DelayS, c.DelayS}, {&next.RetentionS, c.RetentionS}, {&next.Paused, c.Paused},
@@ -203,9 +205,6 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
 	}
 	if c.MaxLeased != nil {
 		next.MaxLeased = *c.MaxLeased
-	}
-	if code := contradicts(next); code != "" {
-		return code
 	}
 	for _, added := range c.Tags {
 		next.Tags = slices.DeleteFunc(next.Tags, func(t *fsmpb.Tag) bool { return t.Name == added.Name })
@@ -226,7 +225,6 @@ func (m *model) updateSwitches(q *modelQueue, c *fsmpb.UpdateQueue) string {
 		}
 	}
 	m.awaitRate(q)
-	return ""
 }
 
 // wantDeliverable checks the published number of messages that long polls wait for. It can be too low, but not 0, if the last
@@ -236,7 +234,7 @@ func (m *model) wantDeliverable(t *rapid.T, f *FSM, name string, q *modelQueue) 
 	got, ok := f.ReadyMessages(name)
 	stale := q.settings.MaxPerSecond+q.settings.MaxPerPeriod > 0 && 0 < got && got < want
 	overdue := q.timers["rate"] != 0 && q.timers["rate"] <= m.now // the next entry publishes it
-	if !ok || got != want && !stale && !overdue {
+	if ok == q.isTopic() || got != want && !stale && !overdue {
 		t.Fatalf("queue %s: %d messages can be received (%v), in the model %d", name, got, ok, want)
 	}
 }
@@ -262,6 +260,8 @@ func (s *speaker) switches(t *rapid.T) *fsmpb.UpdateQueue {
 	case 8:
 		u.RemoveTags = []string{"team"}
 	}
-	s.changeJobSettings(t, u)
+	if s.changeJobSettings(t, u); s.atLevel3(t, "with topics", 6) {
+		u.Topics = &fsmpb.TopicList{Names: s.topics(t)}
+	}
 	return u
 }

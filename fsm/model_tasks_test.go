@@ -39,7 +39,7 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	switch {
 	case c.Return.GetQueue() != "" && m.queues[c.Return.Queue] == nil:
 		return coded(CodeQueueNotFound)
-	case c.Return.GetQueue() != "" && m.queues[c.Return.Queue].settings.GetFifo() != q.settings.GetFifo():
+	case c.Return.GetQueue() != "" && !q.canMoveTo(m.queues[c.Return.Queue]):
 		return coded(CodeInvalid)
 	case c.Return != nil && c.Filter.GetState() > fsmpb.MessageState_DEAD:
 		return coded(CodeInvalid)
@@ -159,7 +159,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, c *fsmpb.CreateTask) (cod
 	case x.wait != nil && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
-	if source := m.queues[x.source]; c.MustMove && c.Return.Queue == "" && !c.Return.Dead && (source == nil || source.settings.Fifo != q.settings.Fifo) {
+	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canMoveTo(m.queues[x.source]) {
 		return CodeQueueNotFound
 	}
 	r := proto.CloneOf(c.Return)

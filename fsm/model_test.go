@@ -19,6 +19,7 @@ type model struct {
 	nextID uint64
 	sent   uint64                 // messages of all queues
 	moved  int                    // bytes that the current entry has moved, see moveCost
+	copied int                    // bytes of the copies that it has stored
 	users  map[string]*fsmpb.User // by name
 	keys   []*fsmpb.APIKey        // of all users, oldest first
 	queues map[string]*modelQueue
@@ -56,6 +57,7 @@ type modelQueue struct {
 	keys      []*modelKey      // deduplication keys that are taken
 	timers    map[string]int64 // one of places -> when to look there
 	switches  modelSwitches
+	topics    *fsmpb.QueueTopics
 
 	turn        uint64            // deliveries and new groups
 	served      map[string]uint64 // group -> its last turn
@@ -90,6 +92,7 @@ type modelMessage struct {
 	sinceMS     int64 // when it entered its place, or its lease was renewed
 	worker      string
 	source      string // queue in which it died before it moved; empty: none
+	topic       string // from which it is a copy; empty: none
 	kept        bool   // it never expires
 	failures    []*fsmpb.Failure
 	group       string
@@ -142,7 +145,7 @@ func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Re
 // advance handles the first timers that are due, and leaves the others to the next entry. Queues with many messages that are
 // due take turns.
 func (m *model) advance(now int64) {
-	m.now, m.moved, m.ended = max(m.now, now), 0, 0
+	m.now, m.moved, m.copied, m.ended = max(m.now, now), 0, 0, 0
 	var again []store.Due
 	left := m.budget.duePerEntry
 	for left > 0 {
@@ -223,28 +226,37 @@ func (q *modelQueue) count(place string) (n uint64) {
 	return n
 }
 
-func (m *model) createQueue(name string, settings *fsmpb.QueueSettings) *fsmpb.Result {
+func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueSettings) *fsmpb.Result {
 	if m.queues[name] != nil {
 		return coded(CodeQueueExists)
 	}
 	if m.cannotDieIn(name, settings.DeadLetterQueue, settings.Fifo) || settings.Fifo == 0 && settings.DeduplicateContent+settings.DeduplicatePerGroup > 0 {
 		return coded(CodeInvalid)
 	}
-	if code := contradicts(settings); code != "" {
-		return coded(code)
+	if err := m.cannotSubscribe(by, nil, settings); err != nil {
+		return err
 	}
 	m.queues[name] = &modelQueue{id: m.newID(), createdMS: m.now, changedMS: m.now, settings: proto.CloneOf(settings), timers: map[string]int64{}, served: map[string]uint64{}}
-	m.queues[name].groupRates = map[string]*modelGroupRate{}
+	q := m.queues[name]
+	q.groupRates, q.topics, q.settings.Topics = map[string]*modelGroupRate{}, &fsmpb.QueueTopics{}, nil
+	m.subscribe(by, q, settings.Topics)
 	return m.showQueue(name)
 }
 
-func (m *model) updateQueue(c *fsmpb.UpdateQueue) *fsmpb.Result {
+func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result {
 	q := m.queues[c.Name]
 	if m.cannotDieIn(c.Name, c.GetDeadLetterQueue(), q.settings.Fifo) || q.settings.Fifo == 0 && c.GetDeduplicateContent()+c.GetDeduplicatePerGroup() > 0 {
 		return coded(CodeInvalid)
 	}
-	if code := m.updateSwitches(q, c); code != "" {
-		return coded(code)
+	if err := m.cannotSubscribe(by, q.settings.Topics, updated(q.settings, c)); err != nil {
+		return err
+	}
+	if len(c.RemoveSubscribers) > 0 && !q.isTopic() {
+		return coded(CodeInvalid)
+	}
+	m.updateSwitches(q, c)
+	if m.unsubscribe(q, c.RemoveSubscribers); c.Topics != nil {
+		m.subscribe(by, q, c.Topics.Names)
 	}
 	q.changedMS = m.now
 	if c.DeadLetterQueue != nil {
@@ -295,12 +307,23 @@ func (m *model) updateQueue(c *fsmpb.UpdateQueue) *fsmpb.Result {
 	return m.showQueue(c.Name)
 }
 
+func (m *model) deleteQueue(q *modelQueue) *fsmpb.Result {
+	m.unsubscribe(q, sortedKeys(m.queues))
+	m.endTask(m.activeTask(q), fsmpb.TaskStatus_CANCELLED)
+	m.clear(q)
+	m.unplan(q, "rate")
+	m.unplan(q, "group rates")
+	delete(m.queues, m.nameOf(q))
+	return &fsmpb.Result{}
+}
+
 func (m *model) showQueue(name string) *fsmpb.Result {
 	q := m.queues[name]
 	return &fsmpb.Result{Value: &fsmpb.Result_Queue{Queue: &fsmpb.QueueInfo{
 		Name: name, Settings: proto.CloneOf(q.settings), CreatedMs: q.createdMS, ModifiedMs: q.changedMS,
 		Ready: q.count("ready"), Leased: q.count("leased"), Delayed: q.count("delayed"), Dead: q.count("dead"),
 		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed, Waiting: q.waiting(),
+		Topics: unlessEmpty(q.topics),
 	}}}
 }
 

@@ -44,6 +44,8 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		return m.registerSession(op.RegisterSession)
 	case *fsmpb.Command_StepTask:
 		return m.stepTask(op.StepTask)
+	case *fsmpb.Command_DeleteIdleQueue:
+		return m.deleteIdleQueue(op.DeleteIdleQueue.Id)
 	case *fsmpb.Command_TrimFinished:
 		return m.trimFinished(int(op.TrimFinished.Percent))
 	case *fsmpb.Command_RegisterUser:
@@ -116,22 +118,17 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 	}
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_CreateQueue:
-		return m.createQueue(named, op.CreateQueue.Settings)
+		return m.createQueue(by, named, op.CreateQueue.Settings)
 	case *fsmpb.Command_UpdateQueue:
-		return m.updateQueue(op.UpdateQueue)
+		return m.updateQueue(by, op.UpdateQueue)
 	case *fsmpb.Command_DeleteQueue:
 		if (op.DeleteQueue.IfEmpty || op.DeleteQueue.IfUnused) && q.count("ready")+q.count("leased")+q.count("delayed")+q.count("dead") > 0 {
 			return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeQueueNotEmpty}}
 		}
-		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil {
+		if op.DeleteQueue.IfUnused && m.neededBy(named) != nil || m.neededBy(named).GetSubscribers() > 0 {
 			return coded(CodeQueueInUse)
 		}
-		m.endTask(m.activeTask(q), fsmpb.TaskStatus_CANCELLED)
-		m.clear(q)
-		m.unplan(q, "rate")
-		m.unplan(q, "group rates")
-		delete(m.queues, named)
-		return &fsmpb.Result{}
+		return m.deleteQueue(q)
 	case *fsmpb.Command_PurgeQueue:
 		m.clear(q)
 		return m.showQueue(named)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
@@ -251,7 +252,7 @@ func (s *state) applyDeleteQueue(by *caller, c *fsmpb.DeleteQueue) *fsmpb.Result
 }
 
 func (s *state) deleteQueue(q *queue) {
-	for _, temporary := range s.topics.subscribers[q.rec.Name] {
+	for _, temporary := range slices.Clone(s.topics.subscribers[q.rec.Name]) {
 		s.unsubscribe(temporary.q, q.rec.Name)
 	}
 	s.unlistQueue(q)

@@ -105,7 +105,7 @@ func (s *scenario) receive(queue string, a arguments) string {
 		}
 		fmt.Fprintf(&out, "%s%s %q receipt=r%d count=%d lease=%s%s\n", replayed(r),
 			s.nameOf(d.Number), strings.TrimRight(content.Body, "."), len(s.receipts), d.Count,
-			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+keptMarks(d)+pushedMarks(r.GetReceive(), d)+historyMarks(d))
+			time.Duration(d.DeadlineMs-s.now)*time.Millisecond, source(d.Source)+copyMarks(d.Message)+keptMarks(d)+pushedMarks(r.GetReceive(), d)+historyMarks(d))
 	}
 	if out.Len() == 0 {
 		return "nothing\n"

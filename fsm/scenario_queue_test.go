@@ -46,6 +46,7 @@ func (s *scenario) queueQuery(verb string, args []string, a arguments) string {
 		return fmt.Sprintf("%stags=%s sqs=%s expired=%d\n", out.String(), tagLine(q.Settings.Tags), tagLine(q.Settings.SqsAttributes), q.Expired)
 	}
 	list := &fsmpb.ListQueues{Limit: uint32(s.number(a, "limit", 10)), Prefix: a.options["prefix"], After: a.options["after"]}
+	list.WithTemporary = a.options["temporary"] == "true"
 	if tags := tagsOf(a.options["tag"]); len(tags) > 0 {
 		list.Tag = tags[0]
 	}

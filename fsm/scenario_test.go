@@ -311,6 +311,7 @@ func (s *scenario) command(line string) string {
 			MaxRetryDelayS:     uint32(s.number(a, "max-retry", 300)),
 			DeadLetterQueue:    a.options["dead-letters"],
 			Tags:               tagsOf(a.options["tags"]),
+			Topics:             splitList(a.options["topics"]),
 		}
 		s.putSettings(settings, a)
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{Name: args[0], Settings: settings}}})
@@ -326,7 +327,10 @@ func (s *scenario) command(line string) string {
 			c.DeadLetterQueue = &name
 		}
 		c.Tags, c.RemoveTags = tagsOf(a.options["tags"]), splitList(a.options["remove-tags"])
-		c.SqsAttributes = tagsOf(a.options["sqs"])
+		c.SqsAttributes, c.RemoveSubscribers = tagsOf(a.options["sqs"]), splitList(a.options["remove-subscribers"])
+		if names, ok := a.options["topics"]; ok {
+			c.Topics = &fsmpb.TopicList{Names: splitList(names)}
+		}
 		s.putSettings(c, a)
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: c}})
 	case "delete-queue":
@@ -368,6 +372,8 @@ func (s *scenario) command(line string) string {
 		return s.setCommand(verb, args, a)
 	case "save", "sleep", "wait-for", "call", "signal", "steps":
 		return s.stepCommand(verb, args, a)
+	case "create-topic", "topics", "delete-idle":
+		return s.topicCommand(verb, args[0], line)
 	case "failures":
 		return s.failures(args[0], args[1])
 	default:
@@ -424,7 +430,7 @@ func (s *scenario) tick(by string) string {
 func (s *scenario) show(queue string) string {
 	v := s.fsm.View()
 	defer v.Close()
-	queues, _ := v.Queues(&fsmpb.ListQueues{Limit: MaxQueues})
+	queues, _ := v.Queues(&fsmpb.ListQueues{Limit: MaxQueues, WithTemporary: true})
 	for _, q := range queues {
 		if q.Name == queue && q.Waiting > 0 {
 			return fmt.Sprintf("ready=%d leased=%d delayed=%d (%d waiting) dead=%d\n", q.Ready, q.Leased, q.Delayed, q.Waiting, q.Dead)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -42,55 +43,48 @@ func unfitForTopic(s *fsmpb.QueueSettings) *fsmpb.Error {
 	return nil
 }
 
-// publish is send for a topic. The messages get successive numbers, and their copies get later ones. If the copies of a message do
-// not fit into this log entry, the result has CodeTooManyCopies for it and all that follow.
+// publish is send for a topic. The messages get successive numbers, and their copies get later ones. If this log entry takes no more
+// copies, the result has CodeTooManyCopies for the remaining messages. Even duplicates wait then, so that nothing overtakes.
 func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, parent *message) *fsmpb.SendResult {
-	r := &fsmpb.SendResult{Queue: topic.rec.Id, First: s.nextNumber}
+	r, all := &fsmpb.SendResult{Queue: topic.rec.Id, First: s.nextNumber}, s.topics.subscribers[topic.rec.Name]
 	s.nextNumber += uint64(len(messages))
 	for i, n := range messages {
+		if parent == nil && len(all) > 0 && s.hasCopiedEnough() {
+			r.Error = reject(CodeTooManyCopies)
+			break
+		}
 		a, e := s.admitMessage(by, topic, n, parent)
-		size := 0
-		if e == nil {
-			size, e = s.admitCopies(topic, n, parent != nil)
+		if e == nil && parent == nil { // checkFollowUps has decided for a follow-up job
+			if err := cmp.Or(s.uncopyable(all, n), fullSubscriber(all)); err != nil {
+				e = &fsmpb.SendException{Error: err}
+			}
 		}
 		if e != nil {
 			e.Index = uint32(i)
 			r.Exceptions = append(r.Exceptions, e)
 			continue
 		}
-		if parent == nil && size > 0 && !s.hasRoomForCopies(size) {
-			r.Error = reject(CodeTooManyCopies)
-			break
-		}
-		if s.copied += size; a.key != "" {
+		if a.key != "" {
 			s.takeKey(topic, &message{number: r.First + uint64(r.Stored), group: n.Group}, a.key, topic.rec.Settings.DeduplicationWindowS)
 		}
-		s.storeCopies(by, topic, n)
+		s.storeCopies(by, topic, all, n)
 		r.Stored++
 	}
 	return r
 }
 
-// admitCopies returns the size of the copies of a message, or why nobody gets one. checkFollowUps has found room for a follow-up job.
-func (s *state) admitCopies(topic *queue, n *fsmpb.NewMessage, isFollowUp bool) (int, *fsmpb.SendException) {
-	blocking, size, err := s.checkCopies(topic, n)
-	if err != nil {
-		return 0, &fsmpb.SendException{Error: err}
-	}
-	for _, q := range blocking {
-		if !isFollowUp && q.length() >= q.maxLength() {
-			full := &fsmpb.Error{Code: CodeSubscriberFull, Count: q.length(), Limit: q.maxLength(), Queue: q.rec.Name}
-			return 0, &fsmpb.SendException{Error: full}
-		}
-	}
-	return size, nil
+// hasCopiedEnough reports whether this log entry has used its budget. The last message can exceed it, because a large one would
+// otherwise wait for an entry of its own.
+func (s *state) hasCopiedEnough() bool { return s.copied >= s.budget.copiesBytes }
+
+func sizeOfCopies(all []subscriber, n *fsmpb.NewMessage) int {
+	return len(all) * max(len(n.Content), minCopyBytes)
 }
 
-// checkCopies returns the blocking subscribers of a topic and the size of all copies of a message. It checks everything but room.
-func (s *state) checkCopies(topic *queue, n *fsmpb.NewMessage) (blocking []*queue, size int, err *fsmpb.Error) {
-	all := s.topics.subscribers[topic.rec.Name]
-	if size = len(all) * max(len(n.Content), minCopyBytes); size > s.budget.copiesBytes {
-		return nil, 0, copiesTooLarge(size, s.budget.copiesBytes)
+// uncopyable returns an error if the copies of a message are too large, or if a blocking subscriber rejects its own.
+func (s *state) uncopyable(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Error {
+	if size := sizeOfCopies(all, n); size > s.budget.copiesBytes {
+		return copiesTooLarge(size, s.budget.copiesBytes)
 	}
 	for _, one := range all {
 		if !one.Blocking {
@@ -101,41 +95,45 @@ func (s *state) checkCopies(topic *queue, n *fsmpb.NewMessage) (blocking []*queu
 			if err.Code == CodeMessageTooLong {
 				code = CodeCopyTooLong
 			}
-			return nil, 0, &fsmpb.Error{Code: code, Count: err.Count, Limit: err.Limit, Queue: one.Queue}
+			return &fsmpb.Error{Code: code, Count: err.Count, Limit: err.Limit, Queue: one.Queue}
 		}
-		blocking = append(blocking, one.q)
 	}
-	return blocking, size, nil
+	return nil
 }
 
 func copiesTooLarge(size, limit int) *fsmpb.Error {
 	return &fsmpb.Error{Code: CodeCopiesTooLarge, Count: uint64(size), Limit: uint64(limit)}
 }
 
-// hasRoomForCopies reports whether this log entry can store more copies. After a no, it takes none at all, because a smaller
-// message must not overtake.
-func (s *state) hasRoomForCopies(size int) bool {
-	if s.copied+size > s.budget.copiesBytes {
-		s.copied = s.budget.copiesBytes
-		return false
+// fullSubscriber returns an error if a blocking subscriber is full.
+func fullSubscriber(all []subscriber) *fsmpb.Error {
+	for _, one := range all {
+		if one.Blocking && one.q.length() >= one.q.maxLength() {
+			return &fsmpb.Error{Code: CodeSubscriberFull, Count: one.q.length(), Limit: one.q.maxLength(), Queue: one.Queue}
+		}
 	}
-	return true
+	return nil
+}
+
+// misses reports whether a subscriber that has this length gets no copy of a message that its topic has accepted.
+func (s *state) misses(one subscriber, length uint64, n *fsmpb.NewMessage) bool {
+	return !one.Blocking && (length >= one.q.maxLength() || s.unsendable(one.q, n) != nil)
 }
 
 // storeCopies gives a message to the subscribers of a topic.
-func (s *state) storeCopies(by *caller, topic *queue, n *fsmpb.NewMessage) {
-	all := s.topics.subscribers[topic.rec.Name]
+func (s *state) storeCopies(by *caller, topic *queue, all []subscriber, n *fsmpb.NewMessage) {
+	counts := s.topicsOf(topic)
 	for _, one := range all {
-		if one.Blocking || one.q.length() < one.q.maxLength() && s.unsendable(one.q, n) == nil {
+		if !s.misses(one, one.q.length(), n) {
 			s.push(by.id, one.q, n, admission{topic: topic.rec.Name})
-		} else {
-			s.topicsOf(one.q).Missed++
+		} else if s.topicsOf(one.q).Missed++; one.Temporary { // metrics leave it out
+			counts.Missed++
 		}
 	}
-	counts := s.topicsOf(topic)
 	if counts.Published++; len(all) == 0 {
 		counts.Unheard++
 	}
+	s.copied += sizeOfCopies(all, n)
 	topic.activity.Sent++
 }
 

@@ -21,7 +21,7 @@ type subscriber struct {
 // goroutine of the state needs the mutex only to write.
 type topics struct {
 	mu          sync.Mutex
-	subscribers map[string][]subscriber // by the name of the topic, sorted. A list is never changed, only replaced
+	subscribers map[string][]subscriber // by the name of the topic, sorted
 	temporary   map[string]TemporaryQueue
 }
 
@@ -57,7 +57,7 @@ func (s *state) relist(q *queue, before, after []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, topic := range slices.Concat(without(before, after), without(after, before)) {
-		all, change := slices.Clone(t.subscribers[topic]), int32(1)
+		all, change := t.subscribers[topic], int32(1)
 		i, found := slices.BinarySearchFunc(all, q.rec.Name, func(one subscriber, name string) int { return strings.Compare(one.Queue, name) })
 		if found {
 			all, change = slices.Delete(all, i, i+1), -1

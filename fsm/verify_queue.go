@@ -44,6 +44,7 @@ func (v *verifier) queues() {
 		one.groupRates()
 		one.counters()
 		one.stepCounters()
+		one.topics()
 		one.leftovers()
 		one.timersOfQueue()
 	})
@@ -69,6 +70,32 @@ func (v *queueVerifier) counters() {
 	v.counts(v.name, "jobs that expire early", rec.Finished.GetEarly(), v.early)
 	v.counts(v.name, "jobs to trim", rec.Finished.GetToTrim(), min(rec.Finished.GetToTrim(), rec.Finished.GetCount()))
 	v.counts(v.name, "open members of sets", rec.Members, v.members)
+}
+
+// topics checks a topic, or the subscriptions of another queue.
+func (v *queueVerifier) topics() {
+	settings := v.q.rec.Settings
+	if unfitForTopic(settings) != nil {
+		v.report("%s has settings that a topic cannot have", v.name)
+	}
+	if v.q.isTopic() && v.messages != [moved + 1]uint64{} {
+		v.report("%s is a topic, but stores messages", v.name)
+	}
+	for i, name := range settings.GetTopics() {
+		switch topic := v.s.queues[name]; {
+		case i > 0 && settings.Topics[i-1] >= name:
+			v.report("the topics of %s are not sorted, or not unique", v.name)
+		case topic == nil || !topic.isTopic():
+			v.report("%s subscribes to %s, which is no topic", v.name, name)
+		case topic.isFIFO() != v.q.isFIFO():
+			v.report("%s subscribes to %s, but only one of them is a FIFO queue", v.name, name)
+		}
+	}
+	for _, name := range v.q.rec.Topics.GetBlocking() {
+		if v.q.isTemporary() || !slices.Contains(settings.GetTopics(), name) {
+			v.report("%s blocks %s, although it is no permanent subscriber", v.name, name)
+		}
+	}
 }
 
 func (v *queueVerifier) leftovers() {

@@ -68,6 +68,10 @@ create-queue jobs max_per_period_per_group=1
 send jobs older name=k group=g
 receive jobs
 send jobs newer name=k group=g if-exists=replace
+create-topic news
+create-queue readers topics=news
+create-queue cache topics=news delete_when_idle=10
+send news copied name=n
 create-queue flows
 create-queue parts
 create-queue purged
@@ -264,6 +268,24 @@ func TestVerifyFindsWrongSteps(t *testing.T) {
 		edit(&m)
 		s.finds(text, records{key: m.encode()})
 	}
+}
+
+func TestVerifyFindsWrongTopics(t *testing.T) {
+	s := newFullState(t)
+	findsEdits(s, store.QueueKey("readers"), map[string]func(*fsmpb.Queue){
+		"subscribes to gone, which is no topic":    func(q *fsmpb.Queue) { q.Settings.Topics = []string{"gone", "news"} },
+		"subscribes to missing, which is no topic": func(q *fsmpb.Queue) { q.Settings.Topics = []string{"missing", "news"} },
+		"only one of them is a FIFO queue":         func(q *fsmpb.Queue) { q.Settings.Fifo = 1 },
+		"are not sorted, or not unique":            func(q *fsmpb.Queue) { q.Settings.Topics = []string{"news", "news"} },
+		"blocks news":                              func(q *fsmpb.Queue) { q.Settings.Topics = nil },
+	})
+	findsEdits(s, store.QueueKey("cache"), map[string]func(*fsmpb.Queue){
+		"blocks news": func(q *fsmpb.Queue) { q.Topics = &fsmpb.QueueTopics{Blocking: []string{"news"}} },
+	})
+	findsEdits(s, store.QueueKey("news"), map[string]func(*fsmpb.Queue){
+		"has settings that a topic cannot have": func(q *fsmpb.Queue) { q.Settings.DeduplicationWindowS = 0 },
+	})
+	s.finds("is a topic, but stores messages", records{string(store.MessageKey(s.fsm.state.queues["news"].rec.Id, 1)): {}})
 }
 
 func TestVerifyFindsWrongRecords(t *testing.T) {

@@ -2950,7 +2950,7 @@ func (x *Queue) GetTopics() *QueueTopics {
 type QueueTopics struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Blocking      []string               `protobuf:"bytes,1,rep,name=blocking,proto3" json:"blocking,omitempty"`    // topics whose sends fail if this queue cannot take them, sorted
-	Missed        uint64                 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`       // messages of its other topics that it could not take
+	Missed        uint64                 `protobuf:"varint,2,opt,name=missed,proto3" json:"missed,omitempty"`       // messages of its other topics that it could not take. For a topic: those of temporary subscribers
 	Published     uint64                 `protobuf:"varint,3,opt,name=published,proto3" json:"published,omitempty"` // messages that this topic has accepted
 	Unheard       uint64                 `protobuf:"varint,4,opt,name=unheard,proto3" json:"unheard,omitempty"`     // those of them that found no subscriber
 	unknownFields protoimpl.UnknownFields

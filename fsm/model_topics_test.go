@@ -1,0 +1,218 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+const (
+	topicsOfQueue = "topics of %d: %x"
+	topicOfCopy   = "copy %d/%d from %s"
+)
+
+func (q *modelQueue) isTopic() bool { return q != nil && q.settings.Topic != 0 }
+
+func (q *modelQueue) isTemporary() bool { return q != nil && q.settings.DeleteWhenIdleS != 0 }
+
+func (m *model) blocks(q, topic *modelQueue) bool {
+	return slices.Contains(q.topics.Blocking, m.nameOf(topic))
+}
+
+// subscribers returns the queues that name a topic, in the order of their names.
+func (m *model) subscribers(topic *modelQueue) (all []*modelQueue) {
+	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
+		if slices.Contains(m.queues[name].settings.Topics, m.nameOf(topic)) {
+			all = append(all, m.queues[name])
+		}
+	}
+	return all
+}
+
+// unlessEmpty hides whether a record has ever had the part for topics.
+func unlessEmpty(topics *fsmpb.QueueTopics) *fsmpb.QueueTopics {
+	if proto.Size(topics) == 0 {
+		return nil
+	}
+	return proto.CloneOf(topics)
+}
+
+// fitsTopic reports whether all settings of a topic have an effect or their default.
+func fitsTopic(s *fsmpb.QueueSettings) bool {
+	rest := proto.CloneOf(s)
+	rest.Topic, rest.Fifo, rest.MaxMessageBytes, rest.Tags = 0, 0, 0, nil
+	rest.DeduplicationWindowS, rest.DeduplicateContent, rest.DeduplicatePerGroup = 0, 0, 0
+	for _, setting := range QueueSettings {
+		if setting.Of(rest) == setting.Default {
+			setting.Put(rest, 0)
+		}
+	}
+	return s.DeduplicationWindowS > 0 && proto.Size(rest) == 0
+}
+
+// cannotSubscribe returns why a queue cannot have the topics of its next settings. It had the others before.
+func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.QueueSettings) *fsmpb.Result {
+	if code := contradicts(next); code != "" {
+		return coded(code)
+	}
+	for _, name := range slices.Sorted(slices.Values(next.Topics)) {
+		switch topic := m.queues[name]; {
+		case slices.Contains(before, name):
+		case by.lacks(fsmpb.Verb_RECEIVE, name) != nil:
+			return by.lacks(fsmpb.Verb_RECEIVE, name)
+		case topic == nil:
+			return coded(CodeQueueNotFound)
+		case !topic.isTopic(), topic.settings.Fifo != next.Fifo:
+			return coded(CodeInvalid)
+		case len(m.subscribers(topic)) >= m.budget.subscribers:
+			return coded(CodeLimitReached)
+		}
+	}
+	return nil
+}
+
+// subscribe replaces the topics of a queue. A subscription that goes on keeps its kind.
+func (m *model) subscribe(by *modelCaller, q *modelQueue, topics []string) {
+	before, blocked := q.settings.Topics, q.topics.Blocking
+	q.settings.Topics, q.topics.Blocking = slices.Compact(slices.Sorted(slices.Values(topics))), nil
+	for _, name := range q.settings.Topics {
+		blocks := slices.Contains(blocked, name)
+		if !slices.Contains(before, name) {
+			blocks = !q.isTemporary() && by.lacks(fsmpb.Verb_MANAGE, name) == nil
+		}
+		if blocks {
+			q.topics.Blocking = append(q.topics.Blocking, name)
+		}
+	}
+}
+
+// unsubscribe ends the subscriptions to a topic of the queues with these names.
+func (m *model) unsubscribe(topic *modelQueue, names []string) {
+	for _, q := range m.subscribers(topic) {
+		if slices.Contains(names, m.nameOf(q)) {
+			q.changedMS = m.now
+			m.subscribe(nil, q, slices.DeleteFunc(slices.Clone(q.settings.Topics), func(name string) bool { return m.queues[name] == topic }))
+		}
+	}
+}
+
+// publish gives each message to all subscribers that can take it, or to none if a blocking one cannot.
+func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.NewMessage, isFollowUp bool) *fsmpb.Result {
+	result, subscribers := &fsmpb.SendResult{Queue: topic.id, First: m.sent + 1}, m.subscribers(topic)
+	m.sent += uint64(len(messages))
+	isFull := func(q *modelQueue) bool { return m.blocks(q, topic) && uint64(len(q.messages)) >= q.settings.MaxLength }
+	for i, n := range messages {
+		if !isFollowUp && len(subscribers) > 0 && m.copied >= m.budget.copiesBytes {
+			result.Error = &fsmpb.Error{Code: "busy"}
+			break
+		}
+		code := m.unsendable(topic, n)
+		if code == "" {
+			if first, _ := m.existing(topic, n, nil); first != 0 {
+				result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Duplicate: first})
+				continue
+			}
+			code = m.cannotCopy(topic, n)
+		}
+		if code == "" && !isFollowUp && slices.ContainsFunc(subscribers, isFull) {
+			code = CodeQueueFull
+		}
+		if code != "" {
+			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: &fsmpb.Error{Code: code}})
+			continue
+		}
+		m.takeKey(topic, topic.keyOf(n), result.First+uint64(result.Stored), topic.settings.DeduplicationWindowS)
+		m.copy(by, topic, n)
+		result.Stored++
+	}
+	return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: result}}
+}
+
+func (m *model) copiesBytes(topic *modelQueue, n *fsmpb.NewMessage) int {
+	return len(m.subscribers(topic)) * max(1_024, len(n.Content))
+}
+
+// cannotCopy returns an error code if the copies are too large, or if a blocking subscriber rejects its own.
+func (m *model) cannotCopy(topic *modelQueue, n *fsmpb.NewMessage) (code string) {
+	if m.copiesBytes(topic, n) > m.budget.copiesBytes {
+		return CodeMessageTooLong
+	}
+	for _, q := range m.subscribers(topic) {
+		if m.blocks(q, topic) {
+			code = cmp.Or(code, m.unsendable(q, n))
+		}
+	}
+	return code
+}
+
+func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage) {
+	m.copied += m.copiesBytes(topic, n)
+	if topic.topics.Published++; len(m.subscribers(topic)) == 0 {
+		topic.topics.Unheard++
+	}
+	for _, q := range m.subscribers(topic) {
+		if m.blocks(q, topic) || m.wouldTake(q, n, len(q.messages)) {
+			m.push(by.id, q, n, "", nil, nil).topic = m.nameOf(topic)
+		} else if q.topics.Missed++; q.isTemporary() {
+			topic.topics.Missed++
+		}
+	}
+}
+
+// wouldTake reports whether a subscriber that cannot block takes a copy at some length.
+func (m *model) wouldTake(q *modelQueue, n *fsmpb.NewMessage, length int) bool {
+	return length < int(q.settings.MaxLength) && m.unsendable(q, n) == ""
+}
+
+// deleteIdleQueue never deletes a permanent queue, or one in which a consumer holds a lease.
+func (m *model) deleteIdleQueue(id uint64) *fsmpb.Result {
+	for _, q := range m.queues {
+		if q.id == id && (!q.isTemporary() || q.count("leased") > 0) {
+			return coded(CodeQueueInUse)
+		} else if q.id == id {
+			return m.deleteQueue(q)
+		}
+	}
+	return coded(CodeQueueNotFound)
+}
+
+func (q *modelQueue) topicLines() []string {
+	lines := []string{fmt.Sprintf(topicsOfQueue, q.id, encode(q.topics))}
+	for _, x := range q.messages {
+		if x.topic != "" {
+			lines = append(lines, fmt.Sprintf(topicOfCopy, q.id, x.number, x.topic))
+		}
+	}
+	return lines
+}
+
+// wantTopics compares the lists that replicas keep only in memory.
+func (m *model) wantTopics(t *rapid.T, f *FSM) {
+	v := f.View()
+	defer v.Close()
+	temporary := map[string]TemporaryQueue{}
+	for name, q := range m.queues {
+		want := &fsmpb.QueueInfo{}
+		for _, one := range m.subscribers(q) {
+			want.Subscribers = append(want.Subscribers, &fsmpb.Subscriber{Queue: m.nameOf(one), Blocking: m.blocks(one, q), Temporary: one.isTemporary()})
+		}
+		if got := (&fsmpb.QueueInfo{Subscribers: v.Queue(name).Subscribers}); !proto.Equal(got, want) {
+			t.Fatalf("%s has {%v}, in the model {%v}", name, got, want)
+		}
+		if q.isTemporary() {
+			temporary[name] = TemporaryQueue{ID: q.id, Idle: MinIdle}
+		}
+		if m.wantNeeds(t, f, name); f.HasLeases(name) != (q.count("leased") > 0) {
+			t.Fatalf("%s has leases: %t, the model counts %d", name, f.HasLeases(name), q.count("leased"))
+		}
+	}
+	if got := f.TemporaryQueues(); !maps.Equal(got, temporary) {
+		t.Fatalf("the temporary queues are %v, in the model %v", got, temporary)
+	}
+}
