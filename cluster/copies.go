@@ -67,20 +67,23 @@ func storedNumbers(sent *fsmpb.SendResult, count int) (numbers []uint64) {
 
 func isPutOff(r *fsmpb.OperationResult) bool { return r.Error.GetCode() == fsm.CodeTooManyCopies }
 
-// putOff returns the operations of a merged command that need another one, and their places among its results.
-func putOff(parts []*fsmpb.Part, results []*fsmpb.OperationResult) (rest []*fsmpb.Part, places []int) {
-	place := 0
-	for _, p := range parts {
-		again := &fsmpb.Part{Session: p.Session, LowestOpen: p.LowestOpen, Queue: p.Queue}
-		for _, o := range p.Operations {
-			if isPutOff(results[place]) {
-				again.Operations, places = append(again.Operations, o), append(places, place)
-			}
-			place++
-		}
-		if len(again.Operations) > 0 {
-			rest = append(rest, again)
+// rest returns the operations of a part that these results have put off. When they are done, so is the whole part.
+func (p part) rest(results []*fsmpb.OperationResult, doubt bool) part {
+	rest, places := &fsmpb.Part{Session: p.Session, LowestOpen: p.LowestOpen, Queue: p.Queue}, []int{}
+	for i, o := range p.Operations {
+		if isPutOff(results[i]) {
+			rest.Operations, places = append(rest.Operations, o), append(places, i)
 		}
 	}
-	return rest, places
+	return part{Part: rest, deadline: p.deadline, done: func(later []*fsmpb.OperationResult, laterDoubt bool, err *fsm.Error) {
+		if err != nil {
+			unknown := doubt || laterDoubt || len(places) < len(results)
+			p.done(nil, unknown, orUnknown(err, unknown))
+			return
+		}
+		for i, place := range places {
+			results[place] = later[i]
+		}
+		p.done(results, doubt || laterDoubt, nil)
+	}}
 }

@@ -123,50 +123,38 @@ func (m *merger) take(l lane) []part {
 	return parts
 }
 
-// proposeParts applies parts as one command, and hands out its results.
+// proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
+// another command before the lane goes on, so they keep their order.
 func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
-	all := make([]*fsmpb.Part, len(parts))
+	merged, operations := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}, 0
 	for i, p := range parts {
-		all[i] = p.Part
-	}
-	results, doubt, err := n.applyParts(by, l, all, parts[0].deadline)
-	for _, p := range parts {
-		if err != nil {
-			p.done(nil, doubt, new(*err)) // its receiver may change it
-			continue
-		}
-		p.done(results[:len(p.Operations)], doubt, nil)
-		results = results[len(p.Operations):]
-	}
-}
-
-// applyParts returns one result for each operation. Those whose copies did not fit into the log entry get another command before
-// the lane goes on, so they keep their order.
-func (n *Node) applyParts(by *fsmpb.Principal, l lane, parts []*fsmpb.Part, deadline time.Time) ([]*fsmpb.OperationResult, bool, *fsm.Error) {
-	merged, operations := &fsmpb.Merged{Parts: parts}, 0
-	for _, p := range parts {
+		merged.Parts[i] = p.Part
 		operations += len(p.Operations)
 	}
 	c := &fsmpb.Command{Principal: by, Op: &fsmpb.Command_Merged{Merged: merged}}
 	if l.sends {
 		c.Op = &fsmpb.Command_MergedSends{MergedSends: merged}
 	}
-	results, doubt, err := n.proposeMerged(c, l.numbered, deadline)
+	results, doubt, err := n.proposeMerged(c, l.numbered, parts[0].deadline)
 	if err == nil && len(results) != operations {
 		err = orUnknown(errRefused("a merged command has the wrong number of results"), true)
 	}
-	if err != nil || !slices.ContainsFunc(results, isPutOff) {
-		return results, doubt, err
+	var again []part
+	for _, p := range parts {
+		if err != nil {
+			p.done(nil, doubt, new(*err)) // its receiver may change it
+			continue
+		}
+		own := results[:len(p.Operations)]
+		if results = results[len(own):]; slices.ContainsFunc(own, isPutOff) {
+			again = append(again, p.rest(own, doubt))
+		} else {
+			p.done(own, doubt, nil)
+		}
 	}
-	rest, places := putOff(parts, results)
-	later, laterDoubt, err := n.applyParts(by, l, rest, deadline)
-	if err != nil {
-		return nil, true, orUnknown(err, true)
+	if len(again) > 0 {
+		n.proposeParts(by, l, again)
 	}
-	for i, place := range places {
-		results[place] = later[i]
-	}
-	return results, doubt || laterDoubt, nil
 }
 
 // proposeMerged returns the results of a merged command, and whether an attempt without a result may have been applied. The
