@@ -13,9 +13,11 @@ const (
 	// idleTick is the time between two looks at the temporary queues. Idle times are counted in looks, so a leader that was frozen
 	// does not hold that time against consumers.
 	idleTick = time.Second
-	// workerChecks is how often the members are asked for the workers of a queue within its delete_when_idle.
-	workerChecks = 4
-	// missingGrace is added while a member does not respond, because its workers need time to notice that and to move.
+	// workerChecks is how often the members are asked for the workers of a queue within its delete_when_idle, and
+	// maxWorkerInterval the longest time between that. The deletion can be late by one such interval.
+	workerChecks      = 4
+	maxWorkerInterval = time.Minute
+	// missingGrace is added if a member has not responded, because its workers need time to move or to connect again.
 	missingGrace = time.Minute
 )
 
@@ -26,26 +28,35 @@ type idleQueues struct {
 
 type idleQueue struct {
 	fsm.TemporaryQueue
-	received atomic.Bool   // since the last look
-	idle     time.Duration // only deleteIdleQueues uses it
+	received atomic.Bool // since the last look
+
+	// Only deleteIdleQueues uses these.
+	idle  time.Duration // since the first check that found no worker. Before that, one may have been there
+	grace time.Duration
 }
 
-// used records a receive.
-func (all *idleQueues) used(queue string) {
-	if q, ok := all.byName.Load(queue); ok {
-		q.(*idleQueue).received.Store(true)
+func (q *idleQueue) workerInterval() time.Duration {
+	return min(max((q.Idle/workerChecks).Truncate(idleTick), idleTick), maxWorkerInterval)
+}
+
+func (q *idleQueue) startAgain() { q.idle, q.grace = -q.workerInterval(), 0 }
+
+// noteReceive records that a temporary queue has a consumer.
+func (l *Leadership) noteReceive(x *Receive) {
+	if known, ok := l.idle.byName.Load(x.Queue); ok {
+		if q := known.(*idleQueue); !q.received.Load() && l.check(x).Error == nil {
+			q.received.Store(true)
+		}
 	}
 }
 
 // deleteIdleQueues proposes the deletion of temporary queues without a consumer.
 func (l *Leadership) deleteIdleQueues() {
-	ticker := time.NewTicker(idleTick)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-l.ctx.Done():
 			return
-		case <-ticker.C:
+		case <-time.After(idleTick):
 		}
 		queues := l.r.fsm.TemporaryQueues()
 		for name, q := range l.idle.byName.Range {
@@ -58,7 +69,7 @@ func (l *Leadership) deleteIdleQueues() {
 		for name, temporary := range queues {
 			known, ok := l.idle.byName.Load(name)
 			if !ok {
-				l.idle.byName.Store(name, &idleQueue{TemporaryQueue: temporary})
+				l.idle.byName.Store(name, &idleQueue{TemporaryQueue: temporary, idle: -idleTick})
 			} else if q := known.(*idleQueue); l.countIdle(name, q) {
 				turns <- struct{}{}
 				looks.Go(func() {
@@ -79,10 +90,10 @@ func (l *Leadership) isUsed(name string, q *idleQueue) bool {
 // countIdle counts one look, and reports whether it is time to ask for workers.
 func (l *Leadership) countIdle(name string, q *idleQueue) bool {
 	if q.idle += idleTick; l.isUsed(name, q) {
-		q.idle = -idleTick // the consumer can leave right after this look
+		q.startAgain()
 		return false
 	}
-	return q.idle >= q.Idle || q.idle > 0 && q.idle%max(idleTick, (q.Idle/workerChecks).Truncate(idleTick)) == 0
+	return q.idle >= q.Idle+q.grace || q.idle%q.workerInterval() == 0
 }
 
 // deleteIfIdle asks for workers, because one without a free slot has neither a long poll nor a lease in this queue.
@@ -91,10 +102,13 @@ func (l *Leadership) deleteIfIdle(name string, q *idleQueue) {
 	if ask := l.r.config.HasWorkers; ask != nil {
 		found, complete = ask(l.ctx, name)
 	}
+	if !complete {
+		q.grace = missingGrace
+	}
 	switch {
 	case found || l.isUsed(name, q):
-		q.idle = -(q.Idle / workerChecks).Truncate(idleTick) - idleTick // likewise
-	case q.idle >= q.Idle+missingGrace, q.idle >= q.Idle && complete:
+		q.startAgain()
+	case q.idle >= q.Idle+q.grace:
 		_ = l.Record(&fsmpb.Command{Op: &fsmpb.Command_DeleteIdleQueue{DeleteIdleQueue: &fsmpb.DeleteIdleQueue{Id: q.ID}}}) // or at the next look
 	}
 }

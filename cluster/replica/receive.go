@@ -10,7 +10,7 @@ import (
 // Receive responds now or when messages are ready. It proposes the receive only if a message is
 // ready, or if an earlier attempt may have been applied.
 func (l *Leadership) Receive(x *Receive) {
-	l.idle.used(x.Queue)
+	l.noteReceive(x)
 	switch {
 	case x.Certain:
 		l.polls.force(x)
