@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -72,8 +73,14 @@ func (f killFollower) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err := s.restart(ctx, n); err != nil {
 		return e, err
 	}
-	if failed := s.Load.FailedExcept(n) - before; failed > 0 {
-		return e, fmt.Errorf("%d requests to the other nodes failed, although the leader was running", failed)
+	var failed []string
+	for kind, count := range s.Load.FailedExcept(n) {
+		if count > before[kind] {
+			failed = append(failed, fmt.Sprint(count-before[kind], " ", kind))
+		}
+	}
+	if slices.Sort(failed); len(failed) > 0 {
+		return e, fmt.Errorf("requests to the other nodes failed, although the leader was running: %s", strings.Join(failed, ", "))
 	}
 	return e, nil
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Cases counts the situations in which I25 to I31 could have been violated. A check without any has proved nothing.
+// Cases counts the situations in which I25 to I33 could have been violated. A check without any has proved nothing.
 type Cases struct {
 	Named    int // a key has named a job after its window
 	Replaced int // a job was replaced during its lease
@@ -16,6 +16,12 @@ type Cases struct {
 	Signals  int // a wait has taken a signal
 	Timeouts int // a wait has ended without one
 	Woken    int // a parent has run after its children
+
+	Subscribers    int // a queue has subscribed and left, and was emptied
+	Copies         int // such a queue had to get a message
+	RepeatedCopies int // the send of that message was repeated
+	Abandoned      int // an abandoned queue was deleted
+	Outlived       int // another one was older than the last use of that queue, and has stayed
 }
 
 // Cases returns what the last call of Findings has counted.
@@ -41,6 +47,11 @@ func (c Cases) counts() []caseCount {
 		{"signals that a wait took (I29)", c.Signals},
 		{"waits that timed out (I30)", c.Timeouts},
 		{"parents that woke (I31)", c.Woken},
+		{"subscribers (I32)", c.Subscribers},
+		{"copies that were due (I32)", c.Copies},
+		{"copies of repeated sends (I32)", c.RepeatedCopies},
+		{"abandoned queues that were deleted (I33)", c.Abandoned},
+		{"cases of a temporary queue that outlived one (I33)", c.Outlived},
 	}
 }
 

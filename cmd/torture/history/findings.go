@@ -63,6 +63,11 @@ const (
 	WokeEarly       Kind = "I31 parent woke early"
 	WokeTwice       Kind = "I31 child sent or reported twice"
 	NeverWoke       Kind = "I31 parent never woke"
+	CopyLost        Kind = "I32 copy lost"
+	CopyTwice       Kind = "I32 two copies in one queue"
+	StrayCopy       Kind = "I32 copy without a send or a subscription"
+	DeletedInUse    Kind = "I33 temporary queue deleted in use"
+	NeverDeleted    Kind = "I33 abandoned queue not deleted"
 )
 
 // Finding is one violation of a guarantee.
@@ -112,6 +117,8 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkReplacements()
 	c.checkGroupRates()
 	c.checkWorkflows()
+	c.checkTopic()
+	c.checkTemporaries()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

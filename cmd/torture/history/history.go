@@ -41,6 +41,10 @@ type History struct {
 	workflows            map[string]*workflow // by message ID
 	kills, workflowMoves int
 
+	publishes   map[string]*Publish // by body
+	subscribers []*Subscriber
+	temporaries []*Temporary
+
 	sendsOK, deletesOK, begins int
 	cases                      Cases // of the last call of Findings
 }
@@ -49,7 +53,7 @@ type History struct {
 func New() *History {
 	return &History{
 		sends: map[string]*Send{}, tasks: map[string]*Task{}, queues: map[string]Queue{}, sets: map[string]*Set{}, memberEnds: map[string]time.Time{},
-		handled: map[string]*handled{}, workflows: map[string]*workflow{},
+		handled: map[string]*handled{}, workflows: map[string]*workflow{}, publishes: map[string]*Publish{},
 	}
 }
 

@@ -180,8 +180,8 @@ func TestCases(t *testing.T) {
 		want                            Cases
 		missing                         int
 	}{
-		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 9},
-		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 5},
+		"nothing was at stake": {0.5, 8, 15, 30, Cases{}, 14},
+		"one of each":          {5, 2, 2, 4, Cases{Named: 1, Replaced: 1, AtRate: 1, Passed: 1}, 10},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStory()

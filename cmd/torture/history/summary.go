@@ -44,6 +44,7 @@ func (h *History) Summary() string {
 		}
 	}
 	return fmt.Sprintf("%d returned dead messages, %d tasks, %d duplicates, %d canceled keys, %d limits, %d follow-up jobs, %d scheduled messages, "+
-		"%d results read, %d waits for jobs, %d sets, %d jobs of handlers, %s",
-		restarts, tasks, duplicates, cancels, len(h.limits), followUps, scheduled, results, waits, len(h.sets), h.begins, h.workflowSummary())
+		"%d results read, %d waits for jobs, %d sets, %d jobs of handlers, %s, %s",
+		restarts, tasks, duplicates, cancels, len(h.limits), followUps, scheduled, results, waits, len(h.sets), h.begins, h.workflowSummary(),
+		h.topicSummary())
 }

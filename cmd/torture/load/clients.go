@@ -10,28 +10,6 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-type credentials struct{ name, password, token string }
-
-// makeUsers registers the users of the load. The first one is the admin.
-func (l *Load) makeUsers(ctx context.Context) error {
-	l.users = []credentials{{"admin", nodes.AdminPassword, l.cluster.Token()}}
-	for i := 1; i < l.o.Users; i++ {
-		u := credentials{name: fmt.Sprintf("worker-%d", i), password: fmt.Sprintf("%s of user %d", l.secret, i)}
-		api, err := l.cluster.NewClient(client.Config{URLs: l.cluster.URLs(i), Username: u.name, Password: u.password})
-		if err != nil {
-			return err
-		}
-		if err := api.Register(ctx, u.name, u.password); err != nil {
-			return fmt.Errorf("register %s: %w", u.name, err)
-		}
-		if u.token, err = api.Token(ctx); err != nil {
-			return fmt.Errorf("log in as %s: %w", u.name, err)
-		}
-		l.users = append(l.users, u)
-	}
-	return nil
-}
-
 // awaitStreams waits until the cluster offers streams, if the load uses them.
 func (l *Load) awaitStreams(ctx context.Context) error {
 	if !l.o.Streams {
@@ -49,8 +27,7 @@ func (l *Load) awaitStreams(ctx context.Context) error {
 
 // connect creates the clients that the workers share.
 func (l *Load) connect() (err error) {
-	u := l.users[0]
-	config := client.Config{URLs: l.cluster.URLs(0), Token: u.token, Username: u.name, Password: u.password, Transport: l.base}
+	config := l.users[0].with(client.Config{URLs: l.cluster.URLs(0), Transport: l.base})
 	if l.allNodes, err = l.cluster.NewClient(config); err != nil {
 		return err
 	}
@@ -100,7 +77,7 @@ func (l *Load) client(worker int, protocol client.Protocol) (*client.Client, err
 	if l.retries(worker) {
 		patience = clientRetryTimeout
 	}
-	config := client.Config{URLs: l.cluster.URLs(worker), Token: u.token, Username: u.name, Password: u.password, RetryTimeout: patience, Protocol: protocol}
+	config := u.with(client.Config{URLs: l.cluster.URLs(worker), RetryTimeout: patience, Protocol: protocol})
 	if protocol != client.Automatic { // with a transport, it would never open a stream
 		config.Transport = l.base
 	}

@@ -29,6 +29,9 @@
 //	handled     send jobs and run them with client.Work, over connections that sometimes stall
 //	flows       run jobs with steps and get killed; others signal, move (moved-flows), retry (dead-flows) and cancel them
 //	parts       finish, fail, move or cancel the children of these jobs; those in *-parts can also be purged or expire
+//	news        send to this topic: alone, in batches, repeatedly with a key, and as follow-up jobs of drafts
+//	listener-*  subscribe to news, receive, unsubscribe, and empty and delete the queue; some are temporary or often full
+//	temporary-* keep a temporary queue with receives, long polls, a lease or a stream without credit, or abandon it
 //	handoff-*   send through one node and immediately receive through another; one worker for each queue
 //	register-*  create, change, read and delete queues and users
 //
@@ -41,7 +44,7 @@
 // Two of five workers use only HTTP, two send their single writes on a stream, and one lets the client choose. Subscribers get
 // pushed jobs from most of the shared queues.
 //
-// The queues named, replaced, rated-*, died-*, full-*, flows and parts are used only when the cluster has level 3.
+// The queues named, replaced, rated-*, died-*, full-*, flows and parts and the topic are used only when the cluster has level 3.
 //
 // Several users share the work. Half of the clients retry until an election is over, and the others see every error.
 package load

@@ -23,9 +23,10 @@ func (l *Load) Finish(ctx context.Context) error {
 	defer l.Stop()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var flows sync.WaitGroup
-	defer flows.Wait()
-	flows.Go(func() { l.finishFlows(ctx) })
+	var others sync.WaitGroup
+	defer others.Wait()
+	others.Go(func() { l.finishFlows(ctx) })
+	others.Go(func() { l.finishTenants(ctx) })
 	err := l.emptyQueues(ctx)
 	if err != nil {
 		cancel()

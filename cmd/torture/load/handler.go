@@ -32,7 +32,7 @@ func (w *worker) runHandlers(ctx context.Context) {
 	}
 	h := &handler{tap: newTap(w.base, w.history, name), slots: 1 + 3*w.random.IntN(2)}
 	u := w.users[w.number%len(w.users)]
-	config := client.Config{Ordered: true, Token: u.token, Username: u.name, Password: u.password, Protocol: protocol, Transport: h.tap}
+	config := u.with(client.Config{Ordered: true, Protocol: protocol, Transport: h.tap})
 	for i := range w.nodes {
 		config.URLs = append(config.URLs, w.nodes[(w.number+i)%len(w.nodes)].URL())
 	}

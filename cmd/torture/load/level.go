@@ -7,7 +7,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-// JobsLevel is the cluster level of steps, IfExists, Overflow, fresh attempts, group rates, and keys that outlast their window.
+// JobsLevel is the cluster level of steps, topics, IfExists, Overflow, fresh attempts, group rates, and keys that outlast their window.
 const JobsLevel = 3
 
 // Level returns the highest level that the cluster has reported to a worker, or 0.

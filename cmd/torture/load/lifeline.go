@@ -43,6 +43,14 @@ type mortalStream struct {
 	alive context.Context
 }
 
+func (s mortalStream) Read(b []byte) (int, error) {
+	n, err := s.ReadWriteCloser.Read(b)
+	if s.alive.Err() != nil {
+		return 0, errKilled
+	}
+	return n, err
+}
+
 func (s mortalStream) Write(b []byte) (int, error) {
 	if s.alive.Err() != nil {
 		return 0, errKilled

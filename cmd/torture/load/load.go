@@ -65,7 +65,7 @@ type Load struct {
 	history   *history.History
 	base      *recorder
 	secret    string // part of every message body
-	users     []credentials
+	users     []*account
 	oneNode   []*client.Client // one client for each node, without retries
 	oneStream []*client.Client // the same with streams, if the load has any
 	allNodes  *client.Client   // client that uses all nodes
@@ -84,6 +84,9 @@ type Load struct {
 
 	schedules []*history.Schedule
 	owners    []*owner
+	tenants   []*tenant
+
+	topicCreated sync.Once
 
 	mu       sync.Mutex
 	queues   []string                     // all queues to empty at the end
@@ -217,6 +220,11 @@ func (l *Load) workers() (all []*worker, err error) {
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.overfill) }},
 		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.runMortalSteps) }},
 		{l.o.Steps, func(w *worker) func(context.Context) { return w.fromJobsLevel(w.newOwner().step) }},
+		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.publish) }},
+		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.listenBriefly) }},
+		{min(l.o.Topics, 1), func(w *worker) func(context.Context) { return w.withTopic(w.listenAlways) }},
+		{l.o.Topics, func(w *worker) func(context.Context) { return w.withTopic(w.newTenant().step) }},
+		{min(l.o.Topics, 2), func(w *worker) func(context.Context) { return w.withTopic(w.newLeaver().step) }},
 	}
 	for _, r := range roles {
 		for range r.n {
@@ -288,9 +296,9 @@ func (l *Load) History() *history.History { return l.history }
 // it.
 func (l *Load) Go(client func()) { l.running.Go(client) }
 
-// FailedExcept returns the number of requests to other nodes that got no response or a 5xx status. It also
+// FailedExcept counts the requests to other nodes that got no response or a 5xx status, by their kind. It also
 // counts such results on streams, and streams that broke.
-func (l *Load) FailedExcept(n *nodes.Node) int { return l.base.failedExcept(n.URL()) }
+func (l *Load) FailedExcept(n *nodes.Node) map[string]int { return l.base.failedExcept(n.URL()) }
 
 // Secrets returns texts that must not appear in any log: passwords, tokens, API keys and a part of
 // every message.
@@ -299,7 +307,7 @@ func (l *Load) Secrets() []string {
 	secrets := append([]string{l.secret, nodes.JoinToken, nodes.AdminPassword}, l.apiKeys...)
 	l.mu.Unlock()
 	for _, u := range l.users {
-		secrets = append(secrets, u.password, u.token)
+		secrets = append(secrets, u.secrets()...)
 	}
 	slices.Sort(secrets)
 	return slices.Compact(secrets)

@@ -31,6 +31,9 @@ type Options struct {
 	Named, Replacers, Rates int
 	// Steps is the number of workers that run jobs with steps, and of those that send them. They wait for level 3, too.
 	Steps int
+	// Topics is the number of workers that send to a topic, of those whose queues subscribe to it, and of those that
+	// keep a temporary queue. They wait for level 3, too.
+	Topics int
 	// Backlogs is the number of workers that keep many messages waiting. They need Mixed workers.
 	Backlogs int
 	// Scenarios is the number of workers for each fixed sequence of requests.
@@ -39,6 +42,8 @@ type Options struct {
 	Schedules int
 	// Users is the number of users, including the admin.
 	Users int
+	// Short saves a minute at the end, and so does not check that the queues abandoned during faults are deleted.
+	Short bool
 	// Interval lets all workers start their next requests together, which needs less CPU time. 0
 	// means no pause.
 	Interval time.Duration
@@ -54,7 +59,7 @@ func Everything() Options {
 	return Options{
 		Mixed: 48, Handoffs: 24, Registers: 3, Crowds: 6, Keys: 2, Jobs: 2, Limits: 1, Scenarios: 1, Schedules: 20, Users: 4, Streams: true, Subscribers: 7,
 		Backlogs: 1, Handlers: 8, Named: 6, Replacers: 5, Rates: 3, Steps: 3,
-		Results: 5, Sets: 5, // one for each value of protocolOf
+		Results: 5, Sets: 5, Topics: 5, // one for each value of protocolOf
 	}
 }
 

@@ -3,10 +3,12 @@ package load
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,14 +27,17 @@ type recorder struct {
 	history *history.History
 
 	mu      sync.Mutex
-	failed  map[string]int // by the URL of the node
+	failed  map[failure]int
 	wires   map[*Wire]bool
 	traffic Traffic
 }
 
+// failure is the URL of a node, and the kind of a request that has failed there.
+type failure struct{ node, kind string }
+
 func newRecorder(h *history.History) *recorder {
 	t := &http.Transport{MaxIdleConnsPerHost: connectionsPerNode, IdleConnTimeout: time.Minute}
-	return &recorder{Transport: t, history: h, failed: map[string]int{}, wires: map[*Wire]bool{}}
+	return &recorder{Transport: t, history: h, failed: map[failure]int{}, wires: map[*Wire]bool{}}
 }
 
 // receivingFrom is the context key for the queue of a receive.
@@ -61,12 +66,21 @@ func (r *recorder) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	canceled := request.Context().Err() != nil && time.Since(start) < client.DefaultTimeout/2
 	if !canceled && request.Context().Value(needsIssuer{}) == nil {
-		r.count(node)
+		r.count(node, kindOf(request, response))
 	}
 	if queue, ok := request.Context().Value(receivingFrom{}).(string); ok {
 		r.history.AddFailure(&history.Failure{Span: history.Span{Start: start, End: time.Now()}, Queue: queue})
 	}
 	return response, err
+}
+
+// kindOf describes a failed request without the names in its path. response can be nil.
+func kindOf(request *http.Request, response *http.Response) string {
+	route, _, _ := strings.Cut(strings.TrimPrefix(request.URL.Path, "/v1/"), "/")
+	if response == nil {
+		return "/v1/" + route + " without a response"
+	}
+	return fmt.Sprint("/v1/", route, " with status ", response.StatusCode)
 }
 
 // fromOtherClient sets a random client address. Otherwise the nodes would block all workers after a
@@ -78,10 +92,10 @@ func fromOtherClient(request *http.Request) *http.Request {
 	return r
 }
 
-func (r *recorder) count(node string) {
+func (r *recorder) count(node, kind string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.failed[node]++
+	r.failed[failure{node, kind}]++
 }
 
 func (r *recorder) carried(t Traffic) {
@@ -90,14 +104,15 @@ func (r *recorder) carried(t Traffic) {
 	r.traffic.Add(t)
 }
 
-// failedExcept returns the number of failed requests to other nodes.
-func (r *recorder) failedExcept(node string) (n int) {
+// failedExcept counts the failed requests to other nodes by their kind.
+func (r *recorder) failedExcept(node string) map[string]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for asked, failures := range r.failed {
-		if asked != node {
-			n += failures
+	kinds := map[string]int{}
+	for f, n := range r.failed {
+		if f.node != node {
+			kinds[f.kind] += n
 		}
 	}
-	return n
+	return kinds
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -18,7 +20,8 @@ const (
 	signalName = "approval"
 	callName   = "parts"
 
-	killEvery = 20 // one of so many moments in a run kills its worker
+	killEvery = 20                    // one of so many moments in a run kills its worker
+	killDelay = 10 * time.Millisecond // maximum time from that moment to a delayed kill: about one request
 	stepSlots = 4
 )
 
@@ -37,20 +40,17 @@ type stepWorker struct {
 	api    *client.Client
 	line   *lifeline
 	stop   context.CancelFunc
+	cutOff sync.Once // counts the kill when it ends the first handler
 }
 
 func (w *worker) runMortalSteps(ctx context.Context) { w.runSteps(ctx, true) }
 
 // runSteps runs one stepWorker. A killed one ends in the background, so that the next one begins at once.
 func (w *worker) runSteps(ctx context.Context, mortal bool) {
-	line, u := newLifeline(w.base), w.users[0]
-	if token, err := w.anyClient().Token(ctx); err == nil { // after the first one has expired, each worker would log in
-		u.token = token
-	}
-	config := client.Config{
+	line := newLifeline(w.base)
+	config := w.users[0].with(client.Config{
 		URLs: w.cluster.URLs(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
-		Token: u.token, Username: u.name, Password: u.password,
-	}
+	})
 	if w.o.Streams && w.random.IntN(3) > 0 {
 		config.Protocol = client.OnlyStream
 	}
@@ -61,7 +61,10 @@ func (w *worker) runSteps(ctx context.Context, mortal bool) {
 	}
 	ctx, stop := context.WithTimeout(ctx, shift+w.upTo(shift))
 	defer stop()
-	s := &stepWorker{w.Load, mortal, api, line, stop}
+	s := &stepWorker{Load: w.Load, mortal: mortal, api: api, line: line, stop: stop}
+	if mortal { // also while it is idle, receives or renews a lease
+		defer time.AfterFunc(w.upTo(2*shift), s.kill).Stop()
+	}
 	w.running.Go(func() {
 		defer s.kill()
 		defer api.Close()
@@ -84,11 +87,23 @@ func (s *stepWorker) kill() {
 	s.stop()
 }
 
-// mayDie sometimes kills the worker. The handler goes on, but nothing that it does reaches a node.
+// mayDie sometimes kills the worker: at once, or while its next request is under way.
 func (s *stepWorker) mayDie() {
-	if s.mortal && rand.IntN(killEvery) == 0 && s.line.alive.Err() == nil {
-		s.history.AddKill()
+	switch n := rand.IntN(2 * killEvery); {
+	case !s.mortal:
+	case n == 0:
 		s.kill()
+	case n == 1:
+		time.AfterFunc(rand.N(killDelay), s.kill)
+	}
+	s.endIfKilled()
+}
+
+// endIfKilled ends a handler of a killed worker, without a return to its callers.
+func (s *stepWorker) endIfKilled() {
+	if s.line.alive.Err() != nil {
+		s.cutOff.Do(s.history.AddKill)
+		runtime.Goexit()
 	}
 }
 
@@ -97,6 +112,7 @@ func (l *Load) token() string { return fmt.Sprint(l.secret, "-", l.bodies.Add(1)
 
 // runJob is the handler of all jobs with steps. A body has the queue of the children, and how each of them ends.
 func (s *stepWorker) runJob(ctx context.Context, d client.Delivery) error {
+	s.endIfKilled()
 	s.history.AddRun(d.MessageID, &history.Run{At: time.Now(), Attempt: d.ReceiveCount(), Entries: d.Steps})
 	if err := s.step(ctx, d, "begin"); err != nil {
 		return err
@@ -130,16 +146,18 @@ func (s *stepWorker) step(ctx context.Context, d client.Delivery, name string) e
 	value, err := client.Step(ctx, d, name, func(context.Context) (string, error) {
 		ran = true
 		time.Sleep(rand.N(resultPause)) // signals and moves meet a running job
+		effect := s.token()
 		if s.mayDie(); rand.IntN(5) == 0 {
 			return "", client.RetryAfter(0, errPlanned)
 		}
-		return s.token(), nil
+		return effect, nil
 	}, client.Attempts(2))
 	if err == nil && ran {
 		o := &history.StepOutcome{At: time.Now(), Kind: client.KindStep, Name: name, Value: strconv.Quote(value)}
 		s.history.AddStepOutcome(d.MessageID, o)
 		s.mayDie()
 	}
+	s.endIfKilled()
 	return err
 }
 
@@ -185,6 +203,7 @@ func (s *stepWorker) call(ctx context.Context, d client.Delivery) error {
 // childIn returns the handler of the children in a queue. A body has the parent, the index and the way to end.
 func (s *stepWorker) childIn(queue string) func(context.Context, client.Delivery) error {
 	return func(ctx context.Context, d client.Delivery) error {
+		s.endIfKilled()
 		words := strings.Fields(d.Body)
 		parent, end, token := words[1], words[3], s.token()
 		index, _ := strconv.Atoi(words[2]) // the check reports an outcome with a wrong index

@@ -3,6 +3,7 @@ package load
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -96,7 +97,7 @@ func (w *Wire) pump() {
 			continue
 		}
 		if !deaf && !left && !read.closed {
-			w.r.count(w.node)
+			w.r.count(w.node, "broken streams")
 		}
 		if !deaf {
 			w.received.CloseWithError(err)
@@ -121,7 +122,7 @@ func (w *Wire) countAnswers(text []byte) int {
 	_ = json.Unmarshal(text, &f) // the client reports an invalid frame
 	for _, result := range f.Results {
 		if result.Error.Status >= http.StatusInternalServerError {
-			w.r.count(w.node)
+			w.r.count(w.node, fmt.Sprint("operations on streams with status ", result.Error.Status))
 		}
 	}
 	w.r.carried(Traffic{Jobs: len(f.Messages)})

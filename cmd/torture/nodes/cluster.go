@@ -19,8 +19,8 @@ const (
 	AdminPassword = "correct horse battery staple"
 )
 
-// queueLength is the highest maximum length, so that no queue is ever full.
-const queueLength = 100_000_000
+// QueueLength is the highest maximum length, so that no queue is ever full.
+const QueueLength = 100_000_000
 
 // Environment returns the environment variables of every node.
 func Environment() []string {
@@ -211,7 +211,7 @@ func (c *Cluster) LogIn(ctx context.Context) error {
 
 // CreateQueue creates a queue that is never full.
 func (c *Cluster) CreateQueue(ctx context.Context, name string, settings client.QueueSettings) error {
-	settings.MaxLength = queueLength
+	settings.MaxLength = QueueLength
 	if _, err := c.Nodes[0].api.CreateQueue(ctx, name, settings); err != nil {
 		return fmt.Errorf("create queue %s: %w", name, err)
 	}

@@ -92,11 +92,11 @@ func (r *round) checkExitCodes() {
 
 // checkCases makes a round inconclusive if a check of level 3 had nothing to look at.
 func (r *round) checkCases() {
-	if r.Load.Named+r.Load.Replacers+r.Load.Rates+r.Load.Steps == 0 {
+	if r.Load.Named+r.Load.Replacers+r.Load.Rates+r.Load.Steps+r.Load.Topics == 0 {
 		return
 	}
 	if level := r.load.Level(); level > 0 && level < load.JobsLevel {
-		r.logf("I25 to I31 were not checked, because the cluster has level %d", level)
+		r.logf("I25 to I33 were not checked, because the cluster has level %d", level)
 		return
 	}
 	cases := r.load.History().Cases()

@@ -128,7 +128,7 @@ func Short(binary, dir string, seed uint64, names []string, loadName, store stri
 	if err != nil {
 		return Plan{}, err
 	}
-	if store == "" {
+	if options.Short = true; store == "" {
 		store = []string{"bolt", "wal"}[seed%2]
 	}
 	return Plan{
