@@ -94,6 +94,9 @@ func (c *check) certainlyReady() (ready []readiness) {
 		if first.Count != 1 || first.Of.Queue != s.Queue || c.h.tasks[s.Label] != nil { // it may have moved
 			continue
 		}
+		if m.mayHaveRestarted(s.Start, first.Of.End) { // it may have died in attempts that no client saw
+			continue
+		}
 		ready = append(ready, readiness{id: id, send: s, from: s.End, until: first.Of.Start})
 	}
 	return ready

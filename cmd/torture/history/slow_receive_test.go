@@ -44,3 +44,19 @@ func TestSlowReceives(t *testing.T) {
 		{"a gap before that lease can have expired", with(gap, 5, 9), Count},
 	})
 }
+
+// All attempts of a message can end in responses that no client gets. After a return, its count begins at 1 again.
+func TestMessageThatDiedUnseen(t *testing.T) {
+	overtaken := func(s *story) {
+		s.send("a", "1", OK)
+		s.send("b", "2", OK)
+		s.h.AddFailure(&Failure{Span: s.span(1, 4), Queue: "q"})
+		s.delete(s.counted("b", "2", 1, 100, 101), 101, 102, OK)
+		s.delete(s.counted("a", "1", 1, 110, 111), 111, 112, OK)
+	}
+	testStories(t, []storyTest{
+		{"it was ready", overtaken, Order},
+		{"it was dead", func(s *story) { overtaken(s); s.restart("1", 2, 105, 106, OK) }, ""},
+		{"the response to its return is late", func(s *story) { overtaken(s); s.restart("1", 2, 109, 110.5, OK) }, ""},
+	})
+}
