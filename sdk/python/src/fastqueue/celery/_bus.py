@@ -12,6 +12,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
+from celery.events.event import EVENT_EXCHANGE_NAME
+
 from .. import _clock as time
 from .._calls import Api, Call, log
 from .._client import Queue
@@ -97,12 +99,16 @@ class Bus:
             name = name.encode("ascii", "replace").decode()[: max(room - len(digest), 0)] + digest
         return self._cluster.queue(_START + name)
 
+    def topic(self, exchange: str) -> Queue[str, str]:
+        """The topic of events stays, so it is not named like the queues of its listeners, which a check for leftovers looks for."""
+        return self.queue("_events" if exchange == EVENT_EXCHANGE_NAME else exchange)
+
     def declare(self, name: str, kind: Kind, exchange: str = "", idle: int = IDLE_SECONDS) -> Private:
         """Creates a private queue. Workers with the same host name must each get all commands, so they get different queues."""
         if not (private := self.privates.get(name)):
             own = f"{name}.{os.urandom(4).hex()}" if kind == "commands" else name
             private = self.privates[name] = Private(self.queue(own), kind, idle)
-        topics = {self.queue(exchange).name} - private.topics if exchange else set()
+        topics = {self.topic(exchange).name} - private.topics if exchange else set()
         if topics or time.monotonic() - private.declared > _TRUST_SECONDS:
             has_existed = bool(private.topics)
             private.topics |= topics
@@ -123,7 +129,7 @@ class Bus:
 
     def subscribe(self, queue: Queue[str, str], exchange: str) -> None:
         """Binds a queue to a fanout exchange."""
-        api, topic = queue._api, self.queue(exchange).name
+        api, topic = queue._api, self.topic(exchange).name
 
         def add() -> None:
             if topic not in (topics := _cluster.details(queue, {}, _cluster.connect_deadline()).get("topics") or []):
@@ -168,7 +174,7 @@ class Bus:
                 fields["After"] = page["Next"]
 
     def broadcast(self, exchange: str, entry: dict[str, Any]) -> None:
-        topic = self.queue(exchange)
+        topic = self.topic(exchange)
 
         def send() -> None:
             if not _cluster.send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
@@ -183,7 +189,7 @@ class Bus:
 
     def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
         """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them."""
-        topic, now = self.queue(exchange), time.monotonic()
+        topic, now = self.topic(exchange), time.monotonic()
         api, deadline = topic._api, now + _BRIEF_SECONDS
         try:
             is_old = now - self._looked > (_LOOK_SECONDS if is_heartbeat or self._is_heard else 1)
