@@ -235,7 +235,7 @@ func entryError(code, detail string) *Error {
 	switch code {
 	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound, CodeSetNotFound:
 		status = http.StatusNotFound
-	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent:
+	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeQueueExists:
 		status = http.StatusConflict
 	case CodeForbidden:
 		status = http.StatusForbidden

@@ -16,6 +16,8 @@ import (
 // EnsureQueue creates a queue unless it exists, so a program can call it at each start. For an existing queue, any
 // right on it is enough. Its settings do not change, and Queue.Warning names the given ones that differ. Use
 // UpdateQueue to change them. Queue.Warning also reports a DeadLetterQueue that does not exist yet.
+//
+// It fails with CodeQueueExists if the existing queue lacks one of the Topics, or is no topic despite Topic.
 func (c *Client) EnsureQueue(ctx context.Context, name string, s QueueSettings) (Queue, error) {
 	q, err := c.ensureQueue(ctx, name, s)
 	if err != nil || s.DeadLetterQueue == "" {
@@ -47,11 +49,27 @@ func (c *Client) ensureQueue(ctx context.Context, name string, s QueueSettings) 
 	if err != nil {
 		return Queue{}, err
 	}
+	if err := checkTopics(s, &q); err != nil {
+		return Queue{}, err
+	}
 	other, err := otherSettings(given, &q)
 	if len(other) > 0 {
 		q.Warning = strings.TrimSpace("The queue exists with other settings: " + strings.Join(other, "; ") + ". " + q.Warning)
 	}
 	return q.Queue, err
+}
+
+// checkTopics fails if messages would not reach their subscribers. After a mere warning, they would be lost.
+func checkTopics(s QueueSettings, q *QueueDetails) error {
+	missing := slices.DeleteFunc(slices.Clone(s.Topics), func(name string) bool { return slices.Contains(q.Topics, name) })
+	switch {
+	case s.Topic && !q.Topic:
+		return entryError(CodeQueueExists, fmt.Sprintf("The queue %s exists, and cannot become a topic. Delete it, or choose another name.", q.Name))
+	case len(missing) > 0:
+		return entryError(CodeQueueExists, fmt.Sprintf("The queue %s exists, and does not subscribe to %s. Subscribe with UpdateQueue and the Topics %q.",
+			q.Name, strings.Join(missing, ", "), slices.Concat(q.Topics, missing)))
+	}
+	return nil
 }
 
 // otherSettings describes the settings in a body that a queue does not have.
