@@ -12,7 +12,7 @@ from celery.app.task import Context
 from celery.exceptions import ChordError, Retry, WorkerLostError
 from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery_app import make
-from conftest import PATIENCE
+from conftest import PATIENCE, eventually
 from kombu import Message
 from test_celery import action, app, node, worker  # noqa: F401
 
@@ -84,6 +84,15 @@ def test_nested_chords(app):
     add, total = app.tasks["add"], app.tasks["total"]
     inner = chord([add.s(1, 2), add.s(3, 4)], total.s())
     assert chord([inner, add.s(1, 1) | add.s(3)], total.s()).delay().get(PATIENCE) == 15
+
+
+def test_generator_sends_its_first_tasks_before_it_ends(app, tmp_path):
+    def header():
+        yield app.tasks["mark"].s(str(tmp_path / "first"))
+        yield from (app.tasks["add"].s(i, i) | app.tasks["add"].s(1) for i in range(4))
+        eventually((tmp_path / "first").exists)
+
+    assert chord(header(), app.tasks["add"].s([])).delay().get(PATIENCE) == [None, 1, 3, 5, 7]
 
 
 def test_nested_group_needs_no_stored_results(app):
@@ -173,7 +182,7 @@ def test_task_of_a_long_chord_reads_few_events(node, monkeypatch):
     monkeypatch.setattr(Tally, "count", lambda tally, events: counted.extend(events) or count(tally, events))
     for index in range(120):
         one.end(index)
-    assert len(counted) < 120 * 17
+    assert len(counted) < 120 * 4
     assert (one.sent(), one.stored()) == ([list(range(120))], 0)
 
 

@@ -9,8 +9,10 @@ import hashlib
 import json
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import Any
+
+from kombu.utils.functional import LRUCache
 
 from .._client import Queue
 from .._errors import NotFoundError
@@ -25,13 +27,16 @@ HEADER = "header"  # "size" tasks must end. Without this event, nothing closes t
 ADDED = "added"  # "size" more tasks must end
 ENDED = "ended"  # a task has ended
 POLLED = "polled"  # all tasks that have not counted have a stored result
+CHECKPOINT = "checkpoint"  # has a tally of earlier events
 Event = dict[str, Any]
 
 _PAGE = 16  # events between two checkpoints
 _BATCH = 1000
 _LONGEST_INLINE = 1000  # a longer value has its own messages, so that counting does not read it
 _PART = 1_000_000
-_CHECKPOINT = "checkpoint"
+_LONGEST_SKIP = 300  # or else many workers would count the same long run of events
+
+_too_early = LRUCache(100)  # by chord: the numbers of messages that cannot close it
 
 
 def _digest(id: object) -> str:
@@ -65,8 +70,8 @@ class ChordLog:
         self._queue = queue
         self._group = _digest(group_id)
 
-    def append(self, kind: str, value: object = None, task_id: object = None, **more: int) -> Event:
-        """Stores an event, unless the same one exists."""
+    def append(self, kind: str, value: object = None, task_id: object = None, **more: int) -> int:
+        """Stores an event, unless the same one exists. Returns the number of its message."""
         event: Event = {"kind": kind, "name": name_of(kind, task_id), **more}
         if len(text := json.dumps(value, separators=(",", ":"))) <= _LONGEST_INLINE:
             event["value"] = value
@@ -74,22 +79,34 @@ class ChordLog:
             event["parts"] = -(-len(text) // _PART)
             for i, name in enumerate(_parts(event)):
                 self._send(name, text[i * _PART : (i + 1) * _PART])
-        self._send(event["name"], json.dumps(event, separators=(",", ":")), group=self._group)
-        return event
+        if_exists = "replace" if kind == CHECKPOINT else None  # one that replaces a newer one is still correct
+        return self._send(event["name"], json.dumps(event, separators=(",", ":")), group=self._group, if_exists=if_exists)
 
-    def closer(self, is_long: bool) -> str | None:
-        """Reads only the newest events. is_long saves a request if the chord has a checkpoint."""
-        tally, page = Tally(), None if is_long else self._page(None, _PAGE)
+    def end_task(self, task_id: object, value: object, is_long: bool) -> list[Event] | None:
+        """Returns all events if this task has closed the chord. is_long saves a request if the chord has a checkpoint."""
+        number, name = self.append(ENDED, value, task_id), name_of(ENDED, task_id)
+        if number in _too_early.get(chord := (self._queue.name, self._group), ()):
+            return None
+        tally = self._tally(is_long)
+        if tally.has_header:  # messages are numbered in order. If 50 events are missing, none of the next 49 messages is the last
+            _too_early[chord] = range(number + 1, number + min(tally.size - tally.ended, _LONGEST_SKIP))
+        if tally.closer == name and Tally().count(events := self.events()).closer == name:
+            return events
+        return None
+
+    def _tally(self, is_long: bool) -> Tally:
+        tally, checkpoint = Tally(), None
+        page = None if is_long else self._page(None, _PAGE)
         if page is None or page.get("Next"):
-            tally = Tally(**json.loads(self._read(_CHECKPOINT) or "{}"))
+            saved = self._read(CHECKPOINT)
+            tally = Tally(**json.loads(saved)["value"]) if saved else tally
             page = self._page(tally.after, _PAGE)
-        checkpoint = None
         while page.get("Next"):
             tally.count(_events(page)).after = page["Next"]
-            checkpoint, page = json.dumps(vars(tally)), self._page(tally.after, _PAGE)
-        if not tally.count(_events(page)).closer and checkpoint:  # one that replaces a newer one is still correct
-            self._send(_CHECKPOINT, checkpoint, if_exists="replace")
-        return tally.closer
+            checkpoint, page = asdict(tally), self._page(tally.after, _PAGE)
+        if not tally.count(_events(page)).closer and checkpoint:
+            self.append(CHECKPOINT, checkpoint)
+        return tally
 
     def events(self) -> list[Event]:
         page = self._page(None, _BATCH)
@@ -112,8 +129,9 @@ class ChordLog:
         return json.loads("".join(parts))
 
     def delete(self, events: list[Event]) -> None:
+        """The header goes first, so that the rest closes nothing."""
         events = sorted(events, key=lambda event: event["kind"] != HEADER)
-        names = [name for event in events for name in (event["name"], *_parts(event))] + [_CHECKPOINT] * bool(events)
+        names = [name for event in events for name in (event["name"], *_parts(event))]
         for start in range(0, len(names), _BATCH):
             keys = [f"{self._group}:{name}" for name in names[start : start + _BATCH]]
             entries = [{"Id": str(i), "MessageDeduplicationId": key} for i, key in enumerate(keys)]
@@ -123,9 +141,9 @@ class ChordLog:
         api = self._queue._api
         return api.run(api.request("POST", f"/v1/queue/{self._queue.name}", {"Action": action, **fields}, effect=effect))
 
-    def _send(self, name: str, body: str, **options: Any) -> None:
+    def _send(self, name: str, body: str, **options: Any) -> int:
         fields: Any = {"key": f"{self._group}:{name}", **options}
-        _cluster.send(self._queue, entry(body, fields), SETTINGS)
+        return int(_cluster.store(self._queue, entry(body, fields), SETTINGS).id.replace("-", ""), 16)
 
     def _read(self, name: str) -> str | None:
         with suppress(NotFoundError):

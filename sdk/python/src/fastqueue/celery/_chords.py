@@ -10,6 +10,7 @@ import base64
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
+from weakref import WeakValueDictionary
 
 from celery import states
 from celery._state import _get_active_apps, connect_on_app_finalize
@@ -21,6 +22,7 @@ from .._calls import log
 from .._errors import AuthError, FastQueueError
 from .._message import MAX_MESSAGE_BYTES
 from . import _cluster
+from ._chord_generator import LazyHeader
 from ._chord_log import ADDED, ENDED, HEADER, POLLED, SETTINGS, ChordLog, Event, Tally, name_of
 from ._waiting import WaitingBackend
 
@@ -32,6 +34,8 @@ _FIRST_PAUSE = 5  # seconds until the first check. Each later pause is twice as 
 _LONGEST_PAUSE = 60
 _PAUSE_PER_TASK = 0.01  # is added to the longest pause, because a check reads all events
 _LONG_CHORD = 16
+
+_lazy_headers = WeakValueDictionary[str, LazyHeader]()  # by group, while Celery sends their tasks
 
 
 def count_chords() -> None:
@@ -85,17 +89,28 @@ class ChordBackend(WaitingBackend):
         return None
 
     def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
-        header = self.app.GroupResult(*header_result_args)
-        chord = self._log(header.id)
+        group_id, results = header_result_args
+        chord = self._log(group_id)
         with suppress(AuthError):  # a producer needs only the right send
             chord.delete(chord.events())  # of an earlier run of a frozen chord
+        if lazy := LazyHeader.of(results, lambda frozen: self._start(group_id, frozen, body, options)):
+            _lazy_headers[group_id] = lazy
+        else:
+            self._start(group_id, list(results), body, options)
+
+    def set_chord_size(self, group_id: str, chord_size: int) -> None:
+        """Celery calls it before it sends the last task."""
+        if lazy := _lazy_headers.pop(group_id, None):
+            lazy.finish()
+
+    def _start(self, group_id: str, results: list[Any], body: Any, options: dict[str, Any]) -> None:
         try:
-            self.fallback_chord_unlock(header, body, **options | {"countdown": 0})
+            self.fallback_chord_unlock(self.app.GroupResult(group_id, results), body, **options | {"countdown": 0})
         except FastQueueError as error:
             if error.code != "message_too_long":
                 raise
-            _take_over(chord, [one.as_tuple() for one in header])
-            never = self.app.GroupResult(header.id, [self.app.AsyncResult(_NEVER)])
+            _take_over(self._log(group_id), [one.as_tuple() for one in results])
+            never = self.app.GroupResult(group_id, [self.app.AsyncResult(_NEVER)])
             self.fallback_chord_unlock(never, body, countdown=_FIRST_PAUSE, pause=_FIRST_PAUSE)
 
     def add_to_chord(self, chord_id: str, result: Any) -> None:
@@ -112,11 +127,8 @@ class ChordBackend(WaitingBackend):
         except EncodeError as error:
             state, value = states.FAILURE, self._pack(self.prepare_exception(EncodeError(str(error)[:1000])))
         chord = self._log(request.group)
-        name = chord.append(ENDED, [str(request.id), state, value], request.id)["name"]
-        if chord.closer(is_long=(request.group_index or 0) > _LONG_CHORD) == name:
-            events = chord.events()
-            if Tally().count(events).closer == name:  # a checkpoint can be from an earlier run
-                self._end(chord, events, request.chord)
+        if events := chord.end_task(request.id, [str(request.id), state, value], is_long=(request.group_index or 0) > _LONG_CHORD):
+            self._end(chord, events, request.chord)
 
     def _unlock(self, task: Any, group_id: str, callback: Any, result: Any, pause: float = 0, **options: Any) -> None:
         """Runs as chord_unlock. Only a check has a pause."""
@@ -132,10 +144,10 @@ class ChordBackend(WaitingBackend):
             tally = Tally().count(events)
             size, is_new = tally.size, not task.request.eta  # without a delay, it is ahead of the tasks of its chord
             if tally.has_header and not tally.closer and not is_new and self._has_stored_the_rest(chord, events):
-                polled = chord.append(POLLED)
+                chord.append(POLLED)
                 events = chord.events()
                 if (tally := Tally().count(events)).closer != POLLED:
-                    chord.delete([polled])
+                    chord.delete([event for event in events if event["kind"] == POLLED])
             if tally.closer in (HEADER, POLLED):
                 self._end(chord, events, callback)
             if tally.closer or not tally.has_header:

@@ -10,6 +10,7 @@ from .. import _clock as time
 from .._calls import Api, log
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, invalid
+from .._operations import Sent
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, Settings
 
@@ -154,7 +155,12 @@ def details(queue: Queue[str, str], settings: QueueSettings, deadline: float = m
 
 
 def send(queue: Queue[str, str], entry: dict[str, Any], settings: QueueSettings) -> bool:
-    """Sends a message without a span, and creates its queue if it is missing. Returns False if its key is taken."""
+    """Returns False if the key of the message is taken."""
+    return not store(queue, entry, settings).duplicate
+
+
+def store(queue: Queue[str, str], entry: dict[str, Any], settings: QueueSettings) -> Sent:
+    """Sends a message without a span, and creates its queue if it is missing."""
     try:
         return _send(queue, entry)
     except FastQueueError as error:
@@ -174,8 +180,8 @@ def send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
     return True
 
 
-def _send(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
+def _send(queue: Queue[str, str], entry: dict[str, Any]) -> Sent:
     (sent,) = queue._api.run(queue._send_batch([entry]))
     if isinstance(sent, FastQueueError):
         raise sent
-    return not sent.duplicate
+    return sent
