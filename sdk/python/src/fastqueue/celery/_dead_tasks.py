@@ -14,7 +14,7 @@ from kombu.utils import json
 
 from .._calls import log
 from .._client import Queue
-from .._errors import FastQueueError
+from .._errors import FastQueueError, NotFoundError
 from . import _envelope
 from ._backend import Backend
 from ._transport import Transport
@@ -33,6 +33,8 @@ def watch_dead_tasks(sender: Any, **_: object) -> None:
             for name in list(app.amqp.queues.consume_from):
                 try:
                     seen[name] = fail_dead_tasks(app, connection.transport.cluster.queue(name), seen.get(name, set()))
+                except NotFoundError:
+                    pass  # a Broadcast queue has another name in the cluster, and keeps no dead letters
                 except FastQueueError as error:
                     log.info("Cannot look for dead tasks in %s: %s", name, error)
 
