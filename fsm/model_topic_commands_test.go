@@ -28,7 +28,7 @@ func (s *speaker) addTopicSettings(t *rapid.T, c *fsmpb.CreateQueue) {
 }
 
 func (s *speaker) topics(t *rapid.T) []string {
-	return one(t, "topics", [][]string{{"c"}, {"d", "c"}, {"c"}, {"c", "d", "c"}, {"d"}, nil, {"c", "a"}, {"c", "missing"}})
+	return one(t, "topics", [][]string{{"c"}, {"d", "c"}, {"c"}, {"c", "d", "c"}, {"d"}, nil, {"missing"}, {"c", "a"}})
 }
 
 func deleteIdleQueue(id uint64) *fsmpb.Command {
@@ -54,13 +54,25 @@ func (c *comparison) publishJobs(t *rapid.T) {
 		c.say(t, deleteQueue(name))
 	}
 	c.say(t, s.newTopic(t, "c", fifo))
-	c.say(t, s.newTopic(t, "d", fifo))
+	c.say(t, s.newTopic(t, "d", one(t, "fifo of d", []uint32{fifo, fifo, fifo, fifo, 1 - fifo})))
+	roomy := rapid.Bool().Draw(t, "roomy")
 	for _, name := range []string{"a", "b", "e"} {
-		c.add(s.now, []*fsmpb.Command{s.newSubscriber(t, name, fifo)})
+		create := s.newSubscriber(t, name, fifo)
+		if roomy {
+			create.GetCreateQueue().Settings.MaxLength = unlimited
+		}
+		c.add(s.now, []*fsmpb.Command{create})
 	}
-	for range draw(t, "steps", 10, 25) {
+	for range draw(t, "steps", 10, 20) {
 		var commands []*fsmpb.Command
-		for range one(t, "commands", []int{1, 2, 5}) {
+		if roomy && rapid.Bool().Draw(t, "after a large batch") {
+			commands = append(commands, send("c", 6))
+			commands[0].Principal = s.users[0]
+			for i, m := range commands[0].GetSendMessage().Messages {
+				m.Group, m.Content = "g1", fmt.Appendf(nil, "%d at %d", i, s.now)
+			}
+		}
+		for range one(t, "commands", []int{2, 1, 5}) {
 			commands = append(commands, s.topicCommand(t, fifo))
 		}
 		s.now += one(t, "pause", []int64{0, 10, 300, 1_000})
@@ -103,18 +115,21 @@ func (s *speaker) published(t *rapid.T, topic string) *fsmpb.NewMessage {
 // topicCommand is the admin's unless it has a principal.
 func (s *speaker) topicCommand(t *rapid.T, fifo uint32) (c *fsmpb.Command) {
 	topic, queue := one(t, "topic", []string{"c", "c", "d"}), one(t, "subscriber", []string{"a", "b", "a", "e"})
-	switch q, n := s.model.queues[queue], draw(t, "step", 0, 19); {
+	step := one(t, "step", []string{
+		"follow up", "schedule", "send", "subscribe", "end", "follow up", "send", "merged", "schedule", "end", "receive", "purge", "update", "any",
+	})
+	switch q := s.model.queues[queue]; {
 	case q == nil:
 		return s.newSubscriber(t, queue, fifo)
 	case s.model.queues[topic] == nil:
 		c = s.newTopic(t, topic, fifo)
-	case n < 4:
+	case step == "send":
 		c = &fsmpb.Command{Op: &fsmpb.Command_SendMessage{SendMessage: s.send(t, topic)}}
 		c.GetSendMessage().Messages = nil
 		for range one(t, "messages", []int{1, 3, 6}) {
 			c.GetSendMessage().Messages = append(c.GetSendMessage().Messages, s.published(t, topic))
 		}
-	case n < 8 && len(q.messages) > 0:
+	case step == "follow up" && len(q.messages) > 0:
 		d := &fsmpb.DeleteMessage{Queue: queue, Receipts: []*fsmpb.Receipt{{Number: latest(t, "job", q.messages).number}}}
 		for range draw(t, "follow-up jobs", 1, 4) {
 			to := one(t, "to", []string{"c", "a", "d", "b", "c"})
@@ -122,26 +137,28 @@ func (s *speaker) topicCommand(t *rapid.T, fifo uint32) (c *fsmpb.Command) {
 		}
 		d.Overflow = rapid.Bool().Draw(t, "overflow")
 		c = &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: d}}
-	case n < 9:
+	case step == "receive":
 		c = receive(one(t, "from", []string{queue, queue, topic}), draw(t, "max", 1, 3))
-	case n < 11:
+	case step == "subscribe":
 		c = updateQueue(&fsmpb.UpdateQueue{Name: queue, Topics: &fsmpb.TopicList{Names: s.topics(t)}})
 		c.Principal = one(t, "by", []*fsmpb.Principal{nil, listener})
-	case n < 12:
+	case step == "end":
 		c = one(t, "end", []*fsmpb.Command{
-			deleteIdleQueue(q.id), updateQueue(&fsmpb.UpdateQueue{Name: topic, RemoveSubscribers: []string{queue, "missing"}}),
+			updateQueue(&fsmpb.UpdateQueue{Name: topic, RemoveSubscribers: []string{queue, "missing"}}), deleteIdleQueue(q.id),
 			deleteQueue(topic), deleteIdleQueue(q.id), deleteQueue(queue), deleteIdleQueue(q.id + 1),
 			updateQueue(&fsmpb.UpdateQueue{Name: queue, RemoveSubscribers: []string{"a"}}),
 		})
-	case n < 13:
+	case step == "purge":
 		purge := &fsmpb.PurgeQueue{Name: one(t, "purge", []string{queue, topic})}
 		c = &fsmpb.Command{Op: &fsmpb.Command_PurgeQueue{PurgeQueue: purge}}
-	case n < 16:
+	case step == "schedule":
 		c = s.scheduleCommand(t, topic)
 		if r := c.GetCreateSchedule().GetSchedule(); r != nil {
 			r.Message = s.published(t, topic)
 		}
-	case n < 18:
+	case step == "update":
+		c = updateQueue(s.update(t, topic))
+	case step == "merged":
 		c = s.merged(t, topic)
 	default:
 		c = s.namedJobCommand(t, queue)
