@@ -34,5 +34,7 @@ def seconds_of_chord(tasks: int) -> float:
 if sys.argv[1] == "work":
     app.worker_main(["worker", "--concurrency=2", "--loglevel=WARNING", "--without-gossip", "--without-mingle", "--without-heartbeat"])
 else:
-    seconds_of_chord(4)  # waits for the worker
-    Path("seconds").write_text(str(statistics.median(seconds_of_chord(int(sys.argv[1])) for _ in range(int(sys.argv[2])))))
+    one.delay().get(120)  # connects
+    cpu_before = time.process_time()
+    median = statistics.median(seconds_of_chord(int(sys.argv[1])) for _ in range(int(sys.argv[2])))
+    Path("seconds").write_text(f"{median} {time.process_time() - cpu_before}")
