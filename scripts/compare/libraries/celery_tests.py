@@ -18,11 +18,11 @@ Outcomes = dict[str, tuple[str, str]]  # by the name of a test: "passed", "faile
 
 
 def open_guards(source: Path) -> None:
-    """Many tests skip every backend but Redis."""
+    """Many tests skip every backend but Redis, or those of its base class."""
     for name in FILES:
         text = (source / name).read_text()
         opened = re.sub(r"result_backend\.startswith\(", 'result_backend.replace("fastqueue", "redis").startswith(', text)
-        (source / name).write_text(opened)
+        (source / name).write_text(opened.replace("isinstance(manager.app.backend, BaseKeyValueStoreBackend)", "True"))
 
 
 def run(source: Path, system: str, options: list[str]) -> Outcomes:
