@@ -25,6 +25,7 @@ from fastqueue import AuthError, InvalidError
 def worker(node, prefix, *flags, **env):
     command = [sys.executable, "-m", "celery", "--quiet", "--app", "celery_app", "worker", *flags]
     env = {**os.environ, **node.env, "PREFIX": prefix, "C_FORCE_ROOT": "1", **env}
+    env.pop("PYTHONDONTWRITEBYTECODE", None)  # or else each worker compiles Celery
     with subprocess.Popen(command, cwd=Path(__file__).parent, env=env, process_group=0) as process:
         try:
             yield process

@@ -1,6 +1,7 @@
 """Celery's remote control, events, Broadcast queues and rpc://, on topics and temporary queues."""
 
 import json
+import os
 import signal
 
 import pytest
@@ -55,10 +56,14 @@ def test_events_reach_a_listener_by_their_routing_key(app, node):
     assert not [name for name in temporary_queues(node, "bus") if "celeryev" in name]
 
 
-def test_worker_gets_commands_after_its_queue_was_deleted(app, node):
+def test_worker_catches_up_after_its_queue_of_commands_was_deleted(app, node):
+    pid = app.control.inspect(["one@test"], timeout=PATIENCE).stats()["one@test"]["pid"]
     (name,) = (name for name in temporary_queues(node, "bus") if "one-test" in name)
+    os.kill(pid, signal.SIGSTOP)
     node.client().queue(name).delete()
-    eventually(lambda: app.control.ping(["one@test"]))
+    app.control.revoke("missed")
+    os.kill(pid, signal.SIGCONT)
+    eventually(lambda: app.control.inspect(["one@test"]).revoked() == {"one@test": ["missed"]})
 
 
 def test_broadcast_runs_in_each_worker_whose_queues_end_with_it(app, node, tmp_path):
