@@ -357,6 +357,7 @@ var journeys = []struct {
 	{"replace a running job", replacedJob},
 	{"follow a job with steps, and end its waits", runWithSteps},
 	{"a schedule with IfExists", uniqueSchedule},
+	{"a topic with subscribers", topicWithSubscribers},
 	{"delete the messages of a time range", deleteInATimeRange},
 	{"a queue waits for a rate", queuesAtTheirRate},
 	{"a process is one worker", workerProcesses},

@@ -46,6 +46,8 @@ func (q *queue) note() (n note, err error) {
 	switch {
 	case q.Flag == isFull:
 		n.Text, n.Button, n.Link = "It has "+count(q.Length(), "message")+" and rejects sends.", "Change its limit", q.Link("/settings")
+	case q.Flag == isBlocked:
+		n.Text, n.Button = "Sends to this topic fail, because its subscriber "+q.Blocker.Name+" is full.", "Show subscribers"
 	case q.Flag == isPaused:
 		n.Text = "Workers receive nothing until you resume the queue. " + n.Text
 	case q.Flag == isLimited:
@@ -107,12 +109,23 @@ var columns = []column{
 func queueList(p *page) (any, error) {
 	paused := func(q *queue) bool { return q.Settings.GetPaused() != 0 }
 	view := p.Query.Get("view")
-	rows := p.queuesWith(func(q *queue) bool {
+	rows := slices.Clone(p.Queues)
+	if view == "temporary" && p.KnowsTopics() {
+		var err error
+		if rows, err = p.listQueues(true); err != nil {
+			return nil, err
+		}
+	}
+	inView := map[string]func(*queue) bool{
+		"attention": (*queue).isTroubled, "paused": paused, "topics": (*queue).IsTopic,
+		"temporary": func(q *queue) bool { return q.DeletedAfter() > 0 },
+	}[view]
+	rows = slices.DeleteFunc(rows, func(q *queue) bool {
 		words := q.Name + " " + q.Flag.Text
 		for _, t := range q.Settings.GetTags() {
 			words += " " + t.Name + "=" + t.Value
 		}
-		return p.matches(words) && (view != "attention" || q.isTroubled()) && (view != "paused" || paused(q))
+		return !p.matches(words) || inView != nil && !inView(q)
 	})
 	for _, c := range columns {
 		if c.Key == p.Query.Get("sort") {
@@ -123,5 +136,8 @@ func queueList(p *page) (any, error) {
 	for _, q := range first(3, p.Troubled()) {
 		problems = append(problems, q.Name+" "+q.Problem())
 	}
-	return map[string]any{"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems, "Paused": len(p.queuesWith(paused))}, nil
+	return map[string]any{
+		"Table": paged(p, "from", rows), "Columns": columns, "Problems": problems,
+		"Paused": len(p.queuesWith(paused)), "Topics": len(p.queuesWith((*queue).IsTopic)),
+	}, nil
 }

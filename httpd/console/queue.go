@@ -22,8 +22,9 @@ type queue struct {
 	Wait         time.Duration
 	Idle         uint32 // long polls
 	Flag         flag
-	IsLimited    bool // a rate holds the ready messages back
-	IsLate       bool // a message has waited for long, and not because of a rate
+	IsLimited    bool   // a rate holds the ready messages back
+	IsLate       bool   // a message has waited for long, and not because of a rate
+	Blocker      *queue // of a topic: a full blocking subscriber
 
 	workers *processes // only of the sum on the overview
 }
@@ -36,6 +37,7 @@ type flag struct {
 
 var (
 	isFull      = flag{"Full", "bad", 8}
+	isBlocked   = flag{"Blocked", "bad", 8}
 	isFailing   = flag{"Failing", "bad", 7}
 	isBehind    = flag{"Behind", "warn", 6}
 	hasNoWorker = flag{"No workers", "warn", 5}
@@ -44,6 +46,8 @@ var (
 	isPaused    = flag{"Paused", "off", 2}
 	isLimited   = flag{"At its rate", "off", 1}
 	isFIFO      = flag{"FIFO", "off", 0}
+	isTopic     = flag{"Topic", "off", 0}
+	isTemporary = flag{"Temporary", "off", 0}
 )
 
 // A queue gets a flag if a message has waited this long.
@@ -52,19 +56,29 @@ const (
 	noWorkerAfter = 10 * time.Second
 )
 
-// loadQueues asks the leader even for live updates, because only it knows the long polls.
-func (p *page) loadQueues() error {
+func (p *page) loadQueues() (err error) {
+	p.Queues, err = p.listQueues(false)
+	for _, q := range p.Queues {
+		if !q.IsTopic() { // its copies count in their queues
+			p.Total.add(q)
+		}
+	}
+	p.flagBlockedTopics()
+	slices.SortStableFunc(p.Queues, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
+	return err
+}
+
+// listQueues asks the leader even for live updates, because only it knows the long polls.
+func (p *page) listQueues(withTemporary bool) (queues []*queue, err error) {
 	all, err := collect(func(last *fsmpb.QueueInfo) ([]*fsmpb.QueueInfo, bool, error) {
-		found, err := p.askLeader(&fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: &fsmpb.ListQueues{After: last.GetName(), Limit: queryItems, Details: true}}})
+		list := &fsmpb.ListQueues{After: last.GetName(), Limit: queryItems, Details: true, WithTemporary: withTemporary}
+		found, err := p.askLeader(&fsmpb.Query{Op: &fsmpb.Query_ListQueues{ListQueues: list}})
 		return found.GetQueues().GetQueues(), found.GetQueues().GetMore(), err
 	})
 	for _, info := range all {
-		q := p.newQueue(info)
-		p.Queues = append(p.Queues, q)
-		p.Total.add(q)
+		queues = append(queues, p.newQueue(info))
 	}
-	slices.SortStableFunc(p.Queues, func(a, b *queue) int { return cmp.Compare(b.Flag.rank, a.Flag.rank) })
-	return err
+	return queues, err
 }
 
 func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
@@ -75,14 +89,16 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	q.In, q.Out = in/seconds, out/seconds
 	q.Failed, _ = recent.lastMinute(failed)
 	q.Died, _ = recent.lastMinute(died)
-	// Nobody receives the results of Celery. They become ready just before they expire.
-	if q.OldestMs != 0 && !strings.HasSuffix(q.Name, "celery.results") {
+	// Nobody receives the results of Celery, which become ready just before they expire, or the events of its chords.
+	if q.OldestMs != 0 && !strings.HasSuffix(q.Name, "celery.results") && !strings.HasSuffix(q.Name, "celery.chords") {
 		q.Wait = p.Since(q.OldestMs)
 	}
 	q.IsLimited = q.waitsForRate()
 	q.IsLate = q.Wait > behindAfter && !q.IsLimited
 	retries := func(t *fsmpb.Task) bool { return t.EndedMs == 0 && t.Create.Queue == q.Name && t.Create.Return != nil }
 	switch {
+	case q.IsTopic():
+		q.Flag = isTopic
 	case q.Length() >= q.Settings.GetMaxLength():
 		q.Flag = isFull
 	case q.Settings.GetPaused() != 0:
@@ -99,6 +115,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = hasDead
 	case q.IsLimited:
 		q.Flag = isLimited
+	case q.DeletedAfter() > 0:
+		q.Flag = isTemporary
 	case q.Settings.GetFifo() != 0:
 		q.Flag = isFIFO
 	}
@@ -165,6 +183,9 @@ func (q *queue) Length() uint64 { return q.Delayed + q.Ready + q.Leased + q.Dead
 
 // Link returns the address of a page about the queue.
 func (q *queue) Link(tab string, pairs ...string) string {
+	if tab == "" && q.IsTopic() {
+		tab = "/topics"
+	}
 	return link("/queue"+tab, append([]string{"name", q.Name}, pairs...)...)
 }
 
@@ -181,6 +202,8 @@ func (q *queue) Problem() string {
 	switch {
 	case q.Flag == isFull:
 		return "is full"
+	case q.Flag == isBlocked:
+		return "is blocked"
 	case q.Flag == isPaused:
 		return "is paused"
 	case q.Flag == isBehind:

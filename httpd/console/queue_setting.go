@@ -39,7 +39,7 @@ var settingRows = []setting{
 	{Section: "Time", Name: "delay", Label: "Delay", Unit: "seconds", Help: "For messages without their own delay."},
 	{Name: "retention", Label: "Retention", Unit: "seconds", Help: "Older messages are deleted unless they are dead. 0 means never."},
 	{Name: "wait_time", Label: "Wait time", Unit: "seconds", Help: "For receives without their own wait time."},
-	{Name: "deduplication_window", Label: "Deduplication window", Unit: "seconds", Help: "How long a key is taken. 0 means while its message exists."},
+	{Name: "deduplication_window", Label: "Deduplication window", Unit: "seconds", Help: "How long a key is taken. In a queue, 0 means while its message exists."},
 	{Section: "Finished jobs", Name: "keep_finished", Label: "Keep finished jobs", Unit: "seconds", Help: "How long a job stays with its result. 0 deletes it at once."},
 	{Name: "max_finished", Label: "Most finished jobs", Unit: "jobs", Help: "Above this number, the oldest ones are deleted."},
 	{Section: "Dead letters", Name: deadLetterQueue, Label: "Dead-letter queue", Help: "Empty: dead messages stay in this queue."},
@@ -55,6 +55,10 @@ func (s setting) IsSwitch() bool {
 // saving one setting does not undo what others have changed since then.
 func (p *page) settingsOfForm() []setting {
 	rows := slices.Clone(settingRows)
+	if p.Queue.IsTopic() {
+		rows = slices.DeleteFunc(rows, func(s setting) bool { return !fsm.IsTopicSetting(s.Name) })
+		rows[0].Section = "Messages"
+	}
 	for i := range rows {
 		s := &rows[i]
 		if s.Was = p.Queue.Settings.GetDeadLetterQueue(); s.Name != deadLetterQueue {

@@ -42,6 +42,9 @@ func search(p *page) (any, error) {
 	}
 	for _, q := range first(8, p.queuesWith(func(q *queue) bool { return p.matches(q.Name) })) {
 		named = append(named, result{Icon: "queues", Text: q.Name, Kind: "queue", Link: q.Link("")})
+		if q.IsTopic() {
+			named[len(named)-1].Kind = "topic"
+		}
 	}
 	for _, r := range mainPages {
 		if p.matches(r.Text) {

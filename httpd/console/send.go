@@ -48,7 +48,11 @@ type sendPage struct {
 
 func sendForm(p *page) (data any, err error) {
 	d := &sendPage{Action: p.Action, IfExists: ifExistsChoices}
-	if q := p.Find(p.Query.Get("name")); q != nil && p.Lacks("receive", q.Name) == "" {
+	q := p.Find(p.Query.Get("name"))
+	if q == nil && (p.Query.Has("copy") || p.Query.Has("sent")) {
+		q, _ = p.queueNamed(p.Query.Get("name")) // it may be temporary, or gone
+	}
+	if q != nil && !q.IsTopic() && p.Lacks("receive", q.Name) == "" {
 		if d.Original, err = q.message(p.Query.Get("copy")); err != nil {
 			return nil, err
 		}
@@ -222,7 +226,9 @@ func (a *action) follow(queue string, got *reply) {
 		a.done.Text += ", because the deduplication key is taken"
 	}
 	a.done.Text += got.rest()
-	if a.page.Query.Get("name") == queue {
+	if q := a.page.Find(queue); q != nil && q.IsTopic() { // the ID names no message
+		ids, a.done.Link = nil, q.Link("")
+	} else if a.page.Query.Get("name") == queue {
 		ids = append(ids, a.page.Query["sent"]...)
 	}
 	a.next = link("/send", append(each("sent", first(maxFollowed, ids)), "name", queue)...)

@@ -72,6 +72,7 @@ var routes = map[string]route{
 	"/queue/metrics":  {"Metrics", "metrics", metrics},
 	"/queue/groups":   {"Groups", "groups", groups},
 	"/queue/workers":  {"Workers", "workers", workers},
+	topicsRoute:       {"Subscriptions", "topics", subscriptions},
 	"/queue/settings": {"Settings", "settings", settings},
 	"/queue/message":  {"Message", "journey", journey},
 	"/dead-letters":   {"Dead letters", "dead_letters", deadLetters},
@@ -130,6 +131,9 @@ func (p *page) serve() (err error) {
 		if next := p.act(); next != "" {
 			return p.redirect(next)
 		}
+	}
+	if next := p.pageOfTopic(); next != "" {
+		return p.redirect(next)
 	}
 	if p.Data, err = rt.data(p); err != nil {
 		return p.fail(err)

@@ -1,0 +1,49 @@
+package console
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+func TestSubscribingKeepsOtherTopicsAndNamesItsKind(t *testing.T) {
+	p := fakePage(fsm.TopicsLevel, nil)
+	for name, settings := range map[string]*fsmpb.QueueSettings{
+		"q": {Topics: []string{"old"}}, "old": {Topic: 1}, "ordered": {Topic: 1, Fifo: 1}, "secret": {Topic: 1}, "own": {Topic: 1}, "read": {Topic: 1},
+	} {
+		p.Queues = append(p.Queues, &queue{page: p, QueueInfo: &fsmpb.QueueInfo{Name: name, Settings: settings}})
+	}
+	p.User = &fsmpb.Caller{Can: []*fsmpb.Right{
+		{Verb: fsmpb.Verb_MANAGE, Pattern: "q"}, {Verb: fsmpb.Verb_MANAGE, Pattern: "o*"}, {Verb: fsmpb.Verb_RECEIVE, Pattern: "read"},
+	}}
+	for topic, kind := range map[string]string{"own": "is blocking", "read": "is not blocking"} {
+		a := &action{page: p, in: url.Values{"queue": {"q"}, "other": {topic}}}
+		if err := subscribe(a); err != nil {
+			t.Fatal(err)
+		}
+		got, want := fmt.Sprint(a.Fields[0].Options, a.calls[0].body), "[{own own} {read read}] map[topics:[old "+topic+"]]"
+		if got != want || !strings.Contains(a.Text, kind) {
+			t.Errorf("got %s, want %s: %s", got, want, a.Text)
+		}
+	}
+}
+
+func TestNoTopicIsCreatedDuringAnUpgrade(t *testing.T) {
+	a := &action{page: fakePage(fsm.TopicsLevel-1, nil), in: url.Values{"name": {"t"}}}
+	if err := createTopic(a); !fsm.HasCode(err, fsm.CodeUpgradeUnfinished) || len(a.calls) > 0 {
+		t.Errorf("%+v, %v", a.calls, err)
+	}
+}
+
+func TestQueuesOfCeleryNeedNoWorkers(t *testing.T) {
+	p := fakePage(fsm.TopicsLevel, nil)
+	for name, want := range map[string]flag{"shop.celery.chords": {}, "celery.results": {}, "celery": isBehind} {
+		if q := p.newQueue(&fsmpb.QueueInfo{Name: name, Ready: 1, OldestMs: 1, Settings: &fsmpb.QueueSettings{MaxLength: 9}}); q.Flag != want {
+			t.Errorf("%s has the flag %q", name, q.Flag.Text)
+		}
+	}
+}
