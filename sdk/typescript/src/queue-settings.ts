@@ -180,7 +180,7 @@ export interface QueueDetails extends Required<Omit<QueueSettings, Level3Setting
   subscribers?: Subscriber[];
   /** The topics of a subscriber whose sends fail if it cannot take its copy. */
   blocksTopics?: string[];
-  /** The jobs of its other topics that a subscriber could not take. */
+  /** The jobs of its other topics that a subscriber could not take. A topic counts those of its temporary subscribers. */
   missed?: number;
   /** Names settings that contradict each other. */
   warning?: string;

@@ -104,7 +104,7 @@ class AsyncQueue(QueueCalls[In, Out]):
     async def details(self) -> dict[str, Any]:
         """Returns the settings and the numbers of messages, with the names of the API.
 
-        A topic also has "published", "unheard" and "subscribers", and a subscriber "blocks_topics" and "missed".
+        A topic also has "published", "unheard" and "subscribers", and a subscriber "blocks_topics". Both have "missed".
         """
         return await self._api.run_async(self._details())
 

@@ -103,7 +103,7 @@ class Queue(QueueCalls[In, Out]):
     def details(self) -> dict[str, Any]:
         """Returns the settings and the numbers of messages, with the names of the API.
 
-        A topic also has "published", "unheard" and "subscribers", and a subscriber "blocks_topics" and "missed".
+        A topic also has "published", "unheard" and "subscribers", and a subscriber "blocks_topics". Both have "missed".
         """
         return self._api.run(self._details())
 
