@@ -3,15 +3,14 @@ package manifest
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
+	"regexp"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
-// isOfCelery reports whether a queue is celery or celery.results, with or without a prefix. The library creates them itself.
-func isOfCelery(name string) bool { return slices.Contains(strings.Split(name, "."), "celery") }
+// celeryName matches the queues and topics that the library creates itself. A global_keyprefix need not end with a dot.
+var celeryName = regexp.MustCompile(`(^|\.)celery(\.|$)|celery\.(results$|chords$|bus\.)`)
 
 // loadNeeds completes what the list of queues says about their needs.
 func (p *planner) loadNeeds(ctx context.Context) error {
@@ -43,7 +42,7 @@ func (p *planner) reasonToKeep(q object) string {
 		return "the caller cannot manage it"
 	case q.number("message_count") > 0:
 		return fmt.Sprintf("it has messages (%d)", q.number("message_count"))
-	case isOfCelery(name):
+	case celeryName.MatchString(name):
 		return "it belongs to Celery"
 	case needs.number("queues") > p.sources[name]:
 		return "it is the dead-letter queue of a queue that the caller cannot see"

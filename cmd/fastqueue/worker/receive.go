@@ -87,7 +87,7 @@ or all jobs fail, the worker pauses and the backlog waits. A request that may ha
 a failed attempt, but the worker saves the last attempt during an outage. The worker obeys Retry-After.
 
 A last attempt has the header Fastqueue-Last-Attempt: true. After a failed attempt, Fastqueue-Last-Error has the first 500 bytes of
-its error, percent-encoded. The signature does not cover these headers.
+its error, percent-encoded. Fastqueue-Topic names the topic of a copy. The signature does not cover these headers.
 
 Requests are signed as in Standard Webhooks, with the secret in --webhook-secret-file or $FASTQUEUE_WEBHOOK_SECRET. To replace a
 secret, give the old and the new one, with a space or a line end between them.

@@ -134,6 +134,9 @@ func (t *webTarget) post(ctx context.Context, d *client.Delivery, now time.Time)
 	r.Header.Set("Webhook-Timestamp", timestamp)
 	r.Header.Set("Webhook-Signature", t.signatures(id+"."+timestamp+"."+d.Body))
 	r.Header.Set("Fastqueue-Message-Id", d.MessageID)
+	if d.Topic != "" {
+		r.Header.Set("Fastqueue-Topic", d.Topic)
+	}
 	if d.LastAttempt {
 		r.Header.Set("Fastqueue-Last-Attempt", "true")
 	}
