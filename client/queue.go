@@ -79,7 +79,7 @@ type QueueDetails struct {
 	Unheard      int64        `json:"unheard,omitzero"`        // those of them that found no subscriber
 	Subscribers  []Subscriber `json:"subscribers,omitempty"`   // of a topic, by name; not from EachQueue
 	BlocksTopics []string     `json:"blocks_topics,omitempty"` // those of Topics whose sends fail if the queue cannot take its copy
-	Missed       int64        `json:"missed,omitzero"`         // messages of the other ones that it could not take
+	Missed       int64        `json:"missed,omitzero"`         // messages of the other ones that it could not take. A topic counts those of temporary queues
 
 	NeededBy QueueNeeds `json:"needed_by,omitzero"`
 

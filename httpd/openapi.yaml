@@ -2907,7 +2907,9 @@ components:
           type: array
           description: Only for a subscriber. The topics whose sends fail if this queue cannot take its copy.
           items: {type: string}
-        missed: {type: integer, description: Only for a subscriber. The messages of its other topics that it could not take.}
+        missed:
+          type: integer
+          description: For a subscriber, the messages of its other topics that it could not take. For a topic, the copies that temporary queues could not take.
         long_polls: {type: integer, description: Receives that wait for a message. It is missing with `consistency=stale`.}
         warning: {$ref: '#/components/schemas/Warning'}
 

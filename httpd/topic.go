@@ -32,7 +32,7 @@ type subscriberView struct {
 func viewOfTopics(q *fsmpb.QueueInfo) object {
 	counts := q.GetTopics()
 	if q.GetSettings().GetTopic() != 0 {
-		o := object{{"published", counts.GetPublished()}, {"unheard", counts.GetUnheard()}}
+		o := object{{"published", counts.GetPublished()}, {"unheard", counts.GetUnheard()}, {"missed", counts.GetMissed()}}
 		var all []subscriberView
 		for _, one := range q.GetSubscribers() {
 			all = append(all, subscriberView{one.Queue, one.Blocking, one.Temporary})

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,6 +76,14 @@ func (f fieldTest) topicCommands() {
 		f.wantOutput("from topic commands", "peek", "commands.a", m.MessageID)
 	}
 	f.wantOutput("[commands]", "receive", "commands.b", "--until-empty", "--exec", `echo "[$FASTQUEUE_MESSAGE_TOPIC]"`)
+	f.Setenv(cli.WebhookSecretVariable, "whsec_"+strings.Repeat("A", 32))
+	topics := make(chan string, 1)
+	application := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { topics <- r.Header.Get("Fastqueue-Topic") }))
+	defer application.Close()
+	f.out("receive", "commands.a", "--until-empty", "--post", application.URL)
+	if got := <-topics; got != "commands" {
+		f.Errorf("the request names the topic %q", got)
+	}
 	f.wantFailure(cli.ExitUsage, "commands is a topic", "receive", "commands", "--exec", "true")
 	f.wantFailure(cli.ExitConflict, "has 2 subscribers", "queue", "delete", "commands", "--yes")
 	f.out("queue", "update", "commands.a", "--topics", "")
@@ -89,7 +99,7 @@ func (f fieldTest) missedMessages() {
 	f.out("send", "missed", "stored")
 	f.out("send", "missed", "missed")
 	f.wantOutput("subscribes to missed, not blocking missed messages 1", "queue", "show", "missed.a")
-	const want = `# HELP fastqueue_queue_missed_messages_total Messages of its topics that the queue could not take. Subscribers only.
+	const want = `# HELP fastqueue_queue_missed_messages_total Messages that a subscriber could not take. A topic counts those of its temporary subscribers.
 # TYPE fastqueue_queue_missed_messages_total counter
 fastqueue_queue_missed_messages_total{queue="missed.a"} 1
 `
@@ -100,9 +110,11 @@ fastqueue_queue_missed_messages_total{queue="missed.a"} 1
 func (f fieldTest) temporaryQueues() {
 	f.wantFailure(cli.ExitUsage, "use 10s to ", "queue", "create", "temporary.a", "--delete-when-idle", "9s")
 	f.out("queue", "create", "temporary", "--topic")
-	f.wantSaid(strings.Fields("queue create temporary.a --topics temporary --delete-when-idle 1h"), "is not blocking")
-	f.wantOutput("temporary.a not blocking, temporary", "queue", "show", "temporary")
-	f.wantOutput("temporary.a 0 0 10000 30s active, temporary", "queue", "list", "--temporary")
+	f.wantSaid(strings.Fields("queue create temporary.a --topics temporary --delete-when-idle 1h --max-length 1"), "is not blocking")
+	f.out("send", "temporary", "stored")
+	f.out("send", "temporary", "missed")
+	f.wantOutput("missed by temporary queues 1 subscribers 1 temporary.a not blocking, temporary", "queue", "show", "temporary")
+	f.wantOutput("temporary.a 1 0 1 30s active, temporary", "queue", "list", "--temporary")
 	if got := f.out("queue", "list") + f.out("export"); strings.Contains(got, "temporary.a") {
 		f.Errorf("a temporary queue is in:\n%s", got)
 	}
@@ -146,9 +158,15 @@ func (f fieldTest) prunedTopics() {
   {name: $.busy, topics: [$.b]}, {name: $.kept, topics: [$.a, $.c]}]`)...)
 	f.out("send", "pruned.b", "x")
 	f.done(f.api.CreateQueue(f.Context(), "hidden", client.QueueSettings{Topics: []string{"pruned.d"}}))
+	f.out("queue", "create", "pruned.celery.bus.celery.pidbox", "--topic")
+	f.out("queue", "create", "pruned.celery.chords")
+	f.out("queue", "create", "pruned_celery.bus.celeryev", "--topic")
 	f.wantSaid(f.applying("queues: [{name: $.kept, topics: [$.c]}]", "--prune"),
 		"pruned.b is not in the file, but stays, because the queue pruned.busy subscribes to it",
 		"pruned.c is not in the file, but stays, because the queue pruned.kept subscribes to it",
-		"pruned.d is not in the file, but stays, because a queue that the caller cannot see subscribes to it")
+		"pruned.celery.bus.celery.pidbox is not in the file, but stays, because it belongs to Celery",
+		"pruned.celery.chords is not in the file, but stays, because it belongs to Celery",
+		"pruned.d is not in the file, but stays, because a queue that the caller cannot see subscribes to it",
+		"pruned_celery.bus.celeryev is not in the file, but stays, because it belongs to Celery")
 	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "pruned.a")
 }

@@ -248,8 +248,8 @@ groups:
         expr: max by (job, queue) (increase(fastqueue_queue_missed_messages_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.queue }} missed {{ $value | humanize }} messages of its topics within 15 minutes"
-          description: The queue was full, or its settings rejected the messages. It will never get them.
+          summary: "{{ $labels.queue }} missed {{ $value | humanize }} messages within 15 minutes"
+          description: The queue, or a temporary subscriber of this topic, was full or rejected the messages. It will never get them.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuemessagesmissed
 
       # Paused tasks have no such metric.

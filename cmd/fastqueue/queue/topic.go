@@ -16,6 +16,9 @@ func topicTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 	return func(t *tabwriter.Writer) {
 		fmt.Fprintf(t, "topic\t%s\ncreated\t%s\nmodified\t%s\n", q.Name, cli.ShownTime(&q.Created), cli.ShownTime(&q.Modified))
 		fmt.Fprintf(t, "published messages\t%d\n  without a subscriber\t%d\n", q.Published, q.Unheard)
+		if q.Missed > 0 {
+			fmt.Fprintf(t, "missed by temporary queues\t%d\n", q.Missed)
+		}
 		fmt.Fprintf(t, "subscribers\t%d\n", len(q.Subscribers))
 		for _, s := range q.Subscribers {
 			kind := kindOfSubscription(s.Blocking)
