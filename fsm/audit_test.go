@@ -15,7 +15,7 @@ import (
 var normalWork = []protoreflect.Name{
 	"tick", "register_session", "register_user", "login", "refresh_token", "change_password", "logout", "record_key_use",
 	"step_task", "send_message", "receive_message", "delete_message", "return_message", "change_visibility", "merged_sends", "merged",
-	"create_set", "seal_set", "delete_set", "signal_message",
+	"create_set", "seal_set", "delete_set", "signal_message", "delete_idle_queue",
 }
 
 // TestEveryAdministrativeCommandIsAudited sends each command of the protobuf file without the rights for it. If this test fails
