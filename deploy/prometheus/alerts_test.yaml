@@ -327,6 +327,7 @@ tests:
       - {series: 'fastqueue_queue_long_polls{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '0x30'}
       - {series: 'fastqueue_queue_oldest_message_age_seconds{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '86399x30'}
       - {series: 'fastqueue_queue_expired_messages_total{job="fastqueue",instance="n1",queue="shop.celery.chords"}', values: '0+420x30'}
+      - {series: 'fastqueue_queue_expired_messages_total{job="fastqueue",instance="n1",queue="shop.celery.bus._revoked"}', values: '0+420x30'}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 20m, exp_samples: []}
 
