@@ -14,7 +14,9 @@ func TestSystemCeleryChordsDuringAnUpgrade(t *testing.T) {
 	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) {
 		for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": todaysProgram(t)} {
 			t.Run(name, func(t *testing.T) {
-				c, today := startNode(t, program), todaysSource(t)
+				t.Parallel() // it mostly waits for the checks of the chords
+				c, today := newCluster(t, program, 1), todaysSource(t)
+				must(t, c.Open(t.Context()))
 				key := get(c.admin().CreateAPIKey(t.Context(), "celery", []string{"manage *"}, 0))(t)
 				cmd := python(t, today, get(filepath.Abs("testdata/celery_chords.py"))(t), release.Source(t, commit), today)
 				cmd.Dir = t.TempDir()

@@ -54,7 +54,7 @@ def main(sources: dict[str, str]) -> None:
             stack.callback(stack.enter_context(start(version, "work", version)).kill)
             note.apply_async(("ready", version), queue=version).get(120)
         assert [producer.wait() for producer in [start(version, "produce", version) for version in sources]] == [0, 0]
-        deadline, quiet_since = time.monotonic() + 180, time.monotonic()
+        deadline, quiet_since = time.monotonic() + 300, time.monotonic()
         while time.monotonic() < min(deadline, quiet_since + 2):  # until no task is left that could send a callback again
             time.sleep(0.1)
             if any(details["message_count"] > details["dead"] for details in (queue.details() for queue in queues)):
