@@ -26,8 +26,8 @@ type Handler struct {
 // Middleware wraps a job, for example in a database transaction. It calls next to run the job, and returns what
 // decides the attempt. If the job panics, next returns a *PanicError.
 //
-// If a job with steps waits or yields to a stop, next returns nil. That outcome holds whatever the middleware returns,
-// as does a step that has failed its attempt.
+// If a job with steps waits, or is returned because the worker stops, next returns nil. The middleware cannot change
+// these outcomes, or that of a step that has failed its attempt.
 type Middleware func(ctx context.Context, queue string, d Delivery, next func(context.Context, Delivery) error) error
 
 // WorkQueues is Work for several queues, which share the slots of WorkerOptions.Concurrency. They take turns, unless

@@ -17,7 +17,8 @@ func (j *job) mayBeginStep() error {
 	return nil
 }
 
-// interruption implements stepHost. After the time limit, no step could undo anything, so that is no saved failure.
+// interruption implements stepHost. A time limit is not saved as the step's failure, because the job has no time left to
+// compensate.
 func (j *job) interruption(err error) error {
 	switch {
 	case j.ctx.Err() != nil:

@@ -12,7 +12,7 @@ type jobError struct {
 	err  error // nil: the attempt does not count
 	wait time.Duration
 	dead bool
-	step string // the entry of which the job dies; empty: none
+	step string // as ReturnOptions.FailedStep
 
 	signal int // as ReturnOptions.FailedSignal
 }

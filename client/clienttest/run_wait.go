@@ -16,8 +16,8 @@ func WithSignal(name string, value any) RunOption {
 	return func(w *world) { w.signals[name] = append(w.signals[name], value) }
 }
 
-// WithChildren gives the call with a name one outcome for each child. An error makes its child dead, nil is no result,
-// and any other value becomes a result in JSON.
+// WithChildren sets how the children of the named call end, in their order. An error makes a child dead. Any other
+// value becomes its result in JSON, and nil means no result.
 func WithChildren(name string, outcomes ...any) RunOption {
 	return func(w *world) { w.children[name] = outcomes }
 }
