@@ -1,9 +1,10 @@
 """One run of a job that uses steps, waits or calls: its entries, the rules between them, and how it ends."""
 
 import asyncio
+import inspect
 import threading
 from collections import defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import lru_cache
@@ -70,12 +71,18 @@ class Flow:
         self.names: set[str] = set()  # of the entries that are not void
         self.count = 0  # towards MAX_ENTRIES, with the running steps
         self.running: dict[object, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
+        self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
+        self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
         self.has_saved = False
         self.is_spoiled = False  # a step has done what a replay would skip, so it must not be saved
         self.ended: End | None = None
         self.codecs = _NO_CALL  # of the children with which the run has ended, for tests of handlers
         self._used: set[str] = set()  # by the steps and calls of this run
-        self._on_idle: list[Callable[[], object]] = []
+        self._on_step_end: list[Callable[[], object]] = []
+        self._misfit: tuple[End, dict[str, Any]] | None = None  # the end for a bad signal, and the fields that name it
+        self._turn: object = None  # the failing step that saves now
+        self._first_failure: str | None = None  # of those that are being saved in a row
+        self._retry_from: dict[str, str] = {}  # for each failure that this run has saved, the first of its row
         self._is_closed = False
         for entry in job._message.get("Steps", ()):
             self._index(entry, entry["Kind"], entry["Name"])
@@ -116,6 +123,13 @@ class Flow:
             self.is_spoiled = True
             self.reject(f"{what} is inside a step, where a replay would skip it. Move it out of the step")
 
+    def check_awaited(self) -> None:
+        """Ends the run if the handler, which has just returned, has left a step that never began."""
+        coroutines, self.coroutines = self.coroutines, []
+        for name, coroutine in coroutines:
+            if not self.ended and inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+                self.end(invalid_step(f'step "{name}" was not awaited. Use await job.step_async(...) in an async handler'))
+
     def check_room(self, noun: str, name: str, entries: int) -> None:
         if self.max_attempts is None:
             self.leave(too_old("steps"))
@@ -133,7 +147,20 @@ class Flow:
         try:
             return codec.decode(text) if (text := entry.get("Value")) else codec.missing()
         except InvalidError as error:
-            self.reject(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}')
+            end = invalid_step(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}')
+            with self.lock:
+                if entry["Kind"] == "signal" and not self._misfit and not self._was_further():
+                    position = next(i for i, one in enumerate(self.job._message["Steps"], 1) if one is entry)
+                    self._misfit = end, {"FailedStep": entry["Name"], "FailedSignal": position}
+                self.leave(end)
+
+    def _was_further(self) -> bool:
+        """Reports whether an earlier run got past this place. A second wait could then time out and undo finished work."""
+        return any(name not in self._used and "Voided" not in entry for name, entry in self.named.items())
+
+    def voided_by_retry(self, end: End) -> dict[str, Any]:
+        """Returns the fields with which a retry of the dead job drops the signal that has caused an end."""
+        return self._misfit[1] if self._misfit and self._misfit[0] is end else {}
 
     def end(self, end: End) -> None:
         """The first end holds, unless a later one makes the job dead, or uses the attempt that the first one does not."""
@@ -143,8 +170,10 @@ class Flow:
             job, self.ended = self.job, end
             if isinstance(end, Outcome):
                 job._decided = end
+            elif isinstance(end, GiveUp):
+                job._decided = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
             else:
-                job._decided = failure(describe(end.reason), Dead=True) if isinstance(end, GiveUp) else None
+                job._decided = None
             if job._link:
                 job._link("decided", job._decided)
 
@@ -158,35 +187,69 @@ class Flow:
     def reject(self, reason: str) -> NoReturn:
         self.leave(invalid_step(reason))
 
+    def note_save(self, name: str, is_failure: bool) -> None:
+        self.has_saved = True
+        self.names.add(name)
+        self._first_failure = (self._first_failure or name) if is_failure else None
+        self._retry_from[name] = self._first_failure or name
+
     def remove(self, step: object) -> None:
         with self.lock:
             del self.running[step]
-            while self._on_idle and not self.running:
-                self._on_idle.pop()()
+            self.failing.discard(step)
+            if not self.running:
+                self._first_failure = None
+            while self._on_step_end:
+                self._on_step_end.pop(0)()
 
-    def _notifies(self, when_idle: Callable[[], object]) -> bool:
-        """Returns False if no step runs."""
+    def _must_wait(self, wake: Callable[[], object], failing: object = None) -> bool:
+        """Returns False if no step runs, or if a failing step now has its turn to save."""
         with self.lock:
+            if failing:
+                self.failing.add(failing)
+                if len(self.failing) == len(self.running) and self._turn not in self.running:
+                    self._turn = failing
+                    return False
             if self.running:
-                self._on_idle.append(when_idle)
+                self._on_step_end.append(wake)
             return bool(self.running)
+
+    def wait_for_steps(self, failing: object = None) -> bool:
+        """Waits until no step runs, or until the turn of a failing one. Reports whether it had to wait."""
+        had_to = False
+        while self._must_wait((step_end := threading.Event()).set, failing):
+            had_to = step_end.wait()
+        return had_to
+
+    async def wait_for_steps_async(self, failing: object = None) -> bool:
+        await asyncio.sleep(0)  # the other steps of a gather may not have begun
+        had_to = False
+        while self._must_wait(waker(step_end := asyncio.Event()), failing):
+            had_to = await step_end.wait()
+        return had_to
+
+    def blocks_a_step(self) -> bool:
+        """Reports whether a running step needs the event loop of this thread."""
+        loop = asyncio._get_running_loop()
+        with self.lock:
+            return any(task and task.get_loop() is loop for task in self.running.values())
 
     async def join_async(self) -> None:
         """Waits for the steps that the handler has left behind, and cancels them if the job must end."""
-        while self.running and self._notifies(waker(idle := asyncio.Event())):
+        while self.running and self._must_wait(waker(step_end := asyncio.Event())):
             for task in list(self.running.values()) if self.job.cancelled else ():
                 if task and task.get_loop() is asyncio.get_running_loop():
                     task.cancel(self.job._cause)
             with suppress(asyncio.CancelledError):
-                await idle.wait()
+                await step_end.wait()
 
     def close(self) -> bool:
         """Lets no more steps begin, and waits for the running ones. Returns False if the handler decides the outcome."""
         self._is_closed = True
         with self.lock:  # a step that is about to begin holds it
-            idle = threading.Event() if self.running else None
-        if idle and self._notifies(idle.set):
-            idle.wait()
+            is_busy = bool(self.running)
+        if is_busy:
+            self.wait_for_steps()
         return self.ended is not None
 
     async def close_async(self) -> bool:
@@ -201,9 +264,12 @@ class Flow:
         return self.ended
 
     def uncaught(self, error: BaseException) -> str | None:
-        """Returns the name of the entry whose failure is the error of the handler, or its cause."""
+        """Returns the name of the entry whose failure is the error of the handler, or its cause.
+
+        Of steps that have failed together, it names the first, because a retry repeats that one and those after it.
+        """
         for chain in () if self.ended else chains(error):
             for one in (*chain, *(giving_up.reason for giving_up in chain if isinstance(giving_up, GiveUp))):
                 if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
-                    return one.name
+                    return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None
