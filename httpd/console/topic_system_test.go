@@ -39,7 +39,7 @@ func topicWithSubscribers(b *browser) {
 	b.check(b.eval("document.body.innerText.includes('a-cache')") == "false", "the overview has a temporary queue")
 	b.open("/queues?view=temporary")
 	b.click("a-cache", "Topics")
-	b.sees("deleted after 1 h", "has missed 1 message")
+	b.sees("deleted after 60 min", "has missed 1 message")
 	b.click("End the subscription: paid", "End the subscription")
 	b.sees("No topics")
 	b.click("Subscribe to a topic")
