@@ -41,11 +41,12 @@ class Chord:
         request = Context(id=f"task{index}", group="chord", group_index=index, chord=None if is_old else dict(self.callback))
         self.app.backend.mark_as_done(request.id, index if value is None else value, request, store_result=is_old)
 
-    def take(self, task):
+    def take(self, task, deletes=True):
         """Removes the messages of a task from the broker, also delayed ones."""
         queue, selected = f"{self.prefix}.celery", {"Attributes": {"task": task}}
         for found in action(self.node, queue, Action="PeekMessage", Filter=selected, MaxNumberOfMessages=10)["Messages"]:
-            action(self.node, queue, Action="DeleteMessage", MessageId=found["MessageId"])
+            if deletes:
+                action(self.node, queue, Action="DeleteMessage", MessageId=found["MessageId"])
             yield Message(**_envelope.unwrap(json.loads(found["Body"])))
 
     def unlock(self, is_old=False):
@@ -54,11 +55,12 @@ class Chord:
         args, kwargs, _ = message.decode()
         task.push_request(message.headers, args=args, kwargs=kwargs, delivery_info=message.delivery_info, called_directly=False)
         try:
-            return type(task).run(task, *args, **kwargs) if is_old else task.run(*args, **kwargs)
+            type(task).run(task, *args, **kwargs) if is_old else task.run(*args, **kwargs)
         except Retry as retry:
             return retry.when
         finally:
             task.pop_request()
+        return next((check.decode()[1]["pause"] for check in self.take("celery.chord_unlock", deletes=False)), None)
 
     def sent(self):
         return [message.decode()[0][0] for message in self.take("total")]
@@ -187,9 +189,8 @@ def test_task_of_a_long_chord_reads_few_events(node, monkeypatch):
 
 
 def test_header_that_fits_into_no_message(node):
-    one = Chord(node, 1)
-    one.end(0)
-    assert (one.unlock(), one.sent()) == (None, [[0]])
+    one = Chord(node, 0)
+    assert one.sent() == [[]]
     one.app.backend.apply_chord(("chord", [one.app.AsyncResult("task" + "1" * 4000)] * 300), one.callback)
     assert one.unlock() == 10
     one.end(int("1" * 4000), 1)

@@ -12,7 +12,7 @@ from contextlib import suppress
 from typing import Any
 from weakref import WeakValueDictionary
 
-from celery import states
+from celery import states, uuid
 from celery._state import _get_active_apps, connect_on_app_finalize
 from celery.canvas import maybe_signature
 from celery.exceptions import ChordError
@@ -156,7 +156,7 @@ class ChordBackend(WaitingBackend):
             log.warning("Cannot check the chord %s: %s", group_id, error)
         pause = min(2 * pause or _FIRST_PAUSE, _LONGEST_PAUSE + size * _PAUSE_PER_TASK)
         check = {"result": [((_NEVER, None), None)], "pause": pause, "_chord_unlock_exchange_type": kind}
-        raise task.retry(kwargs=check, countdown=pause, **route)
+        task.signature_from_request(kwargs=check, countdown=pause, task_id=uuid(), **route).apply_async()  # a retry looks like an error
 
     def _has_stored_the_rest(self, chord: ChordLog, events: list[Event]) -> bool:
         counted = {event["name"] for event in events}
