@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import time
 
 import pytest
 from celery.exceptions import TaskRevokedError
@@ -56,14 +57,20 @@ def test_events_reach_a_listener_by_their_routing_key(app, node):
     assert not [name for name in temporary_queues(node, "bus") if "celeryev" in name]
 
 
-def test_worker_catches_up_after_its_queue_of_commands_was_deleted(app, node):
+def test_worker_that_was_frozen_and_has_lost_its_commands_runs_no_revoked_task(app, node, tmp_path):
     pid = app.control.inspect(["one@test"], timeout=PATIENCE).stats()["one@test"]["pid"]
     (name,) = (name for name in temporary_queues(node, "bus") if "one-test" in name)
     os.kill(pid, signal.SIGSTOP)
     node.client().queue(name).delete()
-    app.control.revoke("missed")
+    results = [app.tasks["mark"].delay(str(tmp_path / "runs")) for _ in range(3)]
+    app.control.revoke([result.id for result in results])
+    time.sleep(1.5)  # the shortest pause that a worker notices
     os.kill(pid, signal.SIGCONT)
-    eventually(lambda: app.control.inspect(["one@test"]).revoked() == {"one@test": ["missed"]})
+    for result in results:
+        with pytest.raises(TaskRevokedError):
+            result.get(PATIENCE)
+    assert not (tmp_path / "runs").exists()
+    eventually(lambda: app.control.ping(["one@test"]))
 
 
 def test_broadcast_runs_in_each_worker_whose_queues_end_with_it(app, node, tmp_path):

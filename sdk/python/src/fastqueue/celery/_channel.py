@@ -44,7 +44,6 @@ class Channel(RoutingChannel):
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
         self._fetched: dict[str, Queue[str, str]] = {}  # where the messages of basic_get are from, by delivery tag
         self._calls: deque[Callable[[], None]] = deque()
-        self._knows_revoked = False
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
         self._prefetch = prefetch_count
@@ -60,16 +59,16 @@ class Channel(RoutingChannel):
                 raise NotImplementedError(private.refusal)
             return
         if private and private.kind != "tasks":
-            self._listeners[consumer_tag] = (Listener(own, private.create, self.connection.wake), callback, private)
+            listener = Listener(own, private.create, self.connection.wake)
+            self._listeners[consumer_tag] = (listener, callback, private)
+            if private.kind == "commands":
+                _revoked.follow(listener)
             return
         if private:
             self._broadcasts[consumer_tag] = private
         else:
             _cluster.details(own, {}, _cluster.connect_deadline())
             self._store_bindings(queue)
-        if _cluster.is_worker() and not self._knows_revoked:  # after its subscription to commands, so that it misses none
-            _revoked.recall(self._bus)
-            self._knows_revoked = True
         visibility = min(max(math.ceil(seconds("lease_time", self._options.get("lease_time", 30))), 2), 43_200)
         keeps_failed = self._options.get("keep_failed", True) and not private
         consumer = Consumer(own, self._prefetch, visibility, keeps_failed, self.connection.wake)
@@ -115,15 +114,14 @@ class Channel(RoutingChannel):
     def deliver_some(self) -> bool:
         """Gives Celery one message of each queue, while it has room. Returns False if there is nothing more to do."""
         has_tried = False
-        while self._calls:
-            self._calls.popleft()()
         for listener, callback, private in list(self._listeners.values()):
-            if listener.has_missed and private.kind == "commands":
-                listener.has_missed = False
-                _revoked.recall(self._bus)
-            if received := listener.take():
+            while received := listener.take():
                 has_tried = True
                 self._pass_on(received, callback, private)
+                if private.kind != "commands":  # all revokes must come before the next task
+                    break
+        while self._calls:
+            self._calls.popleft()()
         for tag in list(self._order.tags):
             if tag not in self._subscribed:
                 continue
@@ -165,6 +163,9 @@ class Channel(RoutingChannel):
         self.connection.delivered += 1
         callback(message)
 
+    def catch_up_on_revokes(self) -> None:
+        _revoked.catch_up(self._bus)
+
     def call_soon(self, call: Callable[[], None]) -> None:
         """Makes a call in the event loop, unless the channel closes first. Any thread can ask for it."""
         self._calls.append(call)
@@ -177,6 +178,7 @@ class Channel(RoutingChannel):
         if no_ack:
             self.basic_ack(message.delivery_tag)
         try:
+            self.catch_up_on_revokes()
             callback(message)
             if not message.is_watched and message.delivery_tag in self._held:
                 message.claim(deletes=False)

@@ -14,7 +14,7 @@ from .. import _clock as time
 from .._calls import Api, Call, log
 from .._client import Queue
 from .._errors import FastQueueError
-from .._gevent import current_hub, start_real_thread
+from .._gevent import start_real_thread
 from .._stream import Stream, Write
 
 _BUFFER = 200  # messages
@@ -22,6 +22,7 @@ _LEASE = 30  # seconds, like the following
 _HEARTBEAT = 20
 _STEP = 0.5
 _STOP_TIME = 3
+_PAUSE = 1.5  # a longer time between two steps
 
 _listeners: WeakValueDictionary[str, "Listener"] = WeakValueDictionary()  # by the name of their queue
 
@@ -42,7 +43,6 @@ class Listener:
         worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
         self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
         self.wants_jobs = True
-        self.has_missed = current_hub() is not None  # with gevent, Celery subscribes to commands while it takes tasks
         self._queue = queue
         self._create = create
         self._wake_loop = wake_loop
@@ -52,8 +52,14 @@ class Listener:
         self._is_missing = False
         self._error: Exception | None = None
         self._stopped = math.inf
+        self._stepped = time.monotonic()
+        self._attentive_since = math.inf
         _listeners[queue.name] = self
         start_real_thread(lambda: asyncio.run(self._serve()), "fastqueue-listener")
+
+    def attentive_since(self) -> float:
+        """Returns since when it has been subscribed and has run without a pause, or inf."""
+        return self._attentive_since if time.monotonic() - self._stepped < _PAUSE else math.inf
 
     def take(self) -> dict[str, Any] | None:
         if self._error:
@@ -110,6 +116,8 @@ class Listener:
         connection, beaten = asyncio.create_task(stream.run()), time.monotonic()
         while not (await asyncio.wait([connection], timeout=_STEP))[0]:
             now = time.monotonic()
+            self._attentive_since = min(self.attentive_since(), now) if stream.is_subscribed() else math.inf
+            self._stepped = now
             stream.check(now)
             if now >= self._stopped:
                 if now > self._stopped + _STOP_TIME or not (self._open or stream.is_subscribed()):
@@ -133,8 +141,6 @@ class Listener:
             await asyncio.sleep(_HEARTBEAT)
         else:
             self._is_missing, self.wants_jobs = False, self._stopped == math.inf
-            self.has_missed = True
-            self._wake_loop()
             stream.wake()
         finally:
             await api.close_async()

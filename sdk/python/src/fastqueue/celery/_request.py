@@ -52,6 +52,7 @@ class _Hooks:
             if not self._wait_for(claim):
                 self._drop()
                 raise TaskRevokedError(request.id)
+            self._message.channel.catch_up_on_revokes()
             type(request).execute_using_pool(request, pool, **options)
 
         def execute_later() -> None:

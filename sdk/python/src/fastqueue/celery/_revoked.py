@@ -1,18 +1,27 @@
-"""Keeps the IDs of revoked tasks for workers that start later. On Redis, they ask the running workers, if there are any."""
+"""Keeps the IDs of revoked tasks for workers that start later, or that were paused or disconnected."""
 
 import json
+import math
 from collections.abc import Mapping
 from typing import Any
 
 from kombu.serialization import loads
 
+from .. import _clock as time
+from .._calls import log
+from .._errors import UnavailableError
 from .._message import entry
 from . import _cluster
 from ._bus import Bus
 from ._envelope import LONGEST_DELAY
+from ._listener import Listener
 
 _QUEUE = "_revoked"
 _IDS_PER_MESSAGE = 1000
+_RETRY_SECONDS = 1
+
+_commands: Listener | None = None
+_read = _tried = -math.inf
 
 
 def remember(bus: Bus, command: Mapping[str, Any]) -> None:
@@ -34,12 +43,27 @@ def remember(bus: Bus, command: Mapping[str, Any]) -> None:
     bus.attempt(store)
 
 
-def recall(bus: Bus) -> None:
-    """Gives the stored IDs to the worker in this process."""
+def follow(commands: Listener) -> None:
+    """Names the listener that brings new revokes to the worker in this process."""
+    global _commands
+    _commands = commands
+
+
+def catch_up(bus: Bus) -> None:
+    """Gives the stored IDs to the worker in this process, if it is new or may have missed a command."""
+    global _read, _tried
+    now = time.monotonic()
+    if not _cluster.is_worker() or _read >= (_commands.attentive_since() if _commands else 0) or now < _tried + _RETRY_SECONDS:
+        return
     from celery.worker.state import revoked
 
     def read() -> None:
         for ids in bus.read(_QUEUE, _cluster.connect_deadline):
             revoked.update(ids)
 
-    bus.attempt(read)
+    try:
+        bus.attempt(read)
+        _read = now
+    except UnavailableError as error:  # Celery would return the messages of its running tasks
+        log.warning("This worker may run revoked tasks, because it cannot read their list: %s", error)
+    _tried = time.monotonic()
