@@ -46,6 +46,7 @@ var responseTypes = map[string]any{
 func detailsType() any {
 	always := queueDetails{info: &fsmpb.QueueInfo{}}.object()
 	all := queueDetails{info: &fsmpb.QueueInfo{NeededBy: &fsmpb.QueueNeeds{}, LongPolls: new(uint32), Topics: &fsmpb.QueueTopics{}}}.object()
+	all = slices.DeleteFunc(all, func(m member) bool { return m.name == "missed" }) // a topic has it, too
 	all = append(all, viewOfTopics(&fsmpb.QueueInfo{Settings: &fsmpb.QueueSettings{Topic: 1}, Subscribers: []*fsmpb.Subscriber{{}}})...)
 	for i := len(always); i < len(all); i++ {
 		all[i].name += ",omitempty"
