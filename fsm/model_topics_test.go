@@ -77,16 +77,12 @@ func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.Qu
 	return nil
 }
 
-// subscribe replaces the topics of a queue. A subscription that goes on keeps its kind.
+// subscribe replaces the topics of a queue. A blocking subscription that goes on stays so. by is nil if nobody has named them.
 func (m *model) subscribe(by *modelCaller, q *modelQueue, topics []string) {
-	before, blocked := q.settings.Topics, q.topics.Blocking
+	blocked := q.topics.Blocking
 	q.settings.Topics, q.topics.Blocking = slices.Compact(slices.Sorted(slices.Values(topics))), nil
 	for _, name := range q.settings.Topics {
-		blocks := slices.Contains(blocked, name)
-		if !slices.Contains(before, name) {
-			blocks = !q.isTemporary() && by.lacks(fsmpb.Verb_MANAGE, name) == nil
-		}
-		if blocks {
+		if slices.Contains(blocked, name) || by != nil && !q.isTemporary() && by.lacks(fsmpb.Verb_MANAGE, name) == nil {
 			q.topics.Blocking = append(q.topics.Blocking, name)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
-// A queue subscribes with its setting topics. A subscription is blocking if a caller with the right manage on the topic has made it
-// for a permanent queue, so the right to listen is no right to stop the publishers. It keeps its kind until it ends.
+// A queue subscribes with its setting topics. A subscription is blocking if a caller with the right manage on the topic has named it
+// for a permanent queue, so the right to listen is no right to stop the publishers. It then stays blocking until it ends.
 
 // subscriber is a queue in the list of a topic.
 type subscriber struct {
@@ -99,12 +99,13 @@ func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmp
 	return nil
 }
 
-// withBlocking returns the part of a queue record for new settings. It changes old, which can be nil.
-func withBlocking(by *caller, old *fsmpb.QueueTopics, before, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
+// withBlocking returns the part of a queue record for new settings. named are the topics in the command. It changes old, which
+// can be nil.
+func withBlocking(by *caller, old *fsmpb.QueueTopics, named []string, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
 	var blocking []string
 	for _, name := range next.GetTopics() {
-		isNew := !slices.Contains(before.GetTopics(), name)
-		if slices.Contains(old.GetBlocking(), name) || isNew && next.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, name) {
+		mayBlock := slices.Contains(named, name) && next.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, name)
+		if mayBlock || slices.Contains(old.GetBlocking(), name) {
 			blocking = append(blocking, name)
 		}
 	}
@@ -118,17 +119,19 @@ func withBlocking(by *caller, old *fsmpb.QueueTopics, before, next *fsmpb.QueueS
 }
 
 // putSettings gives a queue other settings, which have been checked.
-func (s *state) putSettings(by *caller, q *queue, next *fsmpb.QueueSettings) {
+func (s *state) putSettings(by *caller, q *queue, named []string, next *fsmpb.QueueSettings) {
 	s.touch(q)
-	before := q.rec.Settings
-	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, before, next)
-	s.relist(q, before.GetTopics(), next.GetTopics())
+	before, blocked := q.rec.Settings, q.rec.Topics.GetBlocking()
+	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, named, next)
+	unchanged := without(before.GetTopics(), without(q.rec.Topics.GetBlocking(), blocked))
+	s.relist(q, before.GetTopics(), unchanged) // those that have become blocking join again
+	s.relist(q, unchanged, next.GetTopics())
 }
 
 // unsubscribe ends a subscription if it exists. q can be nil.
 func (s *state) unsubscribe(q *queue, topic string) {
 	if q != nil && slices.Contains(q.rec.Settings.GetTopics(), topic) {
 		others := &fsmpb.TopicList{Names: without(q.rec.Settings.Topics, []string{topic})}
-		s.putSettings(&caller{}, q, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
+		s.putSettings(&caller{}, q, nil, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
 	}
 }

@@ -69,7 +69,7 @@ var explanations = map[string]explanation{
 	fsm.CodeNotATopic:         {http.StatusBadRequest, "{name} is a queue and not a topic. Only a new queue can become one, with topic true."},
 	fsm.CodeTopicSetting:      {http.StatusBadRequest, "A topic stores no messages, so {name} would have no effect. Set it on the queues that subscribe."},
 	fsm.CodeTopicWindow:       {http.StatusBadRequest, "deduplication_window of a topic must be above 0, because it has no messages that could hold their keys."},
-	fsm.CodeNotInTopic:        {http.StatusBadRequest, "The queue is a topic, so its messages cannot have IfExists, KeepSeconds or Set. Each subscriber has its own keep_finished."},
+	fsm.CodeNotInTopic:        {http.StatusBadRequest, "The queue is a topic, so its messages cannot have IfExists, KeepSeconds or Set, and nobody can wait for them. Each subscriber has its own keep_finished."},
 	fsm.CodeTopicOrder:        {http.StatusBadRequest, "The queue cannot subscribe to {name}, because only one of the two is FIFO."},
 	fsm.CodeCopyTooLate:       {http.StatusBadRequest, "The message would wait {count} seconds in the subscriber {name}, whose retention is {limit}. No subscriber got it."},
 	fsm.CodeCopyTooLong:       {http.StatusBadRequest, "The message has {count} bytes, and max_message_bytes of the subscriber {name} is {limit}. No subscriber got it."},

@@ -2553,8 +2553,8 @@ components:
             maxItems: 1000
             description: |
               Up to 100 topics, of whose later messages the queue gets copies. The list replaces the previous one. A new
-              subscription needs the right `receive` on its topic. It is blocking if the caller also has `manage` on the
-              topic, and the queue is not temporary.
+              subscription needs the right `receive` on its topic. A new or existing one becomes blocking if the caller
+              has `manage` on the topic, and the queue is not temporary.
             items: {type: string}
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}

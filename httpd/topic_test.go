@@ -45,7 +45,7 @@ func TestCopiesNameTheirTopic(t *testing.T) {
 	const event = `"MessageBody":"paid","MessageAttributes":{"a":"b"},"MessageDeduplicationId":"k"`
 	id := a.shows(a.action("t", "SendMessage", event), `{"status":"sent"}`).text("MessageId")
 	a.shows(a.action("t", "SendMessage", event), `{"Duplicate":true,"MessageId":"`+id+`"}`)
-	a.expectError(a.peekJob("t", id), 404, fsm.CodeMessageNotFound)
+	a.expectError(a.peekJob("t", id), 400, fsm.CodeInvalid)
 	a.showsJob(a.action("one", "ReceiveMessage", `"Worker":"w"`), `"Body":"paid","Attributes":{"a":"b"},"Topic":"t"`)
 	a.showsJob(a.action("all", "PeekMessage", `"Filter":{"State":"ready"}`), `"Body":"paid","Topic":"t"`)
 	a.shows(a.do("GET", "/v1/queues/t", ""), `{"topic":true,"message_count":0,"published":1,"unheard":0,"needed_by":{"subscribers":2},

@@ -86,8 +86,10 @@ func (f fieldTest) topicCommands() {
 	}
 	f.wantFailure(cli.ExitUsage, "commands is a topic", "receive", "commands", "--exec", "true")
 	f.wantFailure(cli.ExitConflict, "has 2 subscribers", "queue", "delete", "commands", "--yes")
-	f.out("queue", "update", "commands.a", "--topics", "")
-	f.out("queue", "update", "commands", "--remove-subscriber", "commands.b")
+	f.wantFailure(cli.ExitUsage, "commands is a topic", "peek", "commands")
+	f.wantSaid([]string{"queue", "update", "commands.a", "--topics", ""}, "Ended the subscription of commands.a to commands.")
+	f.wantFailure(cli.ExitUsage, "commands.c is no subscriber", "queue", "update", "commands", "--remove-subscriber", "commands.c")
+	f.wantSaid(strings.Fields("queue update commands --remove-subscriber commands.b"), "TOPIC SUBSCRIBERS commands 0", "Ended")
 	f.out("queue", "delete", "commands", "--yes")
 }
 
@@ -105,6 +107,12 @@ fastqueue_queue_missed_messages_total{queue="missed.a"} 1
 `
 	metrics := f.daemon.Node.QueueMetrics(func(queue string) bool { return queue == "missed.a" })
 	f.check(testutil.CollectAndCompare(metrics, strings.NewReader(want), "fastqueue_queue_missed_messages_total"))
+
+	f.useRights("manage missed*")
+	file := f.applying("queues: [{name: $.b, topics: [$]}]")
+	f.wantSaid(file, "the subscription to missed becomes blocking")
+	f.wantOutput("missed.a not blocking missed.b blocking", "queue", "show", "missed")
+	f.wantOutput(`"changes": []`, append(file, "-o", "json")...)
 }
 
 func (f fieldTest) temporaryQueues() {

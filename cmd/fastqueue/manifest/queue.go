@@ -82,7 +82,7 @@ func planQueue(p *planner, e *entry) {
 	have := p.find(queues, e.name)
 	changes, lines := differences(queues.fields, have, e.object)
 	if have != nil {
-		lines = p.pause(e, have, changes, lines)
+		lines = p.block(e, have, changes, p.pause(e, have, changes, lines))
 		for _, fixed := range []string{"fifo", "topic"} {
 			if have.on(fixed) != e.on(fixed) {
 				p.problems.add(e.at(fixed), "the queue %s exists with %s: %t, which cannot change: use another name", e.name, fixed, have.on(fixed))
@@ -149,6 +149,16 @@ func (p *planner) checkDeadLetterQueue(e *entry, name string) {
 	} else if target.on("fifo") != e.on("fifo") {
 		p.problems.add(at, "the queue %s and its dead-letter queue %s must have the same value of fifo", e.name, name)
 	}
+}
+
+// block names the topics again if that makes a subscription blocking, so that a topic's owner can rely on the file.
+func (p *planner) block(e *entry, have, changes object, lines []string) []string {
+	for _, name := range have.list("topics") {
+		if slices.Contains(e.list("topics"), name) && !slices.Contains(have.list("blocks_topics"), name) && p.may(fsmpb.Verb_MANAGE, name) {
+			changes["topics"], lines = e.list("topics"), append(lines, "the subscription to "+name+" becomes blocking")
+		}
+	}
+	return lines
 }
 
 // checkSubscriptions checks the topics to which a queue does not subscribe yet. have is nil for a new queue.

@@ -79,7 +79,7 @@ such messages.`,
 		settings.explainSubscriptions(c, api, args[0])
 		settings.warn(c, api, args[0])
 		warnOfSettings(c, q)
-		return out.Print(c.OutOrStdout(), q, queueTable(q))
+		return out.Print(c.OutOrStdout(), q, queueTable(c, api, q))
 	})
 	settings.add(c.Flags(), true)
 	return c
@@ -133,8 +133,12 @@ func newQueueListCommand() *cobra.Command {
 }
 
 // queueTable prints a queue after a change.
-func queueTable(q client.Queue) func(*tabwriter.Writer) {
+func queueTable(c *cobra.Command, api *client.Client, q client.Queue) func(*tabwriter.Writer) {
 	return func(t *tabwriter.Writer) {
+		if details, err := api.Queue(c.Context(), q.Name); err == nil && details.Topic {
+			fmt.Fprintf(t, "TOPIC\tSUBSCRIBERS\n%s\t%d\n", q.Name, len(details.Subscribers))
+			return
+		}
 		fmt.Fprintln(t, "QUEUE\tMESSAGES\tMAX LENGTH\tVISIBILITY TIMEOUT")
 		fmt.Fprintf(t, "%s\t%d\t%d\t%ds\n", q.Name, q.MessageCount, q.MaxLength, q.VisibilityTimeout)
 	}
@@ -151,7 +155,7 @@ func newQueueUpdateCommand() *cobra.Command {
 If the queue holds more than --max-length messages, it keeps them and rejects new ones until it is shorter. A lower limit of leased
 messages takes no lease away. A new visibility timeout does not change current leases, new retry settings apply to later failures, and
 a new --deduplication-window applies to later sends. Only a new queue can get --fifo, --topic or --delete-when-idle.
---topics replaces all subscriptions, and those that stay keep their kind.`,
+--topics replaces all subscriptions, and makes those blocking whose topics you manage.`,
 		Example: `  fastqueue queue update jobs --max-length 2000000
   fastqueue queue update jobs --max-attempts 10 --max-retry-delay 1h
   fastqueue queue update jobs --tag team=payments --remove-tag owner`,
@@ -165,14 +169,21 @@ a new --deduplication-window applies to later sends. Only a new queue can get --
 		if err != nil {
 			return err
 		}
+		ended, err := endedSubscriptions(c, api, args[0], changes)
+		if err != nil {
+			return fmt.Errorf("update queue %s: %w", args[0], err)
+		}
 		q, err := api.UpdateQueue(c.Context(), args[0], changes)
 		if err != nil {
 			return fmt.Errorf("update queue %s: %w", args[0], err)
 		}
+		for _, one := range ended {
+			c.PrintErrf("Ended the subscription of %s.\n", one)
+		}
 		settings.explainSubscriptions(c, api, args[0])
 		settings.warn(c, api, args[0])
 		warnOfSettings(c, q)
-		return out.Print(c.OutOrStdout(), q, queueTable(q))
+		return out.Print(c.OutOrStdout(), q, queueTable(c, api, q))
 	})
 	settings.add(c.Flags(), false)
 	return c
@@ -229,7 +240,7 @@ func newQueuePurgeCommand() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("purge queue %s: %w", args[0], err)
 		}
-		return out.Print(c.OutOrStdout(), q, queueTable(q))
+		return out.Print(c.OutOrStdout(), q, queueTable(c, api, q))
 	})
 	cli.AddYesFlag(c, &yes)
 	return c

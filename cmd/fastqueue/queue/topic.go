@@ -40,6 +40,30 @@ func kindOfSubscription(blocking bool) string {
 	return "not blocking"
 }
 
+// endedSubscriptions describes the subscriptions that an update will end. The API ignores a queue that does not subscribe, so that
+// a request can be repeated. Here it is probably a typo, after which the real queue would go on getting messages.
+func endedSubscriptions(c *cobra.Command, api *client.Client, name string, u client.QueueUpdate) (ended []string, err error) {
+	if u.Topics == nil && len(u.RemoveSubscribers) == 0 {
+		return nil, nil
+	}
+	q, err := api.Queue(c.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range q.Topics {
+		if u.Topics != nil && !slices.Contains(u.Topics, topic) {
+			ended = append(ended, name+" to "+topic)
+		}
+	}
+	for _, queue := range u.RemoveSubscribers {
+		if q.Topic && !slices.ContainsFunc(q.Subscribers, func(s client.Subscriber) bool { return s.Queue == queue }) {
+			return nil, cli.Usage(fmt.Errorf("%s is no subscriber. `fastqueue queue show %s` lists them", queue, name))
+		}
+		ended = append(ended, queue+" to "+name)
+	}
+	return ended, nil
+}
+
 // explainSubscriptions says which kind each subscription of --topics has, because the rights of a caller decide that.
 func (q *queueFlags) explainSubscriptions(c *cobra.Command, api *client.Client, name string) {
 	if len(q.topics) == 0 {
