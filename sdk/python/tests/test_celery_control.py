@@ -1,15 +1,20 @@
 """Celery's remote control, events, Broadcast queues and rpc://, on topics and temporary queues."""
 
+import gc
 import json
 import os
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from celery import uuid
 from celery.exceptions import TaskRevokedError
 from celery_app import make
 from conftest import PATIENCE, eventually
 from test_celery import node, worker  # noqa: F401
+
+from fastqueue.celery._listener import Listener
 
 # ruff: noqa: F811
 
@@ -40,6 +45,38 @@ def test_rpc_results_in_any_order(app):
     assert second.get(PATIENCE) == 2
     eventually(lambda: third.state == "SUCCESS")
     assert (first.get(PATIENCE), third.get(PATIENCE)) == (0, 4)
+
+
+def in_new_thread(call):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(call).result()
+
+
+def test_rpc_result_reaches_a_thread_that_has_the_id_of_an_ended_one(app, node, monkeypatch):
+    name = uuid()
+    monkeypatch.setattr("celery.app.base.oid_from", lambda *_, **__: name)
+    queue = node.client().queue(f"bus.celery.bus.{name}")
+    earlier = in_new_thread(lambda: app.tasks["add"].delay(1, 1))
+    assert earlier.get(PATIENCE) == 2
+    eventually(lambda: queue.details()["leased"] == 0)
+    later = in_new_thread(lambda: app.tasks["add"].delay(2, 2))
+    eventually(lambda: queue.details()["leased"] == 1)
+    assert later.get(10) == 4  # before that lease expires
+
+
+def test_rpc_listener_of_an_ended_thread_stops(app, monkeypatch):
+    name = uuid()
+    monkeypatch.setattr("celery.app.base.oid_from", lambda *_, **__: name)
+
+    def listeners():
+        gc.collect()
+        return [one for one in gc.get_objects() if type(one) is Listener and name in one.subscription]
+
+    result = in_new_thread(lambda: app.tasks["add"].delay(1, 1))
+    assert result.get(PATIENCE) == 2
+    assert len(listeners()) == 1
+    del result
+    eventually(lambda: not listeners())
 
 
 def test_events_reach_a_listener_by_their_routing_key(app, node):

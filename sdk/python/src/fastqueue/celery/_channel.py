@@ -20,7 +20,7 @@ from .._reason import describe
 from . import _cluster, _envelope, _revoked
 from ._bus import Private, note_command
 from ._consumer import Consumer, TaskMessage
-from ._listener import Listener, take_unread
+from ._listener import Listener, join, take_unread
 from ._order import Order
 from ._routes import RoutingChannel
 
@@ -59,7 +59,8 @@ class Channel(RoutingChannel):
                 raise NotImplementedError(private.refusal)
             return
         if private and private.kind != "tasks":
-            listener = Listener(own, private.create, self.connection.wake)
+            shared = join(own, self.connection.wake) if private.kind == "results" else None
+            listener = shared or Listener(own, private.create, self.connection.wake)
             self._listeners[consumer_tag] = (listener, callback, private)
             if private.kind == "commands":
                 _revoked.follow(listener)
@@ -82,7 +83,7 @@ class Channel(RoutingChannel):
             self._stopped.append(entry[0])
         elif listening := self._listeners.pop(consumer_tag, None):
             listener, _, private = listening
-            listener.stop()
+            listener.leave(self.connection.wake)
             if private.kind != "results":  # rpc:// cancels to connect again, while results are on their way
                 self._bus.delete(private)
 
@@ -92,7 +93,7 @@ class Channel(RoutingChannel):
             raise NotImplementedError("FastQueue pushes messages, so use a Consumer.")
         if private.refusal:
             raise NotImplementedError(private.refusal)
-        if not (received := take_unread(private.queue.name)):
+        if not (received := take_unread(private.queue)):
             if not (messages := _act(private.queue, Action="ReceiveMessage").get("Messages")):
                 return None
             received = messages[0]

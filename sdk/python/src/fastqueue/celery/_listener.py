@@ -5,10 +5,11 @@ import json
 import math
 import os
 import socket
+import threading
 from collections import OrderedDict
 from collections.abc import Callable
 from typing import Any
-from weakref import WeakValueDictionary
+from weakref import WeakMethod, WeakValueDictionary
 
 from .. import _clock as time
 from .._calls import Api, Call, log
@@ -24,12 +25,28 @@ _STEP = 0.5
 _STOP_TIME = 3
 _PAUSE = 1.5  # a longer time between two steps
 
-_listeners: WeakValueDictionary[str, "Listener"] = WeakValueDictionary()  # by the name of their queue
+Wake = Callable[[], None]  # a method of a transport
+
+_listeners: WeakValueDictionary[object, "Listener"] = WeakValueDictionary()
 
 
-def take_unread(queue: str) -> dict[str, Any] | None:
+def _key(queue: Queue[str, str]) -> object:
+    return os.getpid(), queue.name, *queue._api.settings.addresses
+
+
+def join(queue: Queue[str, str], wake_loop: Wake) -> "Listener | None":
+    """Shares the listener that this process already has for a queue.
+
+    rpc:// names its queue by the ID of a thread, which later threads reuse, and it never cancels its consumer.
+    A listener for each consumer would lease results that only another one waits for.
+    """
+    listener = _listeners.get(_key(queue))
+    return listener if listener and listener._add(wake_loop) else None
+
+
+def take_unread(queue: Queue[str, str]) -> dict[str, Any] | None:
     """Returns a leased message that a listener of this process has not passed on."""
-    listener = _listeners.get(queue)
+    listener = _listeners.get(_key(queue))
     return listener._oldest() if listener else None
 
 
@@ -38,14 +55,15 @@ class Listener:
 
     pool = ""
 
-    def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Callable[[], None]) -> None:
+    def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Wake) -> None:
         self._name = f'"QueueName":"{queue.name}"'
         worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
         self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
         self.wants_jobs = True
         self._queue = queue
         self._create = create
-        self._wake_loop = wake_loop
+        self._wakes = [WeakMethod(wake_loop)]  # weak, because nothing closes the connection of a thread that has ended
+        self._lock = threading.Lock()  # for changes of that list
         self._messages: OrderedDict[str, dict[str, Any]] = OrderedDict()  # by ID, because a lease can expire in here
         self._open: set[Write] = set()
         self._stream: Stream | None = None
@@ -54,7 +72,7 @@ class Listener:
         self._stopped = math.inf
         self._stepped = time.monotonic()
         self._attentive_since = math.inf
-        _listeners[queue.name] = self
+        _listeners[_key(queue)] = self
         start_real_thread(lambda: asyncio.run(self._serve()), "fastqueue-listener")
 
     def attentive_since(self) -> float:
@@ -69,8 +87,12 @@ class Listener:
         self._settle("DeleteMessage", message)
         return message
 
-    def stop(self) -> None:
-        """Returns at once. The messages that Celery has not taken go back to the queue."""
+    def leave(self, wake_loop: Wake | None) -> None:
+        """Returns at once. After the last transport, it stops and returns the messages that Celery has not taken."""
+        with self._lock:
+            self._wakes = [wake for wake in self._wakes if wake() not in (None, wake_loop)]
+            if self._wakes:
+                return
         self._stopped, self.wants_jobs = time.monotonic(), False
         self._return_all()
         if self._stream:
@@ -83,7 +105,7 @@ class Listener:
         self._messages.update((message["MessageId"], message) for message in messages)
         if self._stopped < math.inf:
             self._return_all()
-        self._wake_loop()
+        self._wake_loops()
         return True
 
     def fail(self, error: FastQueueError) -> None:
@@ -91,6 +113,17 @@ class Listener:
         self._is_missing = error.code == "queue_not_found"
         if not self._is_missing:
             log.warning("This process gets no more messages from %s: %s", self._queue.name, error)
+
+    def _add(self, wake_loop: Wake) -> bool:
+        with self._lock:
+            if is_working := bool(self._wakes) and not self._error and (self.wants_jobs or self._is_missing):
+                self._wakes = [*self._wakes, WeakMethod(wake_loop)]
+        return is_working
+
+    def _wake_loops(self) -> None:
+        for wake in self._wakes:
+            if wake_loop := wake():
+                wake_loop()
 
     def _oldest(self) -> dict[str, Any] | None:
         try:
@@ -115,6 +148,8 @@ class Listener:
         stream.add(self, _LEASE)
         connection, beaten = asyncio.create_task(stream.run()), time.monotonic()
         while not (await asyncio.wait([connection], timeout=_STEP))[0]:
+            if not all(wake() for wake in self._wakes):
+                self.leave(None)
             now = time.monotonic()
             self._attentive_since = min(self.attentive_since(), now) if stream.is_subscribed() else math.inf
             self._stepped = now
@@ -129,7 +164,7 @@ class Listener:
                 stream.heartbeat(f'{self._name},"ReceiptHandles":[]', lambda _: None)
         if isinstance(error := connection.exception(), Exception):
             self._error = error
-            self._wake_loop()
+            self._wake_loops()
 
     async def _create_again(self, stream: Stream) -> None:
         """The cluster deletes the queue of a process that was frozen or cut off for too long."""

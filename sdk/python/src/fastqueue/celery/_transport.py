@@ -5,6 +5,7 @@ import selectors
 import socket
 import sys
 import traceback
+import weakref
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
@@ -66,6 +67,7 @@ class Transport(virtual.Transport):
             self._bell = socket.socketpair()
             for end in self._bell:
                 end.setblocking(False)
+                weakref.finalize(self, end.close).atexit = False  # rpc:// does not close its connections
         return self._bell[0]
 
     def wake(self) -> None:
