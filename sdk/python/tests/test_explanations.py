@@ -24,14 +24,20 @@ def parse_class(file: str, name: str) -> ast.ClassDef:
     return next(node for node in ast.parse((SOURCE / file).read_text()).body if getattr(node, "name", "") == name)
 
 
-@pytest.mark.parametrize("options", [one for one in PUBLIC if is_typeddict(one)])
-def test_each_option_has_a_meaning_and_a_default(options):
-    explained = [
+def explained_options(options) -> list[str]:
+    """Those of its base classes come first."""
+    node = ast.parse(inspect.getsource(options)).body[0]
+    bases = [getattr(inspect.getmodule(options), base.id) for base in node.bases if isinstance(base, ast.Name)]
+    return [name for base in filter(is_typeddict, bases) for name in explained_options(base)] + [
         field.target.id
-        for field, after in pairwise(ast.parse(inspect.getsource(options)).body[0].body)
+        for field, after in pairwise(node.body)
         if isinstance(field, ast.AnnAssign) and isinstance(after, ast.Expr) and re.search(r"\.\s+Default: ", after.value.value)
     ]
-    assert explained == list(options.__annotations__)
+
+
+@pytest.mark.parametrize("options", [one for one in PUBLIC if is_typeddict(one)])
+def test_each_option_has_a_meaning_and_a_default(options):
+    assert explained_options(options) == list(options.__annotations__)
 
 
 def test_functions_explain_their_optional_arguments():

@@ -83,7 +83,7 @@ class Parent:
 class JobStatus:
     """The state of a job. It has `waits_for` and `replaced_by` only after a send with if_exists.
 
-    `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job.
+    `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job. Only a copy from a topic has a `topic`.
     """
 
     id: str
@@ -140,7 +140,7 @@ class JobStatus:
 class FoundJob(JobStatus, Generic[Out]):
     """A job from `client.find` or `set.jobs`, as it was at that moment.
 
-    `waits_for`, `replaced_by`, `waiting` and `parent` are as in JobStatus. For its `steps`, call `status` of its handle.
+    `waits_for`, `replaced_by`, `waiting`, `parent` and `topic` are as in JobStatus. For its `steps`, call `status` of its handle.
     """
 
     queue: str
