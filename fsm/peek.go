@@ -37,9 +37,6 @@ func (v *View) peek(by *caller, c *fsmpb.PeekMessages) *fsmpb.QueryResult {
 	if err != nil {
 		return &fsmpb.QueryResult{Error: err}
 	}
-	if q.Settings.GetTopic() != 0 {
-		return &fsmpb.QueryResult{Error: &fsmpb.Error{Code: CodeIsTopic, Queue: q.Name}}
-	}
 	p := &page{v: v, queue: q, query: c, set: v.setOfFilter(c.Filter), result: &fsmpb.PeekResult{}, last: c.After}
 	p.fill()
 	return &fsmpb.QueryResult{Value: &fsmpb.QueryResult_Peek{Peek: p.result}}

@@ -86,7 +86,7 @@ func (f fieldTest) topicCommands() {
 	}
 	f.wantFailure(cli.ExitUsage, "commands is a topic", "receive", "commands", "--exec", "true")
 	f.wantFailure(cli.ExitConflict, "has 2 subscribers", "queue", "delete", "commands", "--yes")
-	f.wantFailure(cli.ExitUsage, "commands is a topic", "peek", "commands")
+	f.wantSaid([]string{"peek", "commands"}, "commands is a topic")
 	f.wantSaid([]string{"queue", "update", "commands.a", "--topics", ""}, "Ended the subscription of commands.a to commands.")
 	f.wantFailure(cli.ExitUsage, "commands.c is no subscriber", "queue", "update", "commands", "--remove-subscriber", "commands.c")
 	f.wantSaid(strings.Fields("queue update commands --remove-subscriber commands.b"), "TOPIC SUBSCRIBERS commands 0", "Ended")

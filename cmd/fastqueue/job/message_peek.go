@@ -93,6 +93,9 @@ func (o *peekOptions) list(c *cobra.Command, api *client.Client, queue string) e
 		defer c.PrintErrln("There are more messages. To see them, raise --max or use a filter.")
 	case len(messages) == 0 && !o.out.JSON():
 		c.PrintErrln("No message matches.")
+		if q, err := api.Queue(c.Context(), queue); err == nil && q.Topic {
+			c.PrintErrf("%s is a topic, which stores nothing. `fastqueue queue show %s` lists its subscribers.\n", queue, queue)
+		}
 		return nil
 	}
 	withGroups := slices.ContainsFunc(messages, func(m client.Peeked) bool { return m.Group != "" })

@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any
 
 from celery import states
+from celery.backends.base import BaseBackend
 from celery.result import result_from_tuple
 from kombu.exceptions import EncodeError
 from kombu.utils.url import maybe_sanitize_url
@@ -38,7 +39,7 @@ def _key(kind: str, id: object) -> str:
     return f"{kind}:{text}" if fits else f"{kind}#{hashlib.sha256(text.encode(errors='surrogatepass')).hexdigest()}"
 
 
-class Backend(ChordBackend):
+class Backend(ChordBackend, BaseBackend):
     supports_autoexpire = True
     supports_result_compression = True
 
