@@ -7,8 +7,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test model race python typescript system)
-slow_steps=(relay release django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
+quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test model race python typescript java system)
+slow_steps=(relay release java_slow django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -74,12 +74,19 @@ need_node() {
     { echo "Node.js $(node --version) is too old: install version 20 or newer from https://nodejs.org" >&2; return 1; }
 }
 
+need_java() {
+  need javac:default-jdk-headless mvn:maven
+  javac --release 17 --version >/dev/null 2>&1 || { echo "$(javac -version 2>&1) is too old: install a JDK of version 17 or newer" >&2; return 1; }
+}
+
 # The tests of the worker contract run a worker of each library.
 need_libraries() {
   need_python
   need_node
+  need_java
   sdk/python/check.sh install
   sdk/typescript/check.sh install
+  sdk/java/check.sh install
 }
 
 # Lists the files that match a pattern, without those that Git ignores, such as installed packages.
@@ -228,6 +235,18 @@ step_typescript() {
   for folder in "${library_users[@]}"; do
     (cd "$folder" && biome ci --error-on-warnings)
   done
+}
+
+step_java() {
+  need_java
+  sdk/java/check.sh
+}
+
+step_java_slow() {
+  need_java
+  need openssl
+  need_postgresql
+  sdk/java/check.sh slow
 }
 
 # Runs the tests with the build tag "system" whose names match the first pattern and not the second one. Each of them must

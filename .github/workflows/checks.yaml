@@ -22,6 +22,8 @@ jobs:
         with: {node-version: 20} # the oldest one that the library supports
       - uses: actions/setup-python@v5
         with: {python-version: '3.11'} # likewise
+      - uses: actions/setup-java@v4
+        with: {distribution: temurin, java-version: 17, cache: maven} # likewise
       - run: .ci/run
   all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

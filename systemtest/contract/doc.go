@@ -78,6 +78,6 @@
 //
 // # Running the cases
 //
-// The libraries must be installed first, with "sdk/python/check.sh install" and "sdk/typescript/check.sh install". To test only some kinds, add
+// The libraries must be installed first, with "check.sh install" in sdk/python, sdk/typescript and sdk/java. To test only some kinds, add
 // -args -kinds python,asyncio. To see which cases another program "fastqueue" fails with --exec, add -exec-program PATH.
 package contract

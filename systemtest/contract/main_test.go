@@ -52,6 +52,7 @@ var kinds = []kind{
 	{name: "typescript", command: typescript(), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true, sharesLoop: true},
 	{name: "typescript-processes", command: typescript("--processes"), panicked: "contract-jobs.mjs", isLibrary: true, needsStream: true,
 		hasChildren: true, isSlow: true},
+	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true, needsStream: true, isSlow: true},
 }
 
 func python(style string) func() []string {
@@ -64,6 +65,10 @@ func typescript(flags ...string) func() []string {
 	return func() []string {
 		return append([]string{"node", "../../sdk/typescript/test/contract-worker.mjs"}, flags...)
 	}
+}
+
+func java() []string {
+	return []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractWorker"}
 }
 
 var (

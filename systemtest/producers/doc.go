@@ -21,5 +21,5 @@
 //	{"id": 2}
 //	{"id": 3, "error": "any text", "outcome": "unknown"}
 //
-// The libraries must be installed first, with "sdk/python/check.sh install" and "sdk/typescript/check.sh install".
+// The libraries must be installed first, with "check.sh install" in sdk/python, sdk/typescript and sdk/java.
 package producers

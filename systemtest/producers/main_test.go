@@ -33,6 +33,7 @@ var libraries = []library{
 	{name: "python", command: []string{python, pythonDriver, "thread"}},
 	{name: "asyncio", command: []string{python, pythonDriver, "async"}},
 	{name: "typescript", command: []string{"node", "../../sdk/typescript/test/contract-producer.mjs"}},
+	{name: "java", command: []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractProducer"}},
 }
 
 var (

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Checks the Java libraries. It needs a JDK from version 17 and Maven, and the tests start real nodes.
+#
+#   sdk/java/check.sh            formatter, static analysis and the quick tests
+#   sdk/java/check.sh slow       the tests with the tag "slow", and the Javadoc
+#   sdk/java/check.sh install    only compiles the programs that systemtest runs
+#
+# Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
+set -euo pipefail
+cd "$(dirname "$0")"
+
+# These runs are too short for the optimizing compiler.
+export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
+maven() { mvn --batch-mode --no-transfer-progress "$@" | sed 's/\x1b\[0m//g; /^\[INFO]/{/Tests run/!d}'; }
+
+mode=${1:-quick}
+case $mode in
+  install) ;;
+  quick) options=(--activate-profiles lint) ;;
+  slow) options=(--activate-profiles release -Dgroups=slow -DexcludedGroups=) ;;
+  *) echo "unknown argument \"$mode\"; use quick, slow or install" >&2 && exit 2 ;;
+esac
+
+sources=$(echo "$PWD" && find pom.xml client/pom.xml client/src -type f -exec cksum {} + | sort | cksum)
+if [[ $mode != install ]]; then
+  bin=$(mktemp -d)
+  trap 'rm -rf "$bin"' EXIT
+  go -C ../.. run -exec 'cp -f' ./cmd/fastqueue "$bin/fastqueue" # unlike "go build", this caches the linked program
+  [[ $mode != quick ]] || rm -rf ./*/target/classes ./*/target/test-classes # Error Prone sees only what is compiled
+  PATH=$bin:$PATH maven "${options[@]}" "${@:2}" verify
+elif [[ $sources != "$(cat client/target/installed 2>/dev/null)" ]]; then
+  maven --projects client test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath -DincludeArtifactIds=gson
+  # "java @programs.args CLASS" runs a class of the tests.
+  echo "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp \"$PWD/client/target/classes:$PWD/client/target/test-classes:$(<client/target/classpath)\"" >client/target/programs.args
+  echo "$sources" >client/target/installed
+fi

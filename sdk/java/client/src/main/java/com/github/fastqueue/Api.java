@@ -1,0 +1,135 @@
+package com.github.fastqueue;
+
+import java.time.Duration;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** Makes the calls of a client. Two lanes bound its connections, so waits hold up no send. */
+final class Api {
+  /** One look of a wait. It returns null if the wait goes on. */
+  interface Look {
+    Fields look(int waitSeconds, double deadline);
+  }
+
+  private static final int LANE_WIDTH = 64;
+  private static final int LONGEST_WAIT = 20; // seconds of one request
+  private static final double POLLS_PER_SECOND = 300; // of all waits outside their lane
+  private static final double LONGEST_OUTAGE = 60; // of a wait, once a node has responded
+
+  final Settings settings;
+  final AtomicInteger node = new AtomicInteger(); // the one that responded last
+  volatile double heard = Clock.LONG_AGO; // when a node has last responded
+
+  private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
+  private final Semaphore waits = new Semaphore(LANE_WIDTH, true);
+  private volatile double moved; // when a node has last processed a call
+
+  Api(Settings settings) {
+    this.settings = settings;
+  }
+
+  Fields call(Request request) {
+    return call(new Call(this, request));
+  }
+
+  Fields call(Call call) {
+    if (call.request.waitTime() > 0) { // await has entered the other lane
+      return call.run();
+    }
+    queueUp(call.request.deadline());
+    try {
+      Fields response = call.run();
+      moved = Clock.now();
+      return response;
+    } catch (FastQueueException e) {
+      if (!e.isTemporary()) {
+        moved = Clock.now();
+      }
+      throw e;
+    } finally {
+      calls.release();
+    }
+  }
+
+  /** Repeats a look until it returns something. */
+  Fields await(String what, Duration timeout, Look look) {
+    double deadline =
+        timeout == null ? Clock.NEVER : Clock.now() + Checks.seconds("timeout", timeout);
+    double responded = Clock.LONG_AGO;
+    try {
+      while (true) {
+        double pause =
+            Math.min(0.05 + waits.getQueueLength() / POLLS_PER_SECOND, deadline - Clock.now());
+        boolean isInLane = waits.tryAcquire(Clock.nanos(pause), TimeUnit.NANOSECONDS);
+        double began = Clock.now();
+        int longest = responded > Clock.LONG_AGO ? LONGEST_WAIT : 1;
+        try {
+          Fields found =
+              look.look(
+                  isInLane ? (int) Math.min(Math.max(deadline - began, 0), longest) : 0, deadline);
+          if (found != null) {
+            return found;
+          }
+          responded = Clock.now();
+        } catch (FastQueueException e) {
+          if (!e.isTemporary() || Clock.now() - responded > LONGEST_OUTAGE) {
+            throw e;
+          }
+        } finally {
+          if (isInLane) {
+            waits.release();
+          }
+        }
+        if (Clock.now() >= deadline) {
+          throw new FastQueueException.WaitTimeout(what);
+        }
+        Clock.sleep(Math.min(began + 0.05, deadline) - Clock.now());
+      }
+    } catch (InterruptedException e) {
+      throw Errors.interrupted(e);
+    }
+  }
+
+  /** For requests whose new fields an older cluster would ignore, or would reject too late. */
+  void requireLevel3(String feature) {
+    if (call(Request.get("/v1/cluster", "level")).number("level") < 3) {
+      throw Errors.tooOld(feature);
+    }
+  }
+
+  boolean delete(String path, String missing) {
+    return deleted(
+        () -> call(new Request("DELETE", path, null, Request.Effect.REPEATABLE, null)), missing);
+  }
+
+  /** Reports whether there was something to delete. */
+  static boolean deleted(Runnable deletion, String missing) {
+    try {
+      deletion.run();
+      return true;
+    } catch (FastQueueException.NotFound e) {
+      if (!e.is(missing)) {
+        throw e;
+      }
+      return e.isInDoubt();
+    }
+  }
+
+  /** A long line is no reason to fail, as long as it moves. */
+  private void queueUp(double deadline) {
+    double began = Clock.now();
+    try {
+      if (calls.tryAcquire(Clock.nanos(Math.max(deadline - began, 0) + 1), TimeUnit.NANOSECONDS)) {
+        if (Clock.now() - Math.max(began, moved) <= settings.timeout + settings.retryTimeout) {
+          return;
+        }
+        calls.release();
+      }
+    } catch (InterruptedException e) {
+      throw Errors.interrupted(e);
+    }
+    throw Errors.noResponse(
+        "The request was not sent, because no node has processed the calls before it.");
+  }
+}

@@ -1,0 +1,173 @@
+package com.github.fastqueue;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+
+/** The attempts of one request, which keep the producer contract. It belongs to one thread. */
+final class Call {
+  private static final double LONGEST_DOUBT = 90; // an idempotency key lasts at least two minutes
+
+  final Request request;
+
+  /** Whether an attempt without a response may have had an effect. */
+  boolean isInDoubt;
+
+  private final Api api;
+  private final Settings settings;
+  private final String key;
+  private final byte[] body;
+  private String authorization = "";
+  private boolean wasRejected;
+  private double giveUp = Clock.NEVER;
+  private double forgotten = Clock.NEVER;
+
+  Call(Api api, Request request) {
+    this.api = api;
+    this.settings = api.settings;
+    this.request = request;
+    this.key = request.effect() == Request.Effect.KEYED ? UUID.randomUUID().toString() : null;
+    this.body = request.body() == null ? new byte[0] : Json.write(request.body()).getBytes(UTF_8);
+  }
+
+  Fields run() {
+    try {
+      for (int round = 0; ; round++) {
+        var errors = new ArrayList<FastQueueException>();
+        Fields response = tryEachNode(errors);
+        if (response != null) {
+          return response;
+        }
+        FastQueueException error = Errors.clearest(errors).inDoubt(isInDoubt);
+        if (round == 0) {
+          giveUp =
+              Math.min(giveUp, Math.min(request.deadline(), Clock.now() + settings.retryTimeout));
+        }
+        double left = giveUp - Clock.now();
+        if (!error.isTemporary() || left <= 0 || !request.isRetried()) {
+          throw error;
+        }
+        Log.debug(
+            request.method() + " " + request.path() + " will be retried: " + error.getMessage());
+        Clock.sleep(Math.min(Errors.pause(error, round), left));
+        if (Clock.now() > forgotten) { // the process may have been frozen
+          throw error;
+        }
+      }
+    } catch (InterruptedException e) {
+      throw Errors.interrupted(e).inDoubt(isInDoubt);
+    }
+  }
+
+  private Fields tryEachNode(List<FastQueueException> errors) throws InterruptedException {
+    int size = settings.addresses.size();
+    for (int node = api.node.get(); errors.size() < size; ) {
+      authorization = nextAuthorization();
+      double began = Clock.now();
+      try {
+        return attempt(node);
+      } catch (FastQueueException failure) {
+        FastQueueException error = judge(settings.addresses.get(node), failure, began);
+        if (error.status == 401 && !wasRejected && Clock.now() < forgotten) {
+          wasRejected = true;
+          if (!nextAuthorization().equals(authorization)) {
+            continue; // its file has just changed
+          }
+        }
+        if (!error.isTemporary() && !Errors.isOfAddress(error)) {
+          throw error;
+        }
+        errors.add(error);
+        api.node.compareAndSet(node, (node + 1) % size);
+        node = (node + 1) % size;
+        // The other nodes would pass it to the same busy leader.
+        boolean isBusy =
+            error.retryAfter > 0 && !error.requestId.isEmpty() && !error.is("no_leader");
+        if (isBusy || Clock.now() > request.deadline() || (isInDoubt && Clock.now() > giveUp)) {
+          break;
+        }
+      }
+    }
+    return null;
+  }
+
+  /** Returns an error with the outcome of all attempts so far. */
+  private FastQueueException judge(String url, FastQueueException failure, double began) {
+    FastQueueException error = failure;
+    if (!error.requestId.isEmpty()) {
+      api.heard = Clock.now();
+    } else if (api.heard > Clock.LONG_AGO) {
+      error = Errors.asOutage(url, error);
+    }
+    if (request.path().matches("/v1/queues?/.*")) {
+      Errors.nameQueue(error, request.path().split("/", -1)[3]);
+    }
+    if (request.effect() != Request.Effect.NONE && error.isInDoubt() && !isInDoubt) {
+      isInDoubt = true;
+      forgotten = began + LONGEST_DOUBT;
+      giveUp = Math.min(giveUp, forgotten);
+    }
+    error.inDoubt(isInDoubt);
+    if (isInDoubt && request.effect() == Request.Effect.ONCE) {
+      throw error;
+    }
+    return error;
+  }
+
+  private Fields attempt(int node) throws InterruptedException {
+    String url = settings.addresses.get(node);
+    double began = Clock.now();
+    double seconds =
+        Math.min(
+            settings.timeout + request.waitTime(), Math.max(request.deadline() - began, 0) + 1);
+    HttpRequest.Builder builder =
+        HttpRequest.newBuilder(URI.create(url + request.path()))
+            .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(body))
+            .timeout(Duration.ofNanos(Clock.nanos(seconds)))
+            .header("Content-Type", "application/json")
+            .header("Authorization", authorization);
+    if (key != null) {
+      builder.header("Idempotency-Key", key);
+    }
+    HttpResponse<String> response;
+    try {
+      response = settings.http().send(builder.build(), head -> new TimedBody(began + seconds));
+    } catch (IOException e) {
+      throw Errors.ofConnection(url, e, true);
+    } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node
+      api.node.compareAndSet(node, (node + 1) % settings.addresses.size());
+      isInDoubt |= request.effect() != Request.Effect.NONE;
+      throw e;
+    }
+    int status = response.statusCode();
+    Fields fields = status / 100 == 2 ? Fields.parse(status == 204 ? "{}" : response.body()) : null;
+    if (fields == null
+        || (request.expect() != null && !fields.names().contains(request.expect()))) {
+      throw Errors.ofResponse(url, response);
+    }
+    api.heard = Clock.now();
+    return fields;
+  }
+
+  /** A send that is in doubt keeps its caller, to whom its idempotency key belongs. */
+  private String nextAuthorization() {
+    try {
+      String current = settings.credential.authorization();
+      return isInDoubt && key != null && !Credential.isSameCaller(authorization, current)
+          ? authorization
+          : current;
+    } catch (FastQueueException e) {
+      if (authorization.isEmpty()) {
+        throw e;
+      }
+      return authorization; // the error would hide the outcome of earlier attempts
+    }
+  }
+}

@@ -1,0 +1,42 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+
+/** Tells a job to end, and interrupts the threads that run its handler and its steps. */
+final class Cancellation {
+  private final List<Thread> threads = new ArrayList<>(1);
+  private final CountDownLatch told = new CountDownLatch(1);
+  private volatile String cause;
+
+  /** Returns why the job must end, or null. */
+  String cause() {
+    return cause;
+  }
+
+  /** The first cause counts. */
+  synchronized void tell(String why) {
+    if (cause == null) {
+      cause = why;
+      threads.stream().distinct().forEach(Thread::interrupt);
+      told.countDown();
+    }
+  }
+
+  synchronized void enter() {
+    threads.add(Thread.currentThread());
+    if (cause != null) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  synchronized void leave() {
+    threads.remove(Thread.currentThread());
+  }
+
+  boolean await(double seconds) throws InterruptedException {
+    return told.await(Clock.nanos(seconds), TimeUnit.NANOSECONDS);
+  }
+}

@@ -1,0 +1,30 @@
+package com.github.fastqueue;
+
+/** A child job has no result. */
+public final class ChildFailed extends FlowFailure {
+  private final int index;
+  private final String id;
+  private final String reason;
+
+  ChildFailed(String name, int index, String id, String reason) {
+    super(name, "child " + index + " of call \"" + name + "\" has failed: " + reason);
+    this.index = index;
+    this.id = id;
+    this.reason = reason;
+  }
+
+  /** Returns the position of the child among the items of its call, from 0. */
+  public int index() {
+    return index;
+  }
+
+  /** Returns the ID of the child. */
+  public String id() {
+    return id;
+  }
+
+  /** Returns "cancelled", "expired", "result_too_large", "dead", or "dead: " and its last error. */
+  public String reason() {
+    return reason;
+  }
+}

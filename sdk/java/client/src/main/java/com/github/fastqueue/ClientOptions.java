@@ -1,0 +1,101 @@
+package com.github.fastqueue;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import javax.net.ssl.SSLContext;
+
+/** The addresses, the credential and the timeouts of a client. Null means the default. */
+public final class ClientOptions {
+  String url;
+  String apiKey;
+  Path apiKeyFile;
+  Path caFile;
+  Path certFile;
+  SSLContext sslContext;
+  Duration timeout;
+  Duration retryTimeout;
+  Codec codec;
+  Tracer tracer;
+
+  ClientOptions() {}
+
+  /**
+   * The address of a node or a load balancer, or several with commas. Default: FASTQUEUE_URL, or
+   * else http://127.0.0.1:9080.
+   */
+  public ClientOptions url(String url) {
+    this.url = url;
+    return this;
+  }
+
+  /**
+   * An API key or access token. If there is none, the first call fails. Default: FASTQUEUE_API_KEY
+   * or FASTQUEUE_TOKEN.
+   */
+  public ClientOptions apiKey(String apiKey) {
+    this.apiKey = apiKey;
+    return this;
+  }
+
+  /**
+   * A file with a key or token, which can change while the program runs. It overrides {@link
+   * #apiKey}. Default: FASTQUEUE_API_KEY_FILE, unless you give a key.
+   */
+  public ClientOptions apiKeyFile(Path apiKeyFile) {
+    this.apiKeyFile = apiKeyFile;
+    return this;
+  }
+
+  /**
+   * A PEM file with the certificate authority of the nodes, which replaces those of the JVM.
+   * Default: FASTQUEUE_CA_FILE.
+   */
+  public ClientOptions caFile(Path caFile) {
+    this.caFile = caFile;
+    return this;
+  }
+
+  /**
+   * One PEM file with a client certificate and its key in PKCS #8. Default: FASTQUEUE_CERT_FILE.
+   */
+  public ClientOptions certFile(Path certFile) {
+    this.certFile = certFile;
+    return this;
+  }
+
+  /** Your own TLS settings, which replace {@link #caFile} and {@link #certFile}. Default: none. */
+  public ClientOptions sslContext(SSLContext sslContext) {
+    this.sslContext = sslContext;
+    return this;
+  }
+
+  /** The time for one attempt at one node. A call with retries can take longer. Default: 10 s. */
+  public ClientOptions timeout(Duration timeout) {
+    this.timeout = timeout;
+    return this;
+  }
+
+  /**
+   * The time for which a call is retried after it has failed at every node. Then it throws {@link
+   * FastQueueException.Unavailable}, whose outcome says whether it may have had an effect. Default:
+   * 10 s.
+   */
+  public ClientOptions retryTimeout(Duration retryTimeout) {
+    this.retryTimeout = retryTimeout;
+    return this;
+  }
+
+  /**
+   * Converts payloads, results, signals and the values of steps. Default: {@link Codec#standard}.
+   */
+  public ClientOptions codec(Codec codec) {
+    this.codec = codec;
+    return this;
+  }
+
+  /** Records sends, jobs and steps, such as an {@link OpenTelemetryTracer}. Default: none. */
+  public ClientOptions tracer(Tracer tracer) {
+    this.tracer = tracer;
+    return this;
+  }
+}

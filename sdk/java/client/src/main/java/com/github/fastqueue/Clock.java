@@ -1,0 +1,25 @@
+package com.github.fastqueue;
+
+import java.util.concurrent.TimeUnit;
+
+/** The monotonic time in seconds. All times inside the library have this form. */
+final class Clock {
+  static final double NEVER = Double.POSITIVE_INFINITY;
+  static final double LONG_AGO = Double.NEGATIVE_INFINITY;
+
+  private static final long ORIGIN = System.nanoTime();
+
+  private Clock() {}
+
+  static double now() {
+    return (System.nanoTime() - ORIGIN) / 1e9;
+  }
+
+  static long nanos(double seconds) {
+    return (long) (seconds * 1e9);
+  }
+
+  static void sleep(double seconds) throws InterruptedException {
+    TimeUnit.NANOSECONDS.sleep(nanos(seconds));
+  }
+}

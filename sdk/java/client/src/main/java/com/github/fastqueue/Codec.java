@@ -1,0 +1,30 @@
+package com.github.fastqueue;
+
+import java.lang.reflect.Type;
+
+/**
+ * Turns values into JSON, and back. Implement it to use the mapper of your application.
+ *
+ * <p>The type always comes from your code. Do not let a mapper take class names from the JSON,
+ * because every producer could then choose the classes that a worker loads.
+ */
+public interface Codec {
+  /** Returns the JSON of a value that is declared with a type. {@code Object} means any type. */
+  String encode(Object value, Type type) throws Exception;
+
+  /** Returns the value of some JSON, or throws if that does not fit the type. */
+  Object decode(String json, Type type) throws Exception;
+
+  /**
+   * Returns the built-in codec. It takes records, classes with a constructor without arguments,
+   * collections, arrays, enums, {@code Optional}, {@code UUID}, {@code BigDecimal} and the types of
+   * {@code java.time}.
+   *
+   * <p>It ignores unknown fields. A record needs all its components, except those of the type
+   * {@code Optional}. A value that would lose a field on its way is rejected. {@code Object} is
+   * read as maps, lists, strings, booleans, {@code Long} and {@code Double}.
+   */
+  static Codec standard() {
+    return StandardCodec.INSTANCE;
+  }
+}

@@ -1,0 +1,111 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.UUID;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+
+/** Chooses the node of a stream. Each search has a thread, which a cancel of its future ends. */
+final class Dialer {
+  private static final int EXTRA_ATTEMPTS = 3; // a load balancer can choose a silent node again
+
+  /** Whether a node or a proxy has ever responded. */
+  volatile boolean hasResponse;
+
+  private final Settings settings;
+  private final String session = UUID.randomUUID().toString();
+  private volatile int next; // the node after that of the latest connection
+
+  Dialer(Settings settings) {
+    this.settings = settings;
+  }
+
+  /** Ends a search, or its connection. */
+  static void discard(CompletableFuture<Socket> search) {
+    if (search != null && !search.cancel(false) && !search.isCompletedExceptionally()) {
+      search.join().abort();
+    }
+  }
+
+  /**
+   * Tries each node, once or until it succeeds. After each step, another attempt begins alongside.
+   */
+  @SuppressWarnings("FutureReturnValueIgnored") // the callback cannot fail
+  CompletableFuture<Socket> dial(double step, boolean untilSuccess) {
+    var result = new CompletableFuture<Socket>();
+    Thread thread =
+        Threads.start(
+            "dialer",
+            () -> {
+              try {
+                Socket socket = untilSuccess ? search(step) : tryEachNode(step);
+                if (!result.complete(socket)) {
+                  socket.abort();
+                }
+              } catch (InterruptedException | RuntimeException | Error e) {
+                result.completeExceptionally(e);
+              }
+            });
+    result.whenComplete((socket, error) -> thread.interrupt());
+    return result;
+  }
+
+  private Socket search(double step) throws InterruptedException {
+    while (true) {
+      try {
+        return tryEachNode(step);
+      } catch (FastQueueException e) {
+        Clock.sleep(step);
+      }
+    }
+  }
+
+  private Socket tryEachNode(double step) throws InterruptedException {
+    int size = settings.addresses.size();
+    var attempts = new HashMap<Socket, Integer>();
+    var results = new LinkedBlockingQueue<Socket>();
+    var errors = new ArrayList<FastQueueException>();
+    try {
+      for (Socket ended = null; !attempts.isEmpty() || errors.size() < size; ) {
+        int begun = attempts.size() + errors.size();
+        if (begun < size + (ended == null ? EXTRA_ATTEMPTS : 0)) {
+          attempts.put(attempt((next + begun) % size, results), (next + begun) % size);
+        }
+        ended = results.poll(Clock.nanos(step), TimeUnit.NANOSECONDS);
+        if (ended == null) {
+          continue;
+        }
+        int node = attempts.remove(ended);
+        if (!ended.opened.isCompletedExceptionally()) {
+          hasResponse = true;
+          next = node + 1;
+          return ended;
+        }
+        FastQueueException error = ended.ended.join();
+        hasResponse |= error.status > 0;
+        if (!(error instanceof FastQueueException.Auth)) {
+          errors.add(error);
+        } else if (settings.credential.authorization().equals(ended.authorization)) {
+          throw error;
+        } else { // its file has just changed
+          attempts.put(attempt(node, results), node);
+        }
+      }
+      throw Errors.clearest(errors);
+    } finally {
+      attempts.keySet().forEach(Socket::abort);
+    }
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // the callback cannot fail
+  private Socket attempt(int node, BlockingQueue<Socket> results) {
+    settings.http(); // its creation is slow, and must not count as the age of a lease
+    var socket = new Socket(settings.addresses.get(node), settings.credential.authorization());
+    socket.open(settings, session);
+    socket.opened.whenComplete((first, error) -> results.add(socket));
+    return socket;
+  }
+}

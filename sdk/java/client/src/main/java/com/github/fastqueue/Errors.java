@@ -1,0 +1,239 @@
+package com.github.fastqueue;
+
+import java.net.ConnectException;
+import java.net.http.HttpConnectTimeoutException;
+import java.net.http.HttpResponse;
+import java.security.cert.CertificateException;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLHandshakeException;
+
+/** Turns responses into exceptions. */
+final class Errors {
+  private static final double LONGEST_PROXY_PAUSE = 5; // a maintenance page can ask for hours
+  private static final Pattern UNKNOWN_FIELD =
+      Pattern.compile("(\\w+)\"? is not a field of this request");
+  private static final Map<String, String> ADVICE =
+      Map.of(
+          "unauthenticated",
+              "Put a key from \"fastqueue auth api-key create\" into FASTQUEUE_API_KEY, or into your key file.",
+          "token_expired",
+              "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE, and replace it in time.",
+          "queue_not_found", "Create it with queue.create() or \"fastqueue queue create\".",
+          "set_exists", "In a handler that can be retried, use ensureSet.",
+          "certificate_required", "Set FASTQUEUE_CERT_FILE.");
+
+  private Errors() {}
+
+  static FastQueueException invalid(String detail) {
+    return new FastQueueException.Invalid("invalid", detail);
+  }
+
+  static FastQueueException noResponse(String detail) {
+    return new FastQueueException.Unavailable("no_response", detail);
+  }
+
+  static FastQueueException tooOld(String feature) {
+    return new FastQueueException.Upgrade(
+        "The cluster is too old for "
+            + feature
+            + ". Upgrade all nodes, and wait until its level has risen.");
+  }
+
+  /** Also sets the interrupt status of the thread again. */
+  static FastQueueException interrupted(InterruptedException cause) {
+    Thread.currentThread().interrupt();
+    var error = new FastQueueException("interrupted", "The thread was interrupted.");
+    error.initCause(cause);
+    return error;
+  }
+
+  static RuntimeException unchecked(Throwable error) {
+    if (error instanceof Error fatal) {
+      throw fatal;
+    }
+    return error instanceof RuntimeException unchecked ? unchecked : new CompletionException(error);
+  }
+
+  static FastQueueException of(int status, String code, String given) {
+    // For these two, an API key is not what is missing, or the node's text has the advice.
+    boolean isExplained =
+        (code.equals("unauthenticated") && given.contains("issuer"))
+            || given.startsWith("The topic ");
+    String detail =
+        isExplained || !ADVICE.containsKey(code) ? given : given + " " + ADVICE.get(code);
+    FastQueueException error =
+        switch (code) {
+          case "queue_full" -> new FastQueueException.QueueFull(code, detail);
+          case "upgrade_unfinished" -> new FastQueueException.Upgrade(detail);
+          case "https_required" -> new FastQueueException.Invalid(code, detail);
+          default ->
+              switch (status) {
+                case 400, 413 -> new FastQueueException.Invalid(code, detail);
+                case 401, 403 -> new FastQueueException.Auth(code, detail);
+                case 404 -> new FastQueueException.NotFound(code, detail);
+                case 409 -> new FastQueueException.Conflict(code, detail);
+                default -> new FastQueueException.Unavailable(code, detail);
+              };
+        };
+    return error.withStatus(status);
+  }
+
+  /** Returns the error for the fields of an error of the API. */
+  static FastQueueException of(int status, Fields fields) {
+    String detail = fields.text("detail");
+    Matcher unknown = UNKNOWN_FIELD.matcher(detail);
+    // The library sends only fields that today's nodes know, so a node that rejects one is older.
+    FastQueueException error =
+        fields.text("code").equals("invalid") && unknown.find()
+            ? tooOld(unknown.group(1)).withStatus(status)
+            : of(status, fields.text("code"), detail);
+    error.requestId = fields.text("request_id");
+    error.retryAfter = (double) fields.number("retry_after");
+    return error.inDoubt(fields.text("outcome").equals("unknown"));
+  }
+
+  static FastQueueException ofEntry(Fields failed) {
+    int status =
+        switch (failed.text("Code")) {
+          case "queue_full" -> 429;
+          case "forbidden" -> 403;
+          case "set_not_found" -> 404;
+          case "set_sealed", "set_expired", "limit_reached" -> 409;
+          default -> 400;
+        };
+    return of(status, failed.text("Code"), failed.text("Message"));
+  }
+
+  /** Returns the error for an unwanted response, which can also come from a proxy. */
+  static FastQueueException ofResponse(String url, HttpResponse<?> response) {
+    int status = response.statusCode();
+    Fields fields = response.body() instanceof String body ? Fields.parse(body) : null;
+    double pause =
+        response
+            .headers()
+            .firstValue("Retry-After")
+            .filter(text -> text.matches("\\d+"))
+            .map(Double::parseDouble)
+            .orElse(0.0);
+    FastQueueException error;
+    if (isOfApi(fields)) {
+      error = of(status, fields);
+      error.retryAfter = pause;
+      return error;
+    }
+    if (status >= 500 || status == 408 || status == 429) {
+      error =
+          new FastQueueException.Unavailable(
+              "bad_gateway", "The proxy at " + url + " has no response from a node.");
+    } else if (status == 431) {
+      error = badResponse("The headers are too large for " + url + ". Check the API key or token.");
+    } else if (status == 413) {
+      error =
+          badResponse("The request is too large for the proxy at " + url + ". Raise its limit.");
+    } else {
+      error = badResponse(url + " does not respond like FastQueue. Check FASTQUEUE_URL.");
+    }
+    error.retryAfter = Math.min(pause, LONGEST_PROXY_PAUSE);
+    return error.withStatus(status).inDoubt(status < 300 || status >= 500);
+  }
+
+  /** Returns the error for a connection that has failed. */
+  static FastQueueException ofConnection(String url, Throwable cause, boolean maybeSent) {
+    boolean wasSent = maybeSent;
+    String why = cause.getClass().getSimpleName();
+    for (Throwable one : Reason.chain(cause)) {
+      why = one.getMessage() == null ? why : one.getMessage();
+      if (one instanceof CertificateException) {
+        return new FastQueueException.Invalid(
+            "certificate",
+            "The certificate of "
+                + url
+                + " is not trusted: "
+                + why
+                + ". Set FASTQUEUE_CA_FILE to its authority, and use a name that it has.");
+      }
+      if (one instanceof SSLException && why.contains("plaintext connection")) {
+        return badResponse(url + " does not use TLS. Use http:// in FASTQUEUE_URL.");
+      }
+      if (one instanceof SSLHandshakeException && why.contains("fatal alert")) {
+        return new FastQueueException.Invalid(
+            "certificate", url + " has refused TLS: " + why + ". Check FASTQUEUE_CERT_FILE.");
+      }
+      wasSent &= !(one instanceof ConnectException || one instanceof HttpConnectTimeoutException);
+    }
+    return noResponse(
+            "No response from "
+                + url
+                + ": "
+                + why
+                + ". Check that a node runs there, or set FASTQUEUE_URL.")
+        .inDoubt(wasSent);
+  }
+
+  static FastQueueException badResponse(String detail) {
+    return new FastQueueException.Invalid("bad_response", detail);
+  }
+
+  /** Reports whether another address could respond in another way. */
+  static boolean isOfAddress(FastQueueException error) {
+    return (error.is("bad_response") || error.is("certificate"))
+        && error.status != 413
+        && error.status != 431;
+  }
+
+  /**
+   * Returns the error for a client that has reached a node before, so that its address is right.
+   */
+  static FastQueueException asOutage(String url, FastQueueException error) {
+    if (!error.is("bad_response") || !isOfAddress(error)) {
+      return error;
+    }
+    var outage =
+        new FastQueueException.Unavailable(
+            error.code,
+            "The response from " + url + " does not come from a node. Check the proxy there.");
+    outage.retryAfter = error.retryAfter;
+    return outage.withStatus(error.status).inDoubt(error.status == 0 || error.isInDoubt());
+  }
+
+  /** Adds the name of a missing queue, which nodes leave out. */
+  static FastQueueException nameQueue(FastQueueException error, String queue) {
+    error.detail = error.detail.replace("Queue not found.", "Queue \"" + queue + "\" not found.");
+    return error;
+  }
+
+  /** Returns the error of several addresses that says most. */
+  static FastQueueException clearest(List<FastQueueException> errors) {
+    return Collections.max(
+        errors,
+        Comparator.comparing(FastQueueException::isTemporary)
+            .thenComparing(FastQueueException::status));
+  }
+
+  /**
+   * Returns the seconds until the next attempt. They vary, so that clients do not return together.
+   */
+  static double pause(FastQueueException error, int failures) {
+    double seconds =
+        error.retryAfter > 0 ? error.retryAfter : Math.min(0.05 * Math.pow(2, failures), 1);
+    return seconds * ThreadLocalRandom.current().nextDouble(0.5, 1.5);
+  }
+
+  /** Reports whether a node has written the error, or a proxy that states the outcome like one. */
+  private static boolean isOfApi(Fields fields) {
+    return fields != null
+        && fields.hasText("code")
+        && (Set.of("not_applied", "unknown").contains(fields.text("outcome"))
+            || (fields.optional("detail").isPresent()
+                && fields.optional("request_id").isPresent()));
+  }
+}

@@ -1,0 +1,101 @@
+package com.github.fastqueue;
+
+import java.lang.reflect.Type;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+
+/**
+ * The access to a cluster. Create one, and share it between threads. It need not be closed.
+ *
+ * <p>Calls block, and throw {@link FastQueueException}. They are retried at other nodes, and a
+ * retry never stores a job twice.
+ */
+public final class FastQueue {
+  final Settings settings;
+  final Api api;
+
+  /** The sets that a retried handler has found sealed, until it repeats the seal. */
+  final Set<String> sealedSets = ConcurrentHashMap.newKeySet();
+
+  private FastQueue(ClientOptions options) {
+    settings = new Settings(options, System.getenv());
+    api = new Api(settings);
+  }
+
+  /** Creates a client from the variables FASTQUEUE_URL and FASTQUEUE_API_KEY, without a request. */
+  public static FastQueue create() {
+    return create(o -> {});
+  }
+
+  /** Creates a client with options, which replace the variables. It makes no request. */
+  public static FastQueue create(Consumer<ClientOptions> options) {
+    var given = new ClientOptions();
+    options.accept(given);
+    return new FastQueue(given);
+  }
+
+  /**
+   * Names a queue whose payloads have a type, and whose results are any JSON. It makes no request,
+   * so call {@link JobQueue#create()} if the queue may not exist.
+   */
+  public <I> JobQueue<I, Object> queue(String name, Class<I> payload) {
+    return typed(name, payload, Object.class);
+  }
+
+  /** Names a queue whose payloads and results have types, without a request. */
+  public <I, O> JobQueue<I, O> queue(String name, Class<I> payload, Class<O> result) {
+    return typed(name, payload, result);
+  }
+
+  /** Names a queue with generic types, such as {@code new TypeRef<List<Image>>() {}}. */
+  public <I, O> JobQueue<I, O> queue(String name, TypeRef<I> payload, TypeRef<O> result) {
+    return typed(name, payload.type(), result.type());
+  }
+
+  /** Names a queue with types from reflection. It is for frameworks. */
+  public JobQueue<Object, Object> queue(String name, Type payload, Type result) {
+    return typed(name, payload, result);
+  }
+
+  /**
+   * Names a queue whose payloads and results are plain text instead of JSON, like the bodies of
+   * "fastqueue send". A missing result is the empty string.
+   */
+  public JobQueue<String, String> textQueue(String name) {
+    return new JobQueue<>(this, name, Format.text("payload"), Format.text("result"));
+  }
+
+  /** Names whichever set has this name, without a request. */
+  public JobSet set(String name) {
+    return new JobSet(this, name);
+  }
+
+  /**
+   * Returns the jobs with this key or ID from all queues that the caller may see, also ended ones.
+   */
+  public List<FoundJob<Object>> find(String keyOrId) {
+    return find(keyOrId, null);
+  }
+
+  /** Also searches the queues with {@code deduplicatePerGroup}, which need the group. */
+  public List<FoundJob<Object>> find(String keyOrId, String group) {
+    return Search.find(api, keyOrId, group);
+  }
+
+  /**
+   * Returns the state of the cluster, with the names of the API. It asks each address at most once,
+   * so it suits a health check.
+   */
+  public Map<String, Object> cluster() {
+    return api.call(Request.get("/v1/cluster", "level").withoutRetry()).toMap();
+  }
+
+  private <I, O> JobQueue<I, O> typed(String name, Type payload, Type result) {
+    Codec codec = settings.codec;
+    return new JobQueue<>(
+        this, name, new Format<>("payload", payload, codec), new Format<>("result", result, codec));
+  }
+}

@@ -1,0 +1,351 @@
+package com.github.fastqueue;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+
+/**
+ * One run of a job that uses steps, waits or calls: its entries, the rules between them, and how it
+ * ends. The lock guards it, because steps can run in several threads.
+ */
+final class Flow {
+  /** Ends a run with a return that uses no attempt, or with what replaces the handler's error. */
+  record End(Ending ending, Throwable error) {
+    static final End STOPPED = new End(Ending.UNUSED, null);
+
+    static End of(Throwable error) {
+      return new End(null, error);
+    }
+
+    /** Makes the job dead, because each run would make the same mistake. */
+    static End invalid(String reason) {
+      return of(new GiveUp("invalid_step: " + reason));
+    }
+
+    int severity() {
+      return error == null || Reason.isSnooze(error)
+          ? 0
+          : Reason.decision(error) instanceof GiveUp ? 2 : 1;
+    }
+  }
+
+  /** The step whose function runs in this thread. */
+  static final ThreadLocal<Step<?>> INSIDE = new ThreadLocal<>();
+
+  private static final int MAX_ENTRIES = 1000;
+  private static final int MAX_NAME_BYTES = 128;
+
+  final Job job;
+  final int maxAttempts;
+  final ReentrantLock lock = new ReentrantLock();
+  volatile boolean hasSaved;
+
+  /** A step has done what a replay would skip, so it must not be saved. */
+  volatile boolean isSpoiled;
+
+  /** The children with which the run has ended, for tests of handlers. */
+  volatile List<Outgoing> called = List.of();
+
+  private final Condition stepEnded = lock.newCondition();
+  private final List<Fields> entries;
+  private final Map<String, Fields> named = new HashMap<>(); // the newest step or call, also void
+  private final Map<String, Deque<Fields>> waits = new HashMap<>(); // that this run has not taken
+  private final Map<String, List<Fields>> children = new HashMap<>();
+  private final Set<String> names = new HashSet<>(); // of the entries that are not void
+  private final Set<String> used = new HashSet<>(); // by the steps and calls of this run
+  private final Set<Step<?>> running = new HashSet<>(); // until their saves have results
+  private final Set<Step<?>> failing = new HashSet<>(); // those that have only to save a failure
+  private final Map<String, String> retryFrom = new HashMap<>(); // the first failure of each row
+  private int count; // towards MAX_ENTRIES, with the running steps
+  private Step<?> turn; // the failing step that saves now
+  private String firstFailure; // of those that are being saved in a row
+  private boolean isClosed;
+  private volatile End ended;
+  private volatile End misfit; // for a signal that does not fit
+  private volatile Map<String, Object> misfitFields;
+
+  Flow(Job job, boolean isClosed) {
+    this.job = job;
+    this.isClosed = isClosed;
+    this.maxAttempts = job.host.maxAttempts();
+    this.entries = job.message.list("Steps");
+    entries.forEach(entry -> index(entry, entry.text("Kind"), entry.text("Name")));
+  }
+
+  private void index(Fields entry, String kind, String name) {
+    count += kind.equals("signal") ? 0 : 1;
+    if (kind.equals("step") || kind.equals("call")) {
+      named.put(name, entry);
+    }
+    if (entry.has("Voided")) {
+      return;
+    }
+    if (kind.equals("child")) {
+      children.computeIfAbsent(name, key -> new ArrayList<>()).add(entry);
+      return;
+    }
+    names.add(name);
+    if (kind.equals("sleep") || kind.equals("signal") || kind.equals("timeout")) {
+      waits
+          .computeIfAbsent(
+              (kind.equals("sleep") ? "sleep " : "signal ") + name, key -> new ArrayDeque<>())
+          .add(entry);
+    }
+  }
+
+  <T> T locked(Supplier<T> action) {
+    lock.lock();
+    try {
+      return action.get();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
+   * Checks the rules. Returns the entry of a step or call that need not run again. Needs the lock.
+   */
+  Fields enter(String noun, String name) {
+    String what = noun + " \"" + Text.cut(String.valueOf(name), 200) + "\"";
+    checkOutside(what);
+    if (ended != null || isClosed) {
+      throw leave(null);
+    }
+    if (name == null || Text.size(name) < 1 || Text.size(name) > MAX_NAME_BYTES) {
+      throw reject("the name of " + what + " must have 1 to " + MAX_NAME_BYTES + " bytes of UTF-8");
+    }
+    try {
+      job.host.beforeStep();
+    } catch (RuntimeException e) {
+      throw reject(what + " cannot begin: " + Reason.message(e));
+    }
+    if (!noun.equals("step") && !running.isEmpty()) {
+      throw reject(what + " begins while a step runs. Let the steps end first");
+    }
+    if (noun.equals("wait")) {
+      return null;
+    }
+    Fields known = named.get(name);
+    boolean isOtherKind =
+        known != null
+            && !known.text("Kind").equals(noun)
+            && (!known.has("Voided") || noun.equals("step"));
+    if (!used.add(name) || isOtherKind) {
+      throw reject(
+          "the job already has a step or a call with the name \""
+              + name
+              + "\". Give each one its own name");
+    }
+    return known == null || known.has("Voided") ? null : known;
+  }
+
+  void checkOutside(String what) {
+    if (locked(() -> running.contains(INSIDE.get()))) {
+      isSpoiled = true;
+      throw reject(
+          what + " is inside a step, where a replay would skip it. Move it out of the step");
+    }
+  }
+
+  /** Needs the lock, like the next three methods. */
+  void checkRoom(String noun, String name, int more) {
+    if (maxAttempts == Host.NO_STEPS) {
+      throw leave(End.of(Errors.tooOld("steps")));
+    }
+    if (count + more > MAX_ENTRIES) {
+      throw reject(
+          "with "
+              + noun
+              + " \""
+              + name
+              + "\", the job would have "
+              + (count + more)
+              + " entries, and the limit is "
+              + MAX_ENTRIES
+              + ". Continue a long loop in a follow-up job");
+    }
+  }
+
+  void add(Step<?> step) {
+    running.add(step);
+    count++;
+  }
+
+  /** Returns the next entry that has ended a wait, or null. */
+  Fields takeWait(String kind, String name) {
+    Deque<Fields> left = waits.get(kind + " " + name);
+    return left == null ? null : left.poll();
+  }
+
+  List<Fields> children(String name) {
+    return children.getOrDefault(name, List.of());
+  }
+
+  boolean has(String name) {
+    return locked(() -> names.contains(name));
+  }
+
+  /** Reports whether one step runs, and has not failed. */
+  boolean hasLoneStep() {
+    return locked(() -> running.size() == 1 && failing.isEmpty());
+  }
+
+  <T> T decode(Fields entry, Format<T> format) {
+    try {
+      return format.decodeStored(entry.text("Value"));
+    } catch (FastQueueException e) {
+      String kind = entry.text("Kind");
+      End end =
+          End.invalid(kind + " \"" + entry.text("Name") + "\" cannot be read. " + e.getMessage());
+      if (kind.equals("signal") && misfit == null && !wasFurther()) {
+        misfitFields =
+            Map.of("FailedStep", entry.text("Name"), "FailedSignal", entries.indexOf(entry) + 1);
+        misfit = end;
+      }
+      throw leave(end);
+    }
+  }
+
+  /** Reports whether an earlier run got past this place. A second wait could then undo its work. */
+  private boolean wasFurther() {
+    return locked(
+        () ->
+            named.entrySet().stream()
+                .anyMatch(one -> !used.contains(one.getKey()) && !one.getValue().has("Voided")));
+  }
+
+  /**
+   * Returns the fields with which a retry of the dead job drops the signal that caused an error.
+   */
+  Map<String, Object> voidedByRetry(Throwable error) {
+    return misfit != null && misfit.error().equals(error) ? misfitFields : Map.of();
+  }
+
+  /** The first end holds, unless a later one makes the job dead, or uses an attempt. */
+  void end(End end) {
+    locked(() -> ended = ended == null || end.severity() > ended.severity() ? end : ended);
+  }
+
+  /** Returns what leaves the handler. */
+  Error leave(End end) {
+    if (end != null) {
+      end(end);
+    }
+    return ended != null && ended.error() instanceof JobCancelled told
+        ? new JobCancelled(told.getMessage())
+        : new RunEnded();
+  }
+
+  Error reject(String reason) {
+    return leave(End.invalid(reason));
+  }
+
+  End ended() {
+    return ended;
+  }
+
+  boolean hasEnded() {
+    return ended != null;
+  }
+
+  /** Returns how the steps have ended the run, or throws their error. Null: they have not. */
+  Ending ending() throws Exception {
+    End end = ended;
+    if (end != null && end.error() instanceof Exception error) {
+      throw error;
+    }
+    if (end != null && end.error() != null) {
+      throw Errors.unchecked(end.error());
+    }
+    return end == null ? null : end.ending();
+  }
+
+  /** Returns the ending that also holds if the handler hangs, or null. */
+  Ending decided() {
+    End end = ended;
+    if (end != null && end.error() instanceof GiveUp) {
+      return Ending.dead(Reason.describe(end.error())).with(voidedByRetry(end.error()));
+    }
+    return end == null ? null : end.ending();
+  }
+
+  /** Records the end of a step, whose name is null unless it was saved. */
+  void remove(Step<?> step, String saved, boolean isFailure) {
+    lock.lock();
+    try {
+      if (saved != null) {
+        hasSaved = true;
+        names.add(saved);
+        firstFailure = isFailure ? Objects.requireNonNullElse(firstFailure, saved) : null;
+        retryFrom.put(saved, Objects.requireNonNullElse(firstFailure, saved));
+      }
+      running.remove(step);
+      failing.remove(step);
+      if (running.isEmpty()) {
+        firstFailure = null;
+      }
+      stepEnded.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Waits until all other steps have ended or failed, too. Reports whether it had to wait. */
+  boolean awaitTurn(Step<?> failed) {
+    return locked(
+        () -> {
+          failing.add(failed);
+          boolean hadTo = false;
+          while (failing.size() < running.size() || running.contains(turn)) {
+            hadTo = true;
+            stepEnded.awaitUninterruptibly();
+          }
+          turn = failed;
+          return hadTo;
+        });
+  }
+
+  /** Waits until no step runs. Reports whether the steps have ended the run. */
+  boolean awaitSteps() {
+    return locked(
+        () -> {
+          while (!running.isEmpty()) {
+            stepEnded.awaitUninterruptibly();
+          }
+          return ended != null;
+        });
+  }
+
+  /** Lets no more steps begin, and waits for the running ones. */
+  boolean close() {
+    locked(() -> isClosed = true);
+    return awaitSteps();
+  }
+
+  /**
+   * Returns the name of the entry whose failure is the handler's error or its cause, or null. Of
+   * steps that have failed together, it names the first, because a retry begins there.
+   */
+  String uncaught(Throwable error) {
+    return locked(
+        () -> {
+          for (Throwable one : ended == null ? Reason.chain(error) : List.<Throwable>of()) {
+            if (one instanceof FlowFailure failure && names.contains(failure.name())) {
+              return one instanceof StepFailed
+                  ? retryFrom.getOrDefault(failure.name(), failure.name())
+                  : failure.name();
+            }
+          }
+          return null;
+        });
+  }
+}

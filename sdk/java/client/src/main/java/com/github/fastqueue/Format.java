@@ -1,0 +1,56 @@
+package com.github.fastqueue;
+
+import java.lang.reflect.Type;
+
+/**
+ * The form of some values: JSON of a type, or plain text if there is no codec.
+ *
+ * @param what names the values in errors
+ */
+record Format<T>(String what, Type type, Codec codec) {
+  Format {
+    if (type == null) {
+      throw Errors.invalid(
+          "The type of a " + what + " must not be null. Object.class takes any JSON.");
+    }
+  }
+
+  static Format<String> text(String what) {
+    return new Format<>(what, String.class, null);
+  }
+
+  String encode(Object value) {
+    if (codec == null && value == null) {
+      throw misfit("of a text queue must not be null.", null);
+    }
+    String text;
+    try {
+      text = codec == null ? (String) value : codec.encode(value, type);
+    } catch (Exception | StackOverflowError e) {
+      throw misfit("cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e), e);
+    }
+    Text.checkedSize(what, text);
+    return text;
+  }
+
+  @SuppressWarnings("unchecked")
+  T decode(String text) {
+    try {
+      return (T) (codec == null ? text : codec.decode(text, type));
+    } catch (Exception | StackOverflowError e) {
+      String advice = text.equals(Json.untyped(text)) ? " For plain text, use textQueue." : "";
+      throw misfit("does not fit " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
+    }
+  }
+
+  /** The cluster cannot tell no value from the empty text. */
+  T decodeStored(String text) {
+    return text.isEmpty() && codec != null ? null : decode(text);
+  }
+
+  private FastQueueException misfit(String problem, Throwable cause) {
+    var error = new FastQueueException.Invalid("invalid_" + what, "The " + what + " " + problem);
+    error.initCause(cause instanceof StackOverflowError ? null : cause);
+    return error;
+  }
+}

@@ -1,0 +1,86 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+
+/** A handler with its middleware and its queue. Workers and tests call it. */
+final class Handling<I, O> {
+  final JobQueue<I, O> queue;
+
+  private final Handler<I, O> handler;
+  private final List<Middleware> outer; // the worker can still add some until it starts
+  private final List<Middleware> inner;
+
+  Handling(
+      JobQueue<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
+    this.queue = queue;
+    this.handler = Objects.requireNonNull(handler, "handler");
+    this.outer = outer;
+    this.inner = inner;
+  }
+
+  /** Returns null if the worker no longer has the message. */
+  Ending run(Job job) {
+    Tracer.Span span = job.settings.tracing.process(job);
+    Throwable failure = null;
+    try {
+      return attempt(job);
+    } catch (Throwable error) {
+      failure = error;
+      return Ending.afterError(job, error);
+    } finally {
+      span.end(failure);
+    }
+  }
+
+  /** Throws the error of the job. If its steps have ended the run, they decide. */
+  Ending attempt(Job job) throws Exception {
+    Object value = null;
+    job.cancellation.enter();
+    try {
+      value = call(job, payload(job), 0);
+    } catch (Throwable error) {
+      if (!job.close()) {
+        throw error;
+      }
+    } finally {
+      job.cancellation.leave();
+      JobSet.forgetFilling();
+      boolean unused = Thread.interrupted(); // it must not reach the log or the next job
+    }
+    return job.close() ? job.usedFlow().ending() : Ending.afterReturn(job, value, queue.results);
+  }
+
+  private I payload(Job job) {
+    try {
+      return queue.payloads.decode(job.message.text("Body"));
+    } catch (FastQueueException e) {
+      throw new GiveUp("invalid_payload: " + e.getMessage());
+    }
+  }
+
+  private Object call(Job job, I data, int depth) throws Exception {
+    if (depth < outer.size() + inner.size()) {
+      Middleware next = depth < outer.size() ? outer.get(depth) : inner.get(depth - outer.size());
+      return next.around(job, () -> call(job, data, depth + 1));
+    }
+    Object value = null;
+    try {
+      value = handler.handle(data, job);
+    } catch (Throwable error) {
+      if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {
+        throw error;
+      }
+    }
+    if (job.usedFlow() != null) {
+      job.usedFlow().ending(); // middleware sees the step's own error instead of RunEnded
+    }
+    if (value instanceof Future<?> || value instanceof CompletionStage<?>) {
+      throw new GiveUp(
+          "invalid_result: The handler has returned a future, whose work may not be done. Wait for it with join().");
+    }
+    return value;
+  }
+}

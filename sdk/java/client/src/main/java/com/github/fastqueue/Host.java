@@ -1,0 +1,21 @@
+package com.github.fastqueue;
+
+import java.util.Map;
+
+/** What runs a job: a worker, or a test. */
+interface Host {
+  /** Stands for the maximum of attempts in a cluster without steps. */
+  int NO_STEPS = -1;
+
+  /** Returns the setting of the queue, with 0 for no limit, or NO_STEPS. */
+  int maxAttempts();
+
+  boolean isStopping(Job job);
+
+  /** Saves a step, and waits for that. Returns null, or how the run must end instead. */
+  Flow.End save(Job job, Map<String, Object> step, boolean isUnexpected);
+
+  default void beforeStep() {}
+
+  default void progressed(String text) {}
+}

@@ -1,0 +1,381 @@
+package com.github.fastqueue;
+
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+
+/**
+ * A running job, as its handler sees it.
+ *
+ * <p><b>The worker interrupts the handler's thread</b> when the job is cancelled, or when its
+ * lease, time limit or drain time is over. A job that ignores this loses its slot after two
+ * seconds.
+ *
+ * <p>A job with steps saves its progress, and waits without a worker. <b>After a failure or a wait,
+ * its handler runs again from the first line,</b> and only saved steps are skipped.
+ */
+public final class Job {
+  /**
+   * An earlier attempt of a job.
+   *
+   * @param error its reason
+   * @param worker the process that ran it
+   * @param failed when it failed
+   */
+  public record Failure(String error, String worker, Instant failed) {}
+
+  /** The function of a step without a value. */
+  @FunctionalInterface
+  public interface Action {
+    /** Does the work of the step. */
+    void run() throws Exception;
+  }
+
+  private static final int MAX_PROGRESS_BYTES = 1024;
+  private static final int MAX_FOLLOW_UPS = 500;
+
+  final Fields message;
+  final Host host;
+  final Settings settings;
+  final Cancellation cancellation = new Cancellation();
+  volatile String progress = "";
+
+  private final String queue;
+  private final Object lock =
+      new Object(); // for the fields below, because steps can run in threads
+  private final List<Outgoing> followUps = new ArrayList<>();
+  private long followUpBytes;
+  private boolean isClosed;
+  private volatile Flow flow;
+
+  Job(JobQueue<?, ?> queue, Fields message, Host host) {
+    this.queue = queue.name();
+    this.settings = queue.client.settings;
+    this.message = message;
+    this.host = host;
+  }
+
+  /** Returns the ID of the job, which is the same in every attempt. */
+  public String id() {
+    return message.text("MessageId");
+  }
+
+  /** Returns the name of its queue. */
+  public String queue() {
+    return queue;
+  }
+
+  /** Returns its attributes. Those with a type appear as their text or base64. */
+  public Map<String, String> attributes() {
+    var all = new LinkedHashMap<String, String>();
+    message
+        .part("Attributes")
+        .ifPresent(
+            given -> {
+              for (String name : given.names()) {
+                all.put(
+                    name,
+                    given
+                        .part(name)
+                        .map(typed -> typed.text("StringValue") + typed.text("BinaryValue"))
+                        .orElseGet(() -> given.text(name)));
+              }
+            });
+    return Collections.unmodifiableMap(all);
+  }
+
+  /** Returns the number of this attempt, from 1. It is 1 again after each saved step or wait. */
+  public int attempt() {
+    return flow != null && flow.hasSaved
+        ? 1
+        : system("ApproximateReceiveCount").map(Integer::parseInt).orElse(1);
+  }
+
+  /** Reports whether the job is dead if this attempt fails. That needs {@code maxAttempts}. */
+  public boolean lastAttempt() {
+    return (flow != null && flow.hasSaved) ? flow.maxAttempts == 1 : message.has("Confirm");
+  }
+
+  /** Returns the latest 10 failed attempts, with the newest one last. */
+  public List<Failure> failures() {
+    return message.list("Failures").stream()
+        .map(
+            f ->
+                new Failure(
+                    f.text("Error"), f.text("Worker"), f.time("Failed").orElse(Instant.EPOCH)))
+        .toList();
+  }
+
+  /** Returns the queue in which the job has died, if it has come to this one as a dead letter. */
+  public Optional<String> diedIn() {
+    return system("DeadLetterQueueSource");
+  }
+
+  /** Returns the topic from which the job is a copy. */
+  public Optional<String> topic() {
+    return message.optional("Topic");
+  }
+
+  /** Returns its group. */
+  public Optional<String> group() {
+    return system("MessageGroupId");
+  }
+
+  /** Returns its deduplication key. */
+  public Optional<String> key() {
+    return system("MessageDeduplicationId");
+  }
+
+  /** Returns the name of the set that counts it. */
+  public Optional<String> set() {
+    return system("Set");
+  }
+
+  /** Returns how the members of a set have ended, if that set has sent this job. */
+  public Optional<SetCounts> setCounts() {
+    return Optional.ofNullable(attributes().get("fastqueue.set"))
+        .map(Fields::parse)
+        .map(SetCounts::of);
+  }
+
+  /** Returns when it was sent. */
+  public Instant sent() {
+    return Instant.ofEpochMilli(system("SentTimestamp").map(Long::parseLong).orElse(0L));
+  }
+
+  /** Reports whether the job must end. Unlike the interrupt of a thread, nothing clears this. */
+  public boolean cancelled() {
+    return cancellation.cause() != null;
+  }
+
+  /**
+   * Throws {@link JobCancelled} if the job must end. Call it in long loops, because a handler that
+   * returns has succeeded.
+   */
+  public void check() {
+    if (cancelled()) {
+      throw new JobCancelled(cancellation.cause());
+    }
+  }
+
+  /** Sleeps in any thread, but throws {@link JobCancelled} as soon as the job must end. */
+  public void sleep(Duration time) throws InterruptedException {
+    try {
+      cancellation.await(Checks.seconds("time", time));
+    } catch (InterruptedException e) {
+      check();
+      throw e;
+    }
+    check();
+  }
+
+  /** Shows the first 1,024 bytes of a text in the job's status. It does not block. */
+  public void progress(String text) {
+    progress = Text.cut(String.valueOf(text), MAX_PROGRESS_BYTES);
+    host.progressed(progress);
+  }
+
+  /**
+   * Adds one of up to 500 follow-up jobs. The cluster sends it together with the end of this job,
+   * and only if the handler returns.
+   *
+   * <p>If its queue is full, the worker waits for room, and does not run the handler again. If the
+   * queue is missing or rejects it, this job is dead. So it is if you call this inside a step.
+   */
+  public <I> void send(JobQueue<I, ?> to, I data) {
+    send(to, data, o -> {});
+  }
+
+  /** Adds a follow-up job with options. */
+  public <I> void send(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
+    if (flow != null) {
+      flow.checkOutside("job.send");
+    }
+    Outgoing next = to.outgoing(data, options).to(to);
+    JobSet.noteFollowUp(this, next);
+    settings.tracing.inject(List.of(next));
+    synchronized (lock) {
+      if (isClosed) {
+        throw Errors.invalid("The handler has ended, so job.send comes too late. Use queue.send.");
+      }
+      if (followUps.size() == MAX_FOLLOW_UPS || followUpBytes + next.size() > Outgoing.MAX_BYTES) {
+        throw Errors.invalid(
+            "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany.");
+      }
+      followUps.add(next);
+      followUpBytes += next.size();
+    }
+  }
+
+  /**
+   * Returns the value that the job has saved under a name. Without one, it calls the function, and
+   * saves its value. <b>A step can still run twice,</b> if the worker dies before the save.
+   *
+   * <p>If the function throws, the attempt fails, even if the handler catches everything. In the
+   * last attempt, or with {@link GiveUp}, this throws {@link StepFailed} instead, also in all later
+   * runs. Several threads can run steps at the same time.
+   *
+   * @param name has up to 128 bytes. Each step and call of a job needs its own
+   * @param type of the value, which passes through JSON of up to 256 KiB, also in the first run
+   */
+  public <T> T step(String name, Class<T> type, Callable<T> function) {
+    return step(name, type, function, 0);
+  }
+
+  /**
+   * Runs a step that fails for good after some attempts.
+   *
+   * @param attempts can only lower {@code maxAttempts} of the queue. 0 means that setting, and a
+   *     queue without it retries the step forever
+   */
+  public <T> T step(String name, Class<T> type, Callable<T> function, int attempts) {
+    return new Step<T>(flow(), name, values(type), attempts).run(function);
+  }
+
+  /** Runs a step whose value has a generic type. */
+  public <T> T step(String name, TypeRef<T> type, Callable<T> function) {
+    return step(name, type, function, 0);
+  }
+
+  /** Runs a step whose value has a generic type, and that fails for good after some attempts. */
+  public <T> T step(String name, TypeRef<T> type, Callable<T> function, int attempts) {
+    return new Step<T>(flow(), name, values(type.type()), attempts).run(function);
+  }
+
+  /** Runs a step without a value. */
+  public void step(String name, Action function) {
+    step(name, function, 0);
+  }
+
+  /** Runs a step without a value that fails for good after some attempts. */
+  public void step(String name, Action function, int attempts) {
+    step(
+        name,
+        Object.class,
+        () -> {
+          function.run();
+          return null;
+        },
+        attempts);
+  }
+
+  /**
+   * Continues the job after a delay, which is rounded up to whole seconds. It leaves the handler
+   * with {@link RunEnded}, which frees the worker and uses no attempt. In the next run, it returns
+   * at once. Waits can repeat a name, as in a loop.
+   */
+  public void wait(String name, Duration delay) {
+    Waits.sleep(flow(), name, delay);
+  }
+
+  /** Continues the job at a time. */
+  public void wait(String name, Instant until) {
+    wait(name, Duration.between(Instant.now(), until));
+  }
+
+  /**
+   * Returns the value of a {@linkplain JobHandle#signal signal}, or throws {@link SignalTimeout}.
+   * Until then, it waits like {@link #wait(String, Duration)}. The nth wait with a name gets the
+   * nth signal or timeout, so a late signal goes to the next one.
+   *
+   * @param type of the value. One that does not fit makes the job dead, and a retry drops it
+   * @param timeout null means forever
+   */
+  public <T> T waitFor(String name, Class<T> type, Duration timeout) {
+    return Waits.signal(flow(), name, values(type), timeout);
+  }
+
+  /** Waits for a signal whose value has a generic type. */
+  public <T> T waitFor(String name, TypeRef<T> type, Duration timeout) {
+    return Waits.signal(flow(), name, values(type.type()), timeout);
+  }
+
+  /**
+   * Sends a child job, and returns its result or throws {@link ChildFailed}. Until then, it waits
+   * like {@link #wait(String, Duration)}. <b>A call has no timeout,</b> so give the child's queue
+   * {@code maxAttempts}. A missing queue or right makes this job dead.
+   */
+  public <I, O> O call(String name, JobQueue<I, O> to, I data) {
+    return call(name, to, data, o -> {});
+  }
+
+  /** Calls a child with any options except {@code key} and {@code ifExists}. */
+  public <I, O> O call(String name, JobQueue<I, O> to, I data, Consumer<SendOptions> options) {
+    return callEach(name, to, List.of(new Message<>(data, options))).get(0).get();
+  }
+
+  /**
+   * Calls up to 500 children, waits for all, and returns their results in order or throws the first
+   * {@link ChildFailed}. Every run must give the same items, because a retry of the job sends only
+   * the failed ones again.
+   */
+  public <I, O> List<O> callMany(String name, JobQueue<I, O> to, Collection<? extends I> items) {
+    return callEach(name, to, Message.<I>all(items, o -> {})).stream()
+        .map(ChildResult::get)
+        .toList();
+  }
+
+  /** Like {@link #callMany}, but each child has its own options, and failures are in the list. */
+  public <I, O> List<ChildResult<O>> callEach(
+      String name, JobQueue<I, O> to, Collection<Message<I>> children) {
+    return Waits.call(flow(), name, to, children);
+  }
+
+  /**
+   * Reports whether the job has a step, a finished wait, a call or a signal with a name. It keeps a
+   * new step away from jobs that are already past its place.
+   */
+  public boolean has(String name) {
+    return flow().has(name);
+  }
+
+  @Override
+  public String toString() {
+    return "Job " + id() + " in " + queue;
+  }
+
+  Optional<String> system(String name) {
+    return message.part("SystemAttributes").flatMap(all -> all.optional(name));
+  }
+
+  /** Returns null unless the run has used steps. */
+  Flow usedFlow() {
+    return flow;
+  }
+
+  /** Ends the run, and waits for its steps. Returns false if the handler decides the outcome. */
+  boolean close() {
+    synchronized (lock) {
+      isClosed = true;
+    }
+    return flow != null && flow.close();
+  }
+
+  List<Outgoing> followUps() {
+    synchronized (lock) {
+      return List.copyOf(followUps);
+    }
+  }
+
+  private Flow flow() {
+    synchronized (lock) {
+      if (flow == null) {
+        flow = new Flow(this, isClosed);
+      }
+      return flow;
+    }
+  }
+
+  private <T> Format<T> values(Type type) {
+    return new Format<>("value", type, settings.codec);
+  }
+}

@@ -1,0 +1,215 @@
+package com.github.fastqueue;
+
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * A job, as its producer sees it.
+ *
+ * @param <O> the type of its result
+ */
+public final class JobHandle<O> {
+  private final JobQueue<?, O> queue;
+  private final Api api;
+  private final boolean duplicate;
+  private final String key;
+  private final String group;
+  private final boolean ended;
+  private volatile String id;
+
+  JobHandle(
+      JobQueue<?, O> queue, String id, boolean duplicate, String key, String group, boolean ended) {
+    this.queue = queue;
+    this.api = queue.client.api;
+    this.id = id == null ? "" : id;
+    this.duplicate = duplicate;
+    this.key = key;
+    this.group = group;
+    this.ended = ended;
+  }
+
+  /** Returns the ID of the job. For a key, it is empty until the first status or result. */
+  public String id() {
+    return id;
+  }
+
+  /**
+   * Reports whether the send has stored nothing, because this job had its key. It is also true,
+   * without an ID, for a member of a set that {@link JobQueue#ensureSet} has found sealed.
+   */
+  public boolean duplicate() {
+    return duplicate;
+  }
+
+  /**
+   * Returns the state, the progress, the errors and the steps of the job.
+   *
+   * @throws FastQueueException.NotFound if it has ended and is not kept
+   */
+  public JobStatus status() {
+    return JobStatus.of(peek(0, Clock.NEVER));
+  }
+
+  /** Like {@link #result(Duration)}, but it waits forever. */
+  public O result() {
+    return result(null);
+  }
+
+  /**
+   * Waits for the end of a {@linkplain SendOptions#keep kept} job, and returns its result.
+   *
+   * @throws FastQueueException.JobFailed if it is dead, cancelled or expired
+   * @throws FastQueueException.WaitTimeout after the timeout; the job goes on
+   */
+  public O result(Duration timeout) {
+    Fields peeked =
+        api.await(
+            "Job " + (id.isEmpty() ? key : id),
+            timeout,
+            (wait, deadline) -> {
+              Fields job = peek(wait, deadline);
+              return JobStatus.of(job).hasEnded() ? job : null;
+            });
+    JobStatus status = JobStatus.of(peeked);
+    if (status.state() != JobStatus.State.DONE) {
+      throw new FastQueueException.JobFailed(status);
+    }
+    return queue.results.decodeStored(peeked.text("Result"));
+  }
+
+  /**
+   * Stores a signal in the job, for its {@link Job#waitFor}. An early signal stays until a wait
+   * takes it. A retry at another node never stores it twice.
+   *
+   * @param value becomes JSON of up to 256 KiB, and can be null
+   * @throws FastQueueException.NotFound if the job has finished, or was not sent yet
+   */
+  public void signal(String name, Object value) {
+    var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
+    var fields =
+        Map.<String, Object>of(
+            "Action",
+            "SignalMessage",
+            "Name",
+            Checks.shortText("name of a signal", name),
+            "Value",
+            value == null ? "" : format.encode(value));
+    try {
+      try {
+        sendSignal(fields, false);
+      } catch (FastQueueException.Auth e) {
+        // A duplicate can be the job of another caller, for which the right send needs the key.
+        if (!e.is("forbidden") || !duplicate || key == null) {
+          throw e;
+        }
+        sendSignal(fields, true);
+      }
+    } catch (FastQueueException e) {
+      if (e.is("invalid") || e.is("upgrade_unfinished")) {
+        api.requireLevel3("signals");
+      }
+      throw e.is("message_not_found")
+          ? e.advise("A signal needs a job that was sent, and has not finished.")
+          : e;
+    }
+  }
+
+  /** Cancels the job, also if it is running. Returns false if it has already finished. */
+  public boolean cancel() {
+    return Api.deleted(this::sendCancel, "message_not_found");
+  }
+
+  @Override
+  public String toString() {
+    return "job " + (id.isEmpty() ? key : id) + " in " + queue.name();
+  }
+
+  private void sendSignal(Map<String, Object> signal, boolean byKey) {
+    Map<String, Object> fields = naming(byKey);
+    fields.remove("Ended");
+    fields.putAll(signal);
+    api.call(new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId"));
+  }
+
+  /** The right send is enough only for a key. That can name a newer job, so it is checked first. */
+  private void sendCancel() {
+    if (ended) { // an older cluster rejects the field in a peek, but ignores it in a delete
+      String named = namedByKey();
+      sendDelete(Request.Effect.ONCE, id.isEmpty() || id.equals(named));
+      return;
+    }
+    if (!id.isEmpty()) {
+      try {
+        sendDelete(Request.Effect.REPEATABLE, false);
+        return;
+      } catch (FastQueueException.Auth e) {
+        if (!e.is("forbidden")) {
+          throw e;
+        }
+        if (key == null) {
+          throw e.advise("With the right send, you can cancel only jobs that have a key.");
+        }
+      }
+      if (!namedByKey().equals(id)) {
+        throw Errors.of(404, "message_not_found", "The key names a newer job.");
+      }
+    }
+    sendDelete(Request.Effect.ONCE, true);
+  }
+
+  private void sendDelete(Request.Effect effect, boolean byKey) {
+    Map<String, Object> fields = naming(byKey);
+    fields.put("Action", "DeleteMessage");
+    api.call(new Request("POST", queue.path(), fields, effect, null));
+  }
+
+  private String namedByKey() {
+    return sendPeek(true, 0, Clock.NEVER).text("MessageId");
+  }
+
+  private Fields peek(int wait, double deadline) {
+    try {
+      Fields peeked = sendPeek(false, wait, deadline);
+      id = peeked.text("MessageId"); // the key can be free when the job has ended
+      return peeked;
+    } catch (FastQueueException e) {
+      if (e.is("message_not_found") && duplicate) {
+        throw e.advise(
+            "The send was a duplicate of a job that is gone. Its key is taken for the deduplicationWindow.");
+      }
+      boolean isGone = e.is("message_not_found") || (e.is("invalid") && e.detail.contains("kept"));
+      throw isGone ? e.advise("A job stays after its end only if it is sent with keep.") : e;
+    }
+  }
+
+  private Fields sendPeek(boolean byKey, int wait, double deadline) {
+    Map<String, Object> fields = naming(byKey);
+    fields.put("Action", "PeekMessage");
+    if (wait > 0) {
+      fields.put("WaitTimeSeconds", wait);
+    }
+    var request = new Request("POST", queue.path(), fields, Request.Effect.NONE, "Messages");
+    return api.call(request.waiting(wait, deadline)).list("Messages").get(0);
+  }
+
+  private Map<String, Object> naming(boolean byKey) {
+    var fields = new LinkedHashMap<String, Object>();
+    if (!byKey && !id.isEmpty()) {
+      fields.put("MessageId", id);
+      return fields;
+    }
+    if (key == null) {
+      throw Errors.invalid(
+          "This send has stored nothing, because its set was sealed. set.jobs() has the members.");
+    }
+    fields.put("MessageDeduplicationId", key);
+    if (group != null) {
+      fields.put("MessageGroupId", group);
+    }
+    if (ended) {
+      fields.put("Ended", true);
+    }
+    return fields;
+  }
+}

@@ -1,0 +1,195 @@
+package com.github.fastqueue;
+
+import java.time.ZoneId;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/**
+ * A queue, or a topic. It has no state of its own, so threads can share it.
+ *
+ * @param <I> the type of its payloads
+ * @param <O> the type of its results
+ */
+public final class JobQueue<I, O> {
+  final FastQueue client;
+  final Format<I> payloads;
+  final Format<O> results;
+  private final String name;
+
+  JobQueue(FastQueue client, String name, Format<I> payloads, Format<O> results) {
+    this.client = client;
+    this.name = Checks.name("queue", name);
+    this.payloads = payloads;
+    this.results = results;
+  }
+
+  /** Returns the name of the queue. */
+  public String name() {
+    return name;
+  }
+
+  /**
+   * Creates the queue unless it exists. It then holds 10,000 jobs, retries them forever, and keeps
+   * no results.
+   */
+  public JobQueue<I, O> create() {
+    return create(s -> {});
+  }
+
+  /**
+   * Creates the queue with settings. An existing queue stays as it is, and any right on it is
+   * enough. If its settings differ, this logs a warning, and {@link #update} changes them.
+   *
+   * @throws FastQueueException.Conflict if that queue lacks one of the topics, or should be a topic
+   */
+  public JobQueue<I, O> create(Consumer<QueueSettings> settings) {
+    new QueueSetup(client.api, name, settings).create();
+    return this;
+  }
+
+  /** Changes the given settings, and leaves the others. It needs the right manage. */
+  public JobQueue<I, O> update(Consumer<QueueSettings> settings) {
+    new QueueSetup(client.api, name, settings).update();
+    return this;
+  }
+
+  /** Returns the settings and the numbers of messages, with the names of the API. */
+  public Map<String, Object> details() {
+    return QueueSetup.details(client.api, name).toMap();
+  }
+
+  /** Deletes the queue with all its jobs. Returns false if there was none. */
+  public boolean delete() {
+    return client.api.delete("/v1/queues/" + name, "queue_not_found");
+  }
+
+  /** Sends a job, and returns when a majority of the nodes has it on disk. */
+  public JobHandle<O> send(I data) {
+    return send(data, o -> {});
+  }
+
+  /** Sends a job with options. It has a result only if it is {@linkplain SendOptions#keep kept}. */
+  public JobHandle<O> send(I data, Consumer<SendOptions> options) {
+    return new Sender<>(this).one(outgoing(data, options));
+  }
+
+  /**
+   * Sends any number of jobs in their order, with few requests.
+   *
+   * @throws FastQueueException.Batch if only some are stored
+   */
+  public List<JobHandle<O>> sendMany(Collection<? extends I> items) {
+    return sendMany(items, o -> {});
+  }
+
+  /** Sends jobs with the same options. To give each one a key, use {@link #sendMessages}. */
+  public List<JobHandle<O>> sendMany(Collection<? extends I> items, Consumer<SendOptions> options) {
+    return sendMessages(Message.<I>all(items, options));
+  }
+
+  /** Like {@link #sendMany(Collection)}, for jobs with options of their own. */
+  public List<JobHandle<O>> sendMessages(Collection<Message<I>> messages) {
+    return new Sender<>(this)
+        .many(messages.stream().map(m -> outgoing(m.data(), m.options())).toList());
+  }
+
+  /**
+   * Returns the fields that a send would have, with the names of the API and the current trace. It
+   * sends nothing, and is for an outbox.
+   */
+  public Map<String, Object> entry(I data, Consumer<SendOptions> options) {
+    Outgoing message = outgoing(data, options);
+    client.settings.tracing.inject(List.of(message));
+    return message.fields();
+  }
+
+  /** Returns the handle of an earlier job, without a request. */
+  public JobHandle<O> job(String id) {
+    return new JobHandle<>(this, Checks.shortText("ID", id), false, null, null, false);
+  }
+
+  /**
+   * Returns the handle of the newest job with this key that has not ended, whatever the
+   * deduplication window. It makes no request.
+   */
+  public JobHandle<O> jobByKey(String key) {
+    return jobByKey(key, null, false);
+  }
+
+  /**
+   * Returns the handle for a key, without a request.
+   *
+   * @param group is needed if the queue has {@code deduplicatePerGroup}, and otherwise null
+   * @param ended whether the key can also name a dead or kept job, which a cancel then deletes
+   */
+  public JobHandle<O> jobByKey(String key, String group, boolean ended) {
+    return new JobHandle<>(this, null, false, Checks.shortText("key", key), group, ended);
+  }
+
+  /**
+   * Creates or updates a schedule, which sends the job at the times of {@code cron}. That has five
+   * fields, such as "15 2 * * *". All queues share the names of schedules.
+   *
+   * @param zone a region such as Europe/Berlin, or UTC
+   */
+  public void schedule(String name, String cron, ZoneId zone, I data) {
+    schedule(name, cron, zone, data, o -> {});
+  }
+
+  /** Schedules a job of up to 16 KiB, with any options except {@code at} and {@code set}. */
+  public void schedule(
+      String name, String cron, ZoneId zone, I data, Consumer<SendOptions> options) {
+    Schedules.put(client.api, name, cron, zone, this.name, outgoing(data, options));
+  }
+
+  /** Deletes a schedule. Returns false if there was none. */
+  public boolean unschedule(String name) {
+    return client.api.delete(Schedules.path(name), "schedule_not_found");
+  }
+
+  /**
+   * Creates a set that sends a job to this queue at its end, even if members have failed. Seal it
+   * after the last member, or it expires after a day. Its name stays taken for 7 days after its
+   * end.
+   *
+   * @param job has up to 16 KiB, and no {@code at}, {@code key}, {@code ifExists} or {@code set}.
+   *     With null, the set only counts
+   */
+  public JobSet createSet(String name, Message<I> job) {
+    return client.set(name).create(this, job, false);
+  }
+
+  /**
+   * Like {@link #createSet}, but a retried handler continues with the set of its earlier attempt.
+   * If that is sealed, this client skips its members until {@link JobSet#seal}. If it is still
+   * open, members join again unless their key is taken, so give each one a key.
+   */
+  public JobSet ensureSet(String name, Message<I> job) {
+    return client.set(name).create(this, job, true);
+  }
+
+  /** Runs one job at a time, without a time limit, as {@link Worker#run} does. */
+  public void work(Handler<I, O> handler) {
+    work(handler, o -> {});
+  }
+
+  /** Runs jobs with options, as {@link Worker#run} does. A {@link Worker} takes several queues. */
+  public void work(Handler<I, O> handler, Consumer<WorkOptions> options) {
+    new Worker().add(this, handler, options).run();
+  }
+
+  @Override
+  public String toString() {
+    return "queue " + name;
+  }
+
+  Outgoing outgoing(I data, Consumer<SendOptions> options) {
+    return new Outgoing(payloads.encode(data), options);
+  }
+
+  String path() {
+    return "/v1/queue/" + name;
+  }
+}

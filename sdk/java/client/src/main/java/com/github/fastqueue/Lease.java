@@ -1,0 +1,38 @@
+package com.github.fastqueue;
+
+/** A job with the times that its worker watches. The gate guards it. */
+final class Lease {
+  final Job job;
+  final boolean isLast;
+  final boolean isAlone;
+  double since; // when it began to wait for a thread
+  double leased; // the latest start of its lease; NEVER: the lease is lost
+  double renewAt; // NEVER: a renewal is under way
+  double began = Clock.NEVER;
+  double giveUpAt = Clock.NEVER;
+  double reported = Clock.LONG_AGO;
+  String shown = ""; // the progress that the cluster has
+  boolean isOver; // the handler has returned, or the worker has given up on it
+
+  Lease(Job job, double now, double leased, double renewAt) {
+    this.job = job;
+    this.isLast = job.message.has("Confirm");
+    this.isAlone = job.message.has("Alone");
+    this.since = now;
+    this.leased = leased;
+    this.renewAt = renewAt;
+  }
+
+  boolean hasBegun() {
+    return began < Clock.NEVER;
+  }
+
+  boolean isHeld() {
+    return !isOver && leased < Clock.NEVER;
+  }
+
+  void end(String cause, double giveUp) {
+    giveUpAt = Math.min(giveUpAt, giveUp);
+    job.cancellation.tell(cause);
+  }
+}

@@ -1,0 +1,236 @@
+package com.github.fastqueue;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** The part of a stream that ends with its connection. It belongs to the loop. */
+final class Link {
+  private static final int FRAME_OPERATIONS = 900; // the node allows 1,000
+  private static final int FRAME_CHARS = 48 << 10;
+
+  private record Heartbeat(String fields, Consumer<Fields> done) {}
+
+  private static final class Subscription {
+    final long number;
+    final Slots slots;
+    final LinkClock.Moment since = LinkClock.Moment.now();
+    long brought;
+    Share.Room credit; // as the node knows it
+    boolean isStale; // it has brought old jobs. The next one corrects the clock if that is wrong
+    boolean isEnding;
+
+    Subscription(long number, Slots slots) {
+      this.number = number;
+      this.slots = slots;
+    }
+  }
+
+  /** The operations of one frame, by their actions. */
+  private static final class Frame {
+    final Map<String, StringBuilder> lists = new LinkedHashMap<>();
+    int count;
+    int size;
+
+    void add(String action, long number, String fields) {
+      StringBuilder list = lists.computeIfAbsent(action, key -> new StringBuilder());
+      list.append(list.isEmpty() ? "" : ",")
+          .append("{\"Number\":")
+          .append(number)
+          .append(fields)
+          .append('}');
+      count++;
+      size += fields.length();
+    }
+  }
+
+  final Socket socket;
+  final Set<Long> sent = new HashSet<>(); // the writes without a result
+  double heard = Clock.now(); // or when the node began to owe a result
+  double probed;
+  boolean isSending;
+
+  /** Why it takes no more operations. It ends after its results, so that no job is dropped. */
+  FastQueueException leaving;
+
+  private final Writes writes;
+  private final List<Slots> subscribers;
+  private final LinkClock clock;
+  private final boolean hasLevel3;
+  private final Deque<Long> repeats;
+  private final Deque<Heartbeat> heartbeats = new ArrayDeque<>();
+  private final Map<Long, Consumer<Fields>> beating = new HashMap<>();
+  private final Map<Long, Subscription> subscriptions = new HashMap<>();
+  private final Map<Slots, Subscription> subscribed = new HashMap<>();
+  private final Map<Slots, Double> rejected = new HashMap<>(); // when they can try again
+  private long time;
+
+  Link(Socket socket, Writes writes, List<Slots> subscribers) {
+    Fields first = socket.opened.join();
+    this.socket = socket;
+    this.writes = writes;
+    this.subscribers = subscribers;
+    time = first.number("Time");
+    clock = new LinkClock(socket.asked, time);
+    hasLevel3 = first.number("MaxLevel") >= 3;
+    repeats = new ArrayDeque<>(writes.open.keySet());
+  }
+
+  boolean awaitsNode() {
+    return !sent.isEmpty() || !beating.isEmpty() || leaving != null;
+  }
+
+  boolean isSubscribed() {
+    return !subscriptions.isEmpty();
+  }
+
+  boolean hasLeft() {
+    return leaving != null && subscriptions.isEmpty() && sent.isEmpty() && beating.isEmpty();
+  }
+
+  void leave(FastQueueException why) {
+    leaving = leaving == null ? why : leaving;
+  }
+
+  void heartbeat(String fields, Consumer<Fields> done) {
+    heartbeats.add(new Heartbeat(fields, done));
+  }
+
+  /** Reports whether a rejected subscriber can now try again. */
+  boolean retrySubscribers(double now) {
+    return rejected.values().removeIf(due -> due <= now);
+  }
+
+  /** Returns null if there is nothing to send. */
+  String nextFrame() {
+    if (!awaitsNode()) {
+      heard = Clock.now();
+    }
+    var frame = new Frame();
+    subscribers.forEach(slots -> subscribe(frame, slots));
+    long lowest = writes.lowestOpen();
+    while (frame.count < FRAME_OPERATIONS && frame.size < FRAME_CHARS && leaving == null) {
+      if (repeats.isEmpty() && !heartbeats.isEmpty()) {
+        long number = writes.number();
+        Heartbeat heartbeat = heartbeats.remove();
+        beating.put(number, heartbeat.done());
+        frame.add("Heartbeat", number, heartbeat.fields());
+        continue;
+      }
+      long number = repeats.isEmpty() ? writes.openNext(lowest) : repeats.remove();
+      if (number == 0) {
+        break;
+      }
+      Writes.Write write = writes.open.get(number);
+      if (write != null) { // a repeat can have reached its deadline
+        write.time = write.isInDoubt ? write.time : time;
+        frame.add(
+            write.action,
+            number,
+            write.isInDoubt ? ",\"Repeat\":" + write.time + write.fields : write.fields);
+        sent.add(number);
+      }
+    }
+    if (frame.count == 0) {
+      return null;
+    }
+    var text = new StringBuilder("{\"Time\":" + time + ",\"LowestOpen\":" + lowest);
+    frame.lists.forEach(
+        (action, list) ->
+            text.append(",\"").append(action).append("\":[").append(list).append(']'));
+    return text.append('}').toString();
+  }
+
+  /** Adds what makes the node's subscription match the slots. */
+  private void subscribe(Frame frame, Slots slots) {
+    Subscription own = subscribed.get(slots);
+    if (!slots.wantsJobs() || leaving != null || (own != null && own.isStale)) {
+      if (own != null && !own.isEnding) {
+        own.isEnding = true;
+        frame.add("Unsubscribe", own.number, "");
+      }
+      return;
+    }
+    if (own == null) {
+      if (rejected.containsKey(slots)) {
+        return;
+      }
+      own = new Subscription(writes.number(), slots);
+      subscribed.put(slots, own);
+      subscriptions.put(own.number, own);
+    }
+    Share.Room room = slots.room();
+    var credit = new Share.Room(own.brought + room.free(), room.ahead());
+    if (!credit.equals(own.credit)) {
+      String fields = ",\"Credit\":" + credit.free() + ",\"Ahead\":" + credit.ahead();
+      frame.add(
+          own.credit == null ? "Subscribe" : "SetCredit",
+          own.number,
+          own.credit == null ? fields + slots.subscription(hasLevel3) : fields);
+      own.credit = credit;
+    }
+  }
+
+  void read(Fields frame) {
+    time = frame.number("Time");
+    heard = Clock.now();
+    Subscription subscription = subscriptions.get(frame.number("Subscription"));
+    if (subscription != null) {
+      List<Fields> messages = frame.list("Messages");
+      subscription.brought += messages.size();
+      int maxAttempts = frame.has("MaxAttempts") ? frame.count("MaxAttempts") : Host.NO_STEPS;
+      subscription.isStale |=
+          !subscription.slots.deliver(
+              messages, clock.leased(time, subscription.since), maxAttempts);
+    }
+    frame.list("Results").forEach(this::readResult);
+  }
+
+  static FastQueueException errorOf(Fields result) {
+    return result.part("Error").map(error -> Errors.of(error.count("status"), error)).orElse(null);
+  }
+
+  private void readResult(Fields result) {
+    long number = result.number("Number");
+    FastQueueException error = errorOf(result);
+    if (error != null
+        && (error.isInDoubt()
+            || error.status == 401
+            || (error.status == 503 && !error.is("overloaded")))) {
+      leave(error);
+    }
+    sent.remove(number);
+    if (writes.open.containsKey(number)) {
+      writes.finish(number, error);
+    } else if (beating.containsKey(number)) {
+      beating.remove(number).accept(result);
+    } else if (subscriptions.containsKey(number)) {
+      Slots slots = subscriptions.remove(number).slots;
+      subscribed.remove(slots);
+      if (error != null) {
+        rejectSubscription(slots, error);
+      }
+    }
+  }
+
+  private void rejectSubscription(Slots slots, FastQueueException error) {
+    if (error.status == 400 || error.status == 403 || error.status == 404) {
+      rejected.put(slots, Clock.NEVER);
+      slots.fail(error);
+    } else if (error.is("overloaded") && isSubscribed()) {
+      if (rejected.isEmpty()) {
+        Log.warn(
+            "The worker gets no jobs from some queues, and will try again: " + error.getMessage());
+      }
+      rejected.put(slots, Clock.now() + Math.max(error.retryAfter, 1));
+    } else {
+      leave(error);
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package com.github.fastqueue;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+
+/** A message that is about to be sent. The node checks the ranges of its options. */
+final class Outgoing {
+  static final int MAX_BYTES = 1 << 20; // also of all messages of one request
+
+  private static final int MAX_ATTRIBUTES = 10;
+
+  final String body;
+
+  /** The queue of a follow-up job or a child, or null. */
+  JobQueue<?, ?> queue;
+
+  private final SendOptions options = new SendOptions();
+  private int size;
+
+  Outgoing(String body, Consumer<SendOptions> given) {
+    this.body = body;
+    given.accept(options);
+    Object ifExists = option("IfExists");
+    // FIFO queues can make keys, and take only "ignore".
+    if (ifExists != null
+        && !ifExists.equals("ignore")
+        && option("MessageDeduplicationId") == null) {
+      throw Errors.invalid("ifExists needs a key, which names the older job.");
+    }
+    size = Text.size(body);
+    options.attributes.forEach(
+        (name, value) -> size += Text.checkedSize("attribute", name + " " + value) - 1);
+    if (size > MAX_BYTES) {
+      throw new FastQueueException.Invalid(
+          "message_too_long",
+          "The message has "
+              + size
+              + " bytes, and the limit is "
+              + MAX_BYTES
+              + ". Store the data elsewhere, and send its address.");
+    }
+  }
+
+  Outgoing to(JobQueue<?, ?> queue) {
+    this.queue = queue;
+    return this;
+  }
+
+  int size() {
+    return size;
+  }
+
+  Object option(String name) {
+    return options.fields.get(name);
+  }
+
+  /** Returns a new map with the fields of the API. */
+  Map<String, Object> fields() {
+    var fields = new LinkedHashMap<String, Object>(options.fields);
+    fields.put("MessageBody", body);
+    if (!options.attributes.isEmpty()) {
+      fields.put("MessageAttributes", new LinkedHashMap<>(options.attributes));
+    }
+    return fields;
+  }
+
+  /** Adds the context of a trace if the message has none, and has room for it. */
+  void trace(Map<String, String> carrier) {
+    if (!carrier.containsKey("traceparent") || options.attributes.containsKey("traceparent")) {
+      return;
+    }
+    for (String name : List.of("traceparent", "tracestate")) {
+      String value = carrier.getOrDefault(name, "");
+      int more = name.length() + value.length();
+      if (value.isEmpty()
+          || options.attributes.size() >= MAX_ATTRIBUTES
+          || size + more > MAX_BYTES) {
+        return;
+      }
+      if (options.attributes.putIfAbsent(name, value) == null) {
+        size += more;
+      }
+    }
+  }
+}

@@ -1,0 +1,149 @@
+package com.github.fastqueue;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/** Creates or updates a queue, and explains how an existing one differs. */
+final class QueueSetup {
+  /** Older clusters ignore these settings. */
+  private static final List<String> LEVEL_3 =
+      List.of(
+          "max_per_period",
+          "max_per_period_per_group",
+          "rate_period",
+          "fresh_attempts",
+          "topic",
+          "topics",
+          "delete_when_idle",
+          "remove_subscribers");
+
+  private final Api api;
+  private final String name;
+  private final Map<String, Object> fields;
+
+  QueueSetup(Api api, String name, Consumer<QueueSettings> given) {
+    var settings = new QueueSettings();
+    given.accept(settings);
+    this.api = api;
+    this.name = name;
+    this.fields = settings.fields;
+  }
+
+  static Fields details(Api api, String name) {
+    return api.call(Request.get("/v1/queues/" + Request.escape(name), "name"));
+  }
+
+  void create() {
+    if (fields.containsKey("remove_subscribers")) {
+      throw Errors.invalid("Only update takes removeSubscribers.");
+    }
+    var named = new LinkedHashMap<>(fields);
+    named.put("name", name);
+    try {
+      configure("POST", "/v1/queues", named);
+    } catch (FastQueueException e) {
+      if (!e.is("queue_exists") && !e.is("forbidden")) {
+        throw e;
+      }
+      if (!fields.isEmpty() || e.is("forbidden")) {
+        compare(e);
+      }
+    }
+    checkDeadLetterQueue();
+  }
+
+  void update() {
+    configure("PATCH", "/v1/queues/" + name, fields);
+    checkDeadLetterQueue();
+  }
+
+  private void configure(String method, String path, Map<String, Object> body) {
+    LEVEL_3.stream().filter(fields::containsKey).findFirst().ifPresent(api::requireLevel3);
+    api.call(Request.write(method, path, body))
+        .optional("warning")
+        .ifPresent(warning -> Log.warn("Queue " + name + ": " + warning));
+  }
+
+  /** Any right on a queue is enough to see that it exists. */
+  private void compare(FastQueueException rejected) {
+    Fields given = Fields.of(fields);
+    Fields actual;
+    try {
+      actual = details(api, name);
+    } catch (FastQueueException e) {
+      if (rejected.is("queue_exists") && !given.flag("topic") && given.texts("topics").isEmpty()) {
+        return;
+      }
+      throw e.isTemporary() ? e : rejected;
+    }
+    // After a mere warning, jobs would not reach their subscribers.
+    if (given.flag("topic") && !actual.flag("topic")) {
+      throw Errors.of(
+          409,
+          "queue_exists",
+          "The queue "
+              + name
+              + " exists, and cannot become a topic. Delete it, or choose another name.");
+    }
+    if (!actual.texts("topics").containsAll(given.texts("topics"))) {
+      throw Errors.of(
+          409,
+          "queue_exists",
+          "The queue "
+              + name
+              + " exists, and subscribes to "
+              + actual.texts("topics")
+              + " instead of "
+              + given.texts("topics")
+              + ". Change that with queue.update.");
+    }
+    String differences =
+        given.names().stream()
+            .filter(setting -> actual.has(setting) && !agrees(given, actual, setting))
+            .map(
+                setting ->
+                    setting + " is " + actual.value(setting) + ", not " + given.value(setting))
+            .collect(Collectors.joining("; "));
+    if (!differences.isEmpty()) {
+      Log.warn(
+          "Queue "
+              + name
+              + " exists with other settings: "
+              + differences
+              + ". queue.update changes them.");
+    }
+  }
+
+  /** A queue can have more tags than the given ones. */
+  private static boolean agrees(Fields given, Fields actual, String setting) {
+    Optional<Fields> tags = given.part(setting);
+    Optional<Fields> known = actual.part(setting);
+    if (tags.isPresent() && known.isPresent()) {
+      return tags.get().names().stream()
+          .allMatch(tag -> tags.get().text(tag).equals(known.get().text(tag)));
+    }
+    return given.value(setting).equals(actual.value(setting));
+  }
+
+  /** It can be created later, and the caller may have no right to see it. */
+  private void checkDeadLetterQueue() {
+    if (fields.get("dead_letter_queue") instanceof String other && !other.isEmpty()) {
+      try {
+        details(api, other);
+      } catch (FastQueueException e) {
+        if (e.is("queue_not_found")) {
+          Log.warn(
+              "Queue "
+                  + name
+                  + ": there is no queue "
+                  + other
+                  + " yet. Until you create it, dead jobs stay here.");
+        }
+      }
+    }
+  }
+}

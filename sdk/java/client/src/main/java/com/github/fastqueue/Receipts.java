@@ -1,0 +1,67 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** Writes the operations for the jobs of one queue. The callbacks run in the loop. */
+final class Receipts {
+  static final double SETTLE_TIME = 300; // seconds for a delete, a return or the save of a step
+
+  private static final Set<String> GONE =
+      Set.of("message_not_found", "receipt_superseded", "message_not_leased");
+
+  final int visibility;
+
+  /** The field with the name of the queue. */
+  final String queue;
+
+  private final Session session;
+
+  Receipts(Session session, String queue, int visibility) {
+    this.session = session;
+    this.queue = ",\"QueueName\":\"" + queue + "\"";
+    this.visibility = visibility;
+  }
+
+  static boolean isJobGone(FastQueueException error) {
+    return GONE.contains(error.code);
+  }
+
+  static boolean isGone(FastQueueException error) {
+    return isJobGone(error) || error.is("queue_not_found");
+  }
+
+  void settle(Job job, Ending ending, Consumer<FastQueueException> done) {
+    write(
+        job,
+        ending.action(),
+        ending.fields().isEmpty() ? "" : Json.more(ending.fields()),
+        Clock.now() + SETTLE_TIME,
+        done);
+  }
+
+  void renew(
+      Job job, Map<String, Object> more, double deadline, Consumer<FastQueueException> done) {
+    write(
+        job,
+        "RenewLease",
+        ",\"VisibilityTimeout\":" + visibility + Json.more(more),
+        deadline,
+        done);
+  }
+
+  void heartbeat(List<Lease> leases, Consumer<Fields> done) {
+    List<String> handles =
+        leases.stream().map(lease -> lease.job.message.text("ReceiptHandle")).toList();
+    session.heartbeat(queue + Json.more(Map.of("ReceiptHandles", handles)), done);
+  }
+
+  private void write(
+      Job job, String action, String more, double deadline, Consumer<FastQueueException> done) {
+    String fields =
+        queue + ",\"ReceiptHandle\":\"" + job.message.text("ReceiptHandle") + "\"" + more;
+    session.write(new Writes.Write(action, fields, deadline, done));
+  }
+}

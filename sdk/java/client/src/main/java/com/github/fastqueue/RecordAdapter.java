@@ -1,0 +1,115 @@
+package com.github.fastqueue;
+
+import com.google.gson.Gson;
+import com.google.gson.JsonParseException;
+import com.google.gson.TypeAdapter;
+import com.google.gson.reflect.TypeToken;
+import com.google.gson.stream.JsonReader;
+import com.google.gson.stream.JsonWriter;
+import java.io.IOException;
+import java.lang.reflect.Constructor;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+
+/** Reads and writes a record. Gson's own adapter would fill missing components with null or 0. */
+final class RecordAdapter extends TypeAdapter<Object> {
+  private final Gson gson;
+  private final Constructor<?> constructor;
+  private final List<String> names = new ArrayList<>();
+  private final List<Method> accessors = new ArrayList<>();
+  private final List<TypeToken<?>> types = new ArrayList<>();
+
+  RecordAdapter(Gson gson, TypeToken<?> type) {
+    this.gson = gson;
+    for (RecordComponent component : type.getRawType().getRecordComponents()) {
+      Method accessor = component.getAccessor();
+      accessor.setAccessible(true);
+      names.add(component.getName());
+      accessors.add(accessor);
+      types.add(TypeToken.get(resolve(component.getGenericType(), type)));
+    }
+    try {
+      constructor =
+          type.getRawType()
+              .getDeclaredConstructor(
+                  accessors.stream().map(Method::getReturnType).toArray(Class<?>[]::new));
+    } catch (NoSuchMethodException e) {
+      throw new IllegalArgumentException(e);
+    }
+    constructor.setAccessible(true);
+  }
+
+  @Override
+  public void write(JsonWriter out, Object value) throws IOException {
+    out.beginObject();
+    for (int i = 0; i < names.size(); i++) {
+      try {
+        gson.getAdapter(Object.class).write(out.name(names.get(i)), accessors.get(i).invoke(value));
+      } catch (ReflectiveOperationException e) {
+        throw failure(e);
+      }
+    }
+    out.endObject();
+  }
+
+  @Override
+  public Object read(JsonReader in) throws IOException {
+    String path = in.getPath();
+    var values = new Object[names.size()];
+    var isGiven = new boolean[names.size()];
+    in.beginObject();
+    while (in.hasNext()) {
+      int i = names.indexOf(in.nextName());
+      if (i < 0) {
+        in.skipValue();
+      } else {
+        values[i] = gson.getAdapter(types.get(i)).read(in);
+        isGiven[i] = values[i] != null || !types.get(i).getRawType().isPrimitive();
+      }
+    }
+    in.endObject();
+    for (int i = 0; i < values.length; i++) {
+      if (!isGiven[i]) {
+        if (types.get(i).getRawType() != Optional.class) {
+          throw new JsonParseException(
+              path + "." + names.get(i) + " is missing. Only an Optional can be left out.");
+        }
+        values[i] = Optional.empty();
+      }
+    }
+    try {
+      return constructor.newInstance(values);
+    } catch (ReflectiveOperationException e) {
+      throw failure(e);
+    }
+  }
+
+  private static JsonParseException failure(ReflectiveOperationException e) {
+    Throwable cause = e instanceof InvocationTargetException ? e.getCause() : e;
+    return new JsonParseException(Reason.message(cause), cause);
+  }
+
+  /** Replaces the type variables of a generic record with its arguments. */
+  private static Type resolve(Type component, TypeToken<?> record) {
+    int i = Arrays.<Type>asList(record.getRawType().getTypeParameters()).indexOf(component);
+    if (i >= 0 && record.getType() instanceof ParameterizedType given) {
+      return given.getActualTypeArguments()[i];
+    }
+    if (component instanceof ParameterizedType generic
+        && record.getType() instanceof ParameterizedType) {
+      Type[] arguments =
+          Arrays.stream(generic.getActualTypeArguments())
+              .map(a -> resolve(a, record))
+              .toArray(Type[]::new);
+      return TypeToken.getParameterized(generic.getRawType(), arguments).getType();
+    }
+    return component;
+  }
+}

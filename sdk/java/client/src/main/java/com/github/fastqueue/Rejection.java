@@ -1,0 +1,57 @@
+package com.github.fastqueue;
+
+import java.util.LinkedHashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Explains why the cluster has rejected the follow-up jobs, the children or the wait of a run. */
+record Rejection(Ending ending, FastQueueException error) {
+  /** Nodes give the position of a follow-up job instead of its queue. */
+  private static final Pattern POSITION =
+      Pattern.compile(
+          "^Nothing was changed, because Send\\[(\\d+)] cannot be sent\\. |^Send\\[(\\d+)]\\.");
+
+  static boolean needsRoom(FastQueueException error) {
+    return !error.isInDoubt() && (error.is("queue_full") || error.status == 507);
+  }
+
+  /** Returns the queue, a colon, and the node's text. */
+  String obstacle() {
+    Matcher found = POSITION.matcher(error.detail);
+    if (found.find()) {
+      int i = Integer.parseInt(Objects.requireNonNullElse(found.group(1), found.group(2)));
+      if (i < ending.sends().size()) {
+        return ending.sends().get(i) + ": " + error.detail.substring(found.end());
+      }
+    }
+    boolean isOldLimit = error.detail.contains("Send must be an array of at most 10 ");
+    return String.join(" or ", new LinkedHashSet<>(ending.sends()))
+        + ": "
+        + (isOldLimit ? Errors.tooOld("more than 10 follow-up jobs").detail : error.detail);
+  }
+
+  String reason() {
+    if (ending.waitName() == null) {
+      return error.code + ": a follow-up job was rejected by " + obstacle();
+    }
+    String to =
+        ending.sends().isEmpty() ? "" : " Its children go to " + ending.sends().get(0) + ".";
+    return (isFinal() ? "invalid_step" : error.code)
+        + ": "
+        + ending.waitName()
+        + " was rejected: "
+        + error.detail
+        + to;
+  }
+
+  /** The job is dead if another run would end in the same way. */
+  Ending instead() {
+    return isFinal() ? Ending.dead(reason()) : Ending.failure(reason());
+  }
+
+  private boolean isFinal() {
+    return Set.of(400, 403, 404, 409, 413).contains(error.status);
+  }
+}

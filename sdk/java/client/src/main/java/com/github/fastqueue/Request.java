@@ -1,0 +1,58 @@
+package com.github.fastqueue;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.URLEncoder;
+
+/**
+ * A request of the HTTP API.
+ *
+ * @param body null for none
+ * @param expect a field that every success of a node has, or null
+ * @param waitTime the seconds for which the node may hold it
+ * @param deadline ends its retries
+ */
+record Request(
+    String method,
+    String path,
+    Object body,
+    Effect effect,
+    String expect,
+    int waitTime,
+    double deadline,
+    boolean isRetried) {
+  /** What a second attempt would do. */
+  enum Effect {
+    NONE,
+    REPEATABLE,
+    /** It is not repeated after an unknown outcome. */
+    ONCE,
+    /** An idempotency key makes it safe to repeat. */
+    KEYED
+  }
+
+  Request(String method, String path, Object body, Effect effect, String expect) {
+    this(method, path, body, effect, expect, 0, Clock.NEVER, true);
+  }
+
+  static Request get(String path, String expect) {
+    return new Request("GET", path, null, Effect.NONE, expect);
+  }
+
+  /** Changes a queue, a schedule or a set. */
+  static Request write(String method, String path, Object body) {
+    return new Request(method, path, body, Effect.REPEATABLE, "name");
+  }
+
+  static String escape(String value) {
+    return URLEncoder.encode(value, UTF_8);
+  }
+
+  Request waiting(int seconds, double until) {
+    return new Request(method, path, body, effect, expect, seconds, until, isRetried);
+  }
+
+  Request withoutRetry() {
+    return new Request(method, path, body, effect, expect, waitTime, deadline, false);
+  }
+}

@@ -1,0 +1,71 @@
+package com.github.fastqueue;
+
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+
+/** Saves the steps of the jobs that a worker holds for one queue. */
+final class Saves implements Host {
+  /** As in the latest delivery. */
+  volatile int maxAttempts = NO_STEPS;
+
+  private final Shift shift;
+  private final Receipts receipts;
+  private final Runnable beforeStep;
+  private final BiConsumer<Job, String> lose;
+
+  Saves(Shift shift, Receipts receipts, Runnable beforeStep, BiConsumer<Job, String> lose) {
+    this.shift = shift;
+    this.receipts = receipts;
+    this.beforeStep = beforeStep;
+    this.lose = lose;
+  }
+
+  @Override
+  public int maxAttempts() {
+    return maxAttempts;
+  }
+
+  @Override
+  public boolean isStopping(Job job) {
+    return shift.isStopped();
+  }
+
+  @Override
+  public void beforeStep() {
+    beforeStep.run();
+  }
+
+  @Override
+  public Flow.End save(Job job, Map<String, Object> step, boolean isUnexpected) {
+    if (isUnexpected) { // a signal for all processes can end a child before this one notices it
+      double failed = Clock.now();
+      new CompletableFuture<Void>()
+          .completeOnTimeout(null, Clock.nanos(Signals.ONE_STOP), TimeUnit.NANOSECONDS)
+          .join();
+      if (Signals.isNear(failed)) {
+        return Flow.End.STOPPED;
+      }
+    }
+    var saved = new CompletableFuture<FastQueueException>();
+    // The other renewals keep their times, which are then earlier than necessary.
+    receipts.renew(job, Map.of("Step", step), Clock.now() + Receipts.SETTLE_TIME, saved::complete);
+    if (!shift.await(saved)) {
+      return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));
+    }
+    FastQueueException error = saved.join();
+    if (error == null) {
+      return null;
+    }
+    String reason =
+        "step \"" + step.get("Name") + "\" was not saved: " + Text.cut(error.getMessage(), 300);
+    if (Receipts.isGone(error)) {
+      lose.accept(job, reason);
+      return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));
+    }
+    return error.is("invalid") || error.is("invalid_step")
+        ? Flow.End.invalid(reason)
+        : Flow.End.of(new FastQueueException(error.code, reason));
+  }
+}

@@ -1,0 +1,253 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+
+/**
+ * The stream of a worker, with one connection at a time. Only write and wake are for all threads.
+ */
+final class Session {
+  /** One frame has room for an operation of each, and for writes. */
+  static final int MAX_SUBSCRIBERS = 500;
+
+  private static final int STEPS_PER_LEASE = 10; // in which a worker reacts to silence
+  private static final Set<String> ROUTINE_ENDS =
+      Set.of("move", "token_expired", "unauthenticated");
+
+  final List<Slots> subscribers = new ArrayList<>();
+
+  private final Settings settings;
+  private final Loop loop;
+  private final Consumer<FastQueueException> fail;
+  private final Dialer dialer;
+  private final Writes writes = new Writes();
+  private final AtomicBoolean isWoken = new AtomicBoolean();
+  private final double began = Clock.now();
+  private volatile Link link;
+  private CompletableFuture<Socket> dialing;
+  private CompletableFuture<Socket> search; // for another node, while this one is silent
+  private double step = Clock.NEVER;
+  private double slack; // a longer limit for silence
+  private double slackUntil;
+  private double opened;
+  private int failures;
+  private boolean hasConnected;
+  private String reported = "";
+  private String authorization = ""; // of the latest connection
+  private FastQueueException refusal;
+
+  Session(Settings settings, Loop loop, Consumer<FastQueueException> fail) {
+    this.settings = settings;
+    this.loop = loop;
+    this.fail = fail;
+    this.dialer = new Dialer(settings);
+  }
+
+  void add(Slots slots, double lease) {
+    subscribers.add(slots);
+    step = Math.min(step, lease / STEPS_PER_LEASE);
+  }
+
+  void write(Writes.Write write) {
+    writes.add(write);
+    wake();
+  }
+
+  void wake() {
+    if (!isWoken.get() && !isWoken.getAndSet(true)) {
+      loop.execute(this::flush);
+    }
+  }
+
+  /** Without a connection, it does nothing. */
+  void heartbeat(String fields, Consumer<Fields> done) {
+    if (link != null) {
+      link.heartbeat(fields, done);
+      wake();
+    }
+  }
+
+  boolean isConnected() {
+    return link != null;
+  }
+
+  boolean isSubscribed() {
+    return link != null && link.isSubscribed();
+  }
+
+  void connect() {
+    dialing = dialer.dial(hasConnected ? step : Clock.NEVER, false);
+    loop.when(
+        dialing,
+        (socket, thrown) -> {
+          dialing = null;
+          if (socket != null) {
+            adopt(socket);
+            return;
+          }
+          if (!(thrown instanceof FastQueueException error)) {
+            throw Errors.unchecked(thrown);
+          }
+          boolean neverResponded =
+              !dialer.hasResponse && Clock.now() - began >= settings.retryTimeout;
+          if (error instanceof FastQueueException.Auth
+              || (!hasConnected && (neverResponded || !error.isTemporary()))) {
+            refusal = error.inDoubt(false);
+            fail.accept(refusal);
+          } else {
+            reconnect(error);
+          }
+        });
+  }
+
+  /** Does what is due. It replaces a timer for each write. */
+  void check(double now) {
+    if (link != null && link.awaitsNode()) {
+      checkSilence(link, now);
+    }
+    writes.check(now, refusal);
+    if (link != null && (link.retrySubscribers(now) || writes.hasQueued())) {
+      wake();
+    }
+  }
+
+  void close() {
+    Dialer.discard(dialing);
+    endSearch();
+    if (link != null) {
+      link.socket.abort();
+      link = null;
+    }
+  }
+
+  private void adopt(Socket socket) {
+    if (!Credential.isSameCaller(authorization, socket.authorization)) {
+      // Their receipt handles prevent a second effect.
+      writes.open.values().forEach(write -> write.isOrphan |= write.isInDoubt);
+    }
+    authorization = socket.authorization;
+    hasConnected = true;
+    opened = Clock.now();
+    var current = new Link(socket, writes, subscribers);
+    link = current;
+    socket.frames = frame -> loop.execute(() -> read(current, frame));
+    loop.when(socket.ended, (error, unused) -> ended(current, error));
+    subscribers.forEach(Slots::connected);
+    flush();
+  }
+
+  private void read(Link from, String text) {
+    if (link != from) {
+      return;
+    }
+    Fields frame = Fields.parse(text);
+    if (frame == null) {
+      from.socket.abort();
+      return;
+    }
+    if (!from.socket.ended.isDone()) {
+      endSearch();
+    }
+    from.read(frame);
+    if (from.hasLeft()) {
+      from.socket.abort();
+    } else {
+      wake();
+    }
+  }
+
+  private void flush() {
+    Link current = link;
+    if (current != null && current.isSending) {
+      return; // the end of that send comes here again
+    }
+    isWoken.set(false);
+    String frame = current == null ? null : current.nextFrame();
+    if (frame != null) {
+      current.isSending = true;
+      isWoken.set(true);
+      loop.when(
+          current.socket.send(frame),
+          (unused, error) -> {
+            // After an error, the reader finds the reason, and the results that have arrived.
+            current.isSending = error != null;
+            flush();
+          });
+    }
+  }
+
+  private void ended(Link old, FastQueueException error) {
+    link = null;
+    writes.open.forEach(
+        (number, write) -> write.isInDoubt |= old.sent.contains(number) && error.isInDoubt());
+    Socket found =
+        search != null && search.isDone() && !search.isCompletedExceptionally()
+            ? search.join()
+            : null;
+    if (found != null || Clock.now() - opened > 1) {
+      failures = 0;
+      reported = "";
+    }
+    FastQueueException why = Objects.requireNonNullElse(old.leaving, error);
+    if (found == null) {
+      endSearch();
+      reconnect(why);
+    } else {
+      search = null;
+      Log.warn("The worker has moved to " + found.url + ", because its node was silent.");
+      adopt(found);
+    }
+  }
+
+  private void reconnect(FastQueueException error) {
+    if (!ROUTINE_ENDS.contains(error.code) && (!error.is(reported) || failures % 30 == 0)) {
+      Log.warn(
+          "The worker has no connection, and will try again: " + error.inDoubt(false).getMessage());
+      reported = error.code;
+    }
+    loop.after(failures == 0 ? 0 : Errors.pause(error, failures), this::connect);
+    failures++;
+  }
+
+  /** Leaves a node in time for the shortest lease, but only for one that responds first. */
+  private void checkSilence(Link current, double now) {
+    if (current.socket.isArriving.getAndSet(false)) {
+      current.heard = now;
+    }
+    double silence = now - current.heard;
+    double limit = now < slackUntil ? slack : 2 * step;
+    if (current.socket.ended.isDone()) {
+      return;
+    }
+    if (silence > settings.timeout) {
+      current.socket.abort();
+    } else if (silence >= step && current.probed < current.heard) {
+      current.probed = now;
+      heartbeat(",\"ReceiptHandles\":[]", result -> {}); // it needs neither a disk nor the leader
+    } else if (silence < limit) {
+      endSearch();
+    } else if (search == null) {
+      CompletableFuture<Socket> own = dialer.dial(step, true);
+      search = own;
+      loop.when(
+          own,
+          (socket, error) -> {
+            if (search == own && socket != null) {
+              slack = 2 * limit; // our own large writes may be the cause
+              slackUntil = Clock.now() + 6 * limit;
+              current.socket.abort();
+            }
+          });
+    }
+  }
+
+  private void endSearch() {
+    Dialer.discard(search);
+    search = null;
+  }
+}

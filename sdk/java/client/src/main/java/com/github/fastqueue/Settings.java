@@ -1,0 +1,97 @@
+package com.github.fastqueue;
+
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.net.http.HttpClient;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import javax.net.ssl.SSLContext;
+
+/** The options of a client with their defaults. The variables are those of the command line. */
+final class Settings {
+  final List<String> addresses;
+  final double timeout;
+  final double retryTimeout;
+  final Credential credential;
+  final Codec codec;
+  final Tracing tracing;
+
+  private final SSLContext sslContext;
+  private final Path caFile;
+  private final Path certFile;
+  private HttpClient http;
+
+  Settings(ClientOptions options, Map<String, String> env) {
+    String urls = first(options.url, env.get("FASTQUEUE_URL"), "http://127.0.0.1:9080");
+    addresses = Arrays.stream(urls.split(",", -1)).map(Settings::address).toList();
+    timeout = options.timeout == null ? 10 : Checks.seconds("timeout", options.timeout);
+    retryTimeout =
+        options.retryTimeout == null ? 10 : Checks.seconds("retryTimeout", options.retryTimeout);
+    if (timeout < 0.001) {
+      throw Errors.invalid("timeout must be at least a millisecond.");
+    }
+    credential =
+        first(options.apiKey) != null || options.apiKeyFile != null
+            ? new Credential(options.apiKey, options.apiKeyFile)
+            : new Credential(
+                first(env.get("FASTQUEUE_API_KEY"), env.get("FASTQUEUE_TOKEN")),
+                file(null, env.get("FASTQUEUE_API_KEY_FILE")));
+    codec = Objects.requireNonNullElseGet(options.codec, Codec::standard);
+    tracing = new Tracing(options.tracer);
+    sslContext = options.sslContext;
+    caFile = file(options.caFile, env.get("FASTQUEUE_CA_FILE"));
+    certFile = file(options.certFile, env.get("FASTQUEUE_CERT_FILE"));
+  }
+
+  /** It has a thread, so only the first request creates it. */
+  synchronized HttpClient http() {
+    if (http == null) {
+      HttpClient.Builder builder =
+          HttpClient.newBuilder()
+              .version(HttpClient.Version.HTTP_1_1)
+              .proxy(HttpClient.Builder.NO_PROXY)
+              .connectTimeout(Duration.ofNanos(Clock.nanos(timeout)));
+      if (sslContext != null || caFile != null || certFile != null) {
+        builder.sslContext(sslContext != null ? sslContext : Tls.context(caFile, certFile));
+      }
+      http = builder.build();
+    }
+    return http;
+  }
+
+  private static String first(String... values) {
+    return Arrays.stream(values)
+        .filter(value -> value != null && !value.isEmpty())
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static Path file(Path given, String variable) {
+    return given != null || first(variable) == null ? given : Path.of(variable);
+  }
+
+  private static String address(String given) {
+    String url = given.strip().replaceFirst("/+$", "").replaceFirst("/v1$", "");
+    if (url.contains("@")) {
+      throw Errors.invalid("The URL must not contain a credential. Set FASTQUEUE_API_KEY instead.");
+    }
+    String advice =
+        "\""
+            + url
+            + "\" is not the URL of a node. Set FASTQUEUE_URL to one like http://127.0.0.1:9080.";
+    try {
+      var uri = new URI(url);
+      if (!url.matches("https?://[^?#]*") || uri.getHost() == null || uri.getPort() > 65_535) {
+        throw Errors.invalid(
+            url.contains("_") ? advice + " Java takes no \"_\" in the name of a host." : advice);
+      }
+    } catch (URISyntaxException e) {
+      throw Errors.invalid(advice);
+    }
+    return url;
+  }
+}

@@ -1,0 +1,147 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Slots that the queues of a worker share. Callers hold the gate.
+ *
+ * <p>A job that is fetched in vain waits while other workers could run it. So a free slot is
+ * offered to the queue whose turn it is, and to the next one only if nothing comes soon. Only short
+ * jobs are fetched from several queues at once.
+ */
+final class Share {
+  /** For how many more jobs there are slots, which can be negative, and how many may come ahead. */
+  record Room(long free, int ahead) {}
+
+  private static final class Offer {
+    long size;
+    double since = Clock.NEVER; // since when it has not been used up
+    double emptyAt = Clock.NEVER; // when the queue was last empty; NEVER: it seems to have jobs
+  }
+
+  private static final double SOON = 0.05; // seconds in which a queue that has jobs delivers one
+  private static final double FRESH = 0.7; // seconds for which an empty queue is not asked first
+  private static final double SHORTEST_TURN = 0.005; // each change of the turn wakes a thread
+  private static final AtomicInteger NAMES = new AtomicInteger();
+
+  /** More fields of Subscribe. */
+  final String fields;
+
+  private final int limit;
+  private final boolean takesTurns;
+  private final Loop loop;
+  private final Runnable wake; // makes the streams ask for the room of all queues
+  private final List<Slots> line = new ArrayList<>(); // the first one has the turn
+  private final Map<Slots, Offer> offers = new HashMap<>();
+  private final Map<Slots, Room> rooms = new HashMap<>(); // only the loop uses it, and the timer
+  private boolean hasTimer;
+  private double turned = Clock.LONG_AGO;
+
+  Share(int limit, boolean takesTurns, Loop loop, Runnable wake) {
+    this.limit = limit;
+    this.takesTurns = takesTurns;
+    this.loop = loop;
+    this.wake = wake;
+    fields = ",\"Pool\":\"" + NAMES.incrementAndGet() + "\",\"PoolSlots\":" + limit;
+  }
+
+  void add(Slots member) {
+    line.add(member);
+    offers.put(member, new Offer());
+  }
+
+  /** Returns the free slots, without those that the queues before this one are about to take. */
+  int freeFor(Slots member) {
+    int free = limit;
+    boolean isBefore = true;
+    for (Slots one : line) {
+      isBefore &= one != member;
+      free -= one.running() + (isBefore ? one.ready() : 0);
+    }
+    return free;
+  }
+
+  void begin(Slots member, double now) {
+    if (takesTurns && now - turned > SHORTEST_TURN) {
+      Collections.rotate(line, -line.indexOf(member) - 1);
+      turned = now;
+      startOthers(member);
+    }
+  }
+
+  void free(Slots member) {
+    startOthers(member);
+    wake.run();
+  }
+
+  void deliver(Slots member, int count) {
+    Offer offer = offers.get(member);
+    if (count >= offer.size) {
+      offer.since = Clock.NEVER;
+      offer.emptyAt = Clock.NEVER;
+    }
+    rooms.clear();
+    wake.run();
+  }
+
+  /** A stream asks for all its queues in a row, so one plan serves until the loop's next task. */
+  Room room(Slots member) {
+    if (rooms.isEmpty()) {
+      plan(Clock.now());
+      loop.execute(rooms::clear);
+    }
+    return rooms.get(member);
+  }
+
+  private void startOthers(Slots member) {
+    line.stream().filter(one -> one != member).forEach(Slots::startNext);
+  }
+
+  private void plan(double now) {
+    boolean isFast =
+        line.stream().mapToInt(Slots::pace).sum() >= limit * Math.max(4, line.size() / 2.0);
+    long left =
+        isFast ? limit : limit - line.stream().mapToInt(one -> one.running() + one.ready()).sum();
+    boolean isAsking = false;
+    double due = Clock.NEVER;
+    for (Slots one : line) {
+      Offer offer = offers.get(one);
+      Room room = one.ownRoom();
+      if (now - offer.since >= SOON) {
+        offer.emptyAt = now;
+      }
+      boolean seemsEmpty = offer.emptyAt < Clock.NEVER;
+      if (left <= 0 || (isAsking && !seemsEmpty)) {
+        room = new Room(0, 0);
+      } else if (!isFast) {
+        room = new Room(Math.max(Math.min(room.free(), left), 0), 0);
+        left -= seemsEmpty ? 0 : room.free();
+        isAsking |= room.free() > 0 && now - offer.emptyAt > FRESH;
+      } else if (!takesTurns
+          && !seemsEmpty
+          && (room.free() > 0 || one.running() + one.ready() + one.pace() > 0)) {
+        left -= one.concurrency;
+      }
+      offer.size = room.free();
+      offer.since = room.free() > 0 ? Math.min(offer.since, now) : Clock.NEVER;
+      if (now - offer.since < SOON) {
+        due = Math.min(due, offer.since + SOON);
+      }
+      rooms.put(one, room);
+    }
+    if (due < Clock.NEVER && !hasTimer) {
+      hasTimer = true;
+      loop.after(
+          due - now + 0.001,
+          () -> {
+            hasTimer = false;
+            wake.run();
+          });
+    }
+  }
+}

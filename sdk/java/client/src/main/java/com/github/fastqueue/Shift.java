@@ -1,0 +1,232 @@
+package com.github.fastqueue;
+
+import static com.github.fastqueue.Gate.GATE;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** The one run of a worker, from its start to the end of its stop. Its loop owns it. */
+final class Shift {
+  /** Seconds between two checks, and the time for which a worker fetches jobs ahead. */
+  static final double TICK = 0.1;
+
+  /** Names this process for operators. */
+  static final String PROCESS = Text.cut(hostName(), 100) + "/" + ProcessHandle.current().pid();
+
+  private static final double UNSUBSCRIBE_TIME = 2; // for the jobs on their way, to return them
+
+  record Assignment(Handling<?, ?> handling, WorkOptions options) {}
+
+  final CompletableFuture<Void> ended = new CompletableFuture<>();
+
+  /** Completes when a node has accepted each queue. */
+  final CompletableFuture<Void> confirmed = new CompletableFuture<>();
+
+  private final Loop loop = new Loop(this::end);
+  private final List<Session> sessions = new ArrayList<>();
+  private final List<Slots> slots = new ArrayList<>();
+  private volatile double stopped = Clock.NEVER;
+  private volatile double hurried = Clock.NEVER;
+  private double idle = Clock.NEVER; // when the last job has ended after the stop
+  private double confirmBy = Clock.NEVER;
+  private double patience = 3; // for the last results
+  private FastQueueException error;
+  private Thread untilEmpty;
+
+  /** Without shared slots, their number is 0. */
+  void start(List<Assignment> assignments, int shared, boolean takesTurns, boolean endsWhenEmpty) {
+    Share share =
+        shared == 0
+            ? null
+            : new Share(shared, takesTurns, loop, () -> sessions.forEach(Session::wake));
+    var latest = new HashMap<Settings, Session>();
+    for (Assignment one : assignments) {
+      Settings settings = one.handling().queue.client.settings;
+      Session session = latest.get(settings);
+      if (session == null || session.subscribers.size() == Session.MAX_SUBSCRIBERS) {
+        session = new Session(settings, loop, this::fail);
+        latest.put(settings, session);
+        sessions.add(session);
+      }
+      int own = one.options().concurrency;
+      int concurrency = shared == 0 ? Math.max(own, 1) : own == 0 ? shared : Math.min(own, shared);
+      var added = new Slots(this, session, share, one, concurrency);
+      session.add(added, one.options().visibility);
+      slots.add(added);
+      patience = Math.max(patience, settings.timeout);
+      if (share != null) {
+        share.add(added);
+      }
+    }
+    synchronized (GATE) {
+      GATE.members.addAll(slots);
+    }
+    loop.execute(
+        () -> {
+          sessions.forEach(Session::connect);
+          if (endsWhenEmpty) {
+            untilEmpty = Threads.start("until-empty", new UntilEmpty(this, slots));
+          }
+          tick();
+        });
+  }
+
+  /** Ends the worker if only a proxy responds, or a node without a leader. */
+  void expectConfirmation() {
+    double retryTimeout =
+        slots.stream()
+            .mapToDouble(one -> one.handling.queue.client.settings.retryTimeout)
+            .max()
+            .orElse(0);
+    loop.execute(() -> confirmBy = Clock.now() + patience + retryTimeout);
+  }
+
+  synchronized void stop(boolean hurry) {
+    stopped = Math.min(stopped, Clock.now());
+    if (hurry) {
+      hurried = Math.min(hurried, Clock.now());
+    }
+  }
+
+  boolean isStopped() {
+    return stopped < Clock.NEVER;
+  }
+
+  boolean isConnected() {
+    return sessions.stream().allMatch(Session::isConnected);
+  }
+
+  /** Any thread can call it. */
+  void fail(FastQueueException cause) {
+    loop.execute(
+        () -> {
+          if (error == null) { // nobody may be waiting for a worker in the background
+            Log.error("The worker stops: " + cause.getMessage());
+            error = cause;
+          }
+          stop(false);
+        });
+  }
+
+  /** Waits for a result from the loop. Returns false if the worker has ended first. */
+  boolean await(CompletableFuture<?> result) {
+    while (!result.isDone() && !ended.isDone()) { // a callback on "ended" for each step would leak
+      result.copy().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
+    }
+    return result.isDone();
+  }
+
+  private void tick() {
+    double now = Clock.now();
+    double lastDrain = 0;
+    sessions.forEach(session -> session.check(now));
+    for (Slots one : slots) {
+      double drained = Math.min(stopped + one.options.drainTime, hurried);
+      if (now >= stopped) {
+        windDown(one, now, drained);
+      }
+      lastDrain = Math.max(lastDrain, drained);
+      one.tick(now);
+    }
+    if (!confirmed.isDone() && error == null && slots.stream().allMatch(one -> one.isConfirmed)) {
+      confirmed.complete(null);
+    } else if (!confirmed.isDone() && now > confirmBy) {
+      fail(
+          Errors.noResponse(
+              "No node has accepted the worker in time. Check the cluster and the proxy at FASTQUEUE_URL."));
+    }
+    if (now >= stopped && hasSettled(now, lastDrain)) {
+      end(error);
+    } else {
+      loop.after(TICK, this::tick);
+    }
+  }
+
+  private void windDown(Slots one, double now, double drained) {
+    long awaited = 0;
+    synchronized (GATE) {
+      if (one.wantsJobs()) {
+        one.stop();
+        awaited = one.unfinished();
+      }
+      if (now >= drained) {
+        one.drain(drained);
+      }
+    }
+    if (awaited > 0) {
+      Log.warn(
+          "Stopping: waiting up to "
+              + Math.round(one.options.drainTime)
+              + " s for "
+              + awaited
+              + " jobs in "
+              + one.handling.queue.name());
+    }
+  }
+
+  /** Reports whether all messages are settled, or no node has responded in time. */
+  private boolean hasSettled(double now, double lastDrain) {
+    int held;
+    synchronized (GATE) {
+      held = slots.stream().mapToInt(one -> one.held).sum();
+      if (slots.stream().allMatch(one -> one.unfinished() == 0)) {
+        idle = Math.min(idle, now);
+      }
+    }
+    if (held == 0
+        && (now >= stopped + UNSUBSCRIBE_TIME
+            || sessions.stream().noneMatch(Session::isSubscribed))) {
+      return true;
+    }
+    boolean isLate = now > Math.min(idle, lastDrain) + patience;
+    if (isLate) {
+      Log.warn(
+          "No node has confirmed the end of "
+              + held
+              + " jobs. They can run again when their leases expire");
+    }
+    return isLate;
+  }
+
+  private void end(Throwable cause) {
+    try {
+      stop(false);
+      if (untilEmpty != null) {
+        untilEmpty.interrupt();
+      }
+      synchronized (GATE) {
+        slots.forEach(Slots::close);
+      }
+      sessions.forEach(Session::close);
+      if (cause != null && !cause.equals(error)) {
+        Log.error("The worker has crashed", cause);
+      }
+    } finally {
+      loop.close();
+      if (cause == null) {
+        ended.complete(null);
+      } else {
+        ended.completeExceptionally(cause);
+      }
+    }
+  }
+
+  /** A lookup in the DNS can take seconds, so it comes last. */
+  private static String hostName() {
+    try {
+      Path file = Path.of("/proc/sys/kernel/hostname");
+      return Files.exists(file)
+          ? Files.readString(file).strip()
+          : InetAddress.getLocalHost().getHostName();
+    } catch (IOException e) {
+      return "unknown";
+    }
+  }
+}

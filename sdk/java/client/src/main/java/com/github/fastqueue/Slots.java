@@ -1,0 +1,608 @@
+package com.github.fastqueue;
+
+import static com.github.fastqueue.Gate.GATE;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+
+/**
+ * The jobs that a worker holds for one queue, from their arrival until their messages are deleted
+ * or returned. The threads of jobs take and finish them, and the loop does the rest. The gate
+ * guards it: methods that do not enter that monitor need it from their callers.
+ */
+final class Slots {
+  private static final double LONGEST_AHEAD = 0.8; // seconds; then a job returns for other workers
+  private static final double HANG_TIME = 2; // for a job that was told to end
+  private static final double IDLE_HEARTBEAT = 20;
+  private static final int MAX_BATCH = 1000;
+
+  /** An error that waits for a signal which would explain it. */
+  private record Failed(double at, Lease lease, Ending ending) {}
+
+  final Handling<?, ?> handling;
+  final WorkOptions options;
+  final int concurrency;
+
+  /** The messages that are not yet deleted, returned or lost. */
+  int held;
+
+  long delivered;
+
+  /** Whether a node has accepted the queue and the right. Only the loop uses it. */
+  boolean isConfirmed;
+
+  private final Shift shift;
+  private final Session session;
+  private final Share share; // or null
+  private final Receipts receipts;
+  private final Saves saves;
+  private final ExecutorService threads;
+  private final Deque<Lease> waiting = new ArrayDeque<>();
+  private final Deque<Lease> confirmed = new ArrayDeque<>(); // last attempts that can begin
+  private final Set<Lease> running = new LinkedHashSet<>(); // all that have a slot
+  private final Deque<Failed> failed = new ArrayDeque<>();
+  private final Map<Lease, WaitingDelete> deleting = new LinkedHashMap<>(); // without shared slots
+  private final List<Runnable> notes = new ArrayList<>(); // for the log, outside the monitor
+  private boolean wantsJobs = true;
+  private boolean isDrained;
+  private boolean isStarting; // a thread is about to take a job. It wakes the next one
+  private boolean isStalled; // no thread has come although slots were free
+  private int begun; // in this tick
+  private int begunBefore;
+  private double lastHeartbeat = Clock.now();
+
+  Slots(Shift shift, Session session, Share share, Shift.Assignment assignment, int concurrency) {
+    this.shift = shift;
+    this.session = session;
+    this.share = share;
+    this.concurrency = concurrency;
+    handling = assignment.handling();
+    options = assignment.options();
+    receipts = new Receipts(session, handling.queue.name(), options.visibility);
+    saves = new Saves(shift, receipts, options.beforeStep, this::loseJob);
+    threads =
+        Executors.newCachedThreadPool(
+            Objects.requireNonNullElseGet(
+                options.threadFactory, () -> Threads.factory(handling.queue.name(), true)));
+  }
+
+  String subscription(boolean hasLevel3) {
+    String fields =
+        receipts.queue
+            + Json.more(
+                Map.of(
+                    "Worker",
+                    Shift.PROCESS,
+                    "Slots",
+                    concurrency,
+                    "VisibilityTimeout",
+                    options.visibility));
+    return hasLevel3 ? fields + ",\"Steps\":true" + (share == null ? "" : share.fields) : fields;
+  }
+
+  /** Nothing confirms a subscription, so a heartbeat asks for the queue and the right. */
+  void connected() {
+    if (!isConfirmed) {
+      receipts.heartbeat(List.of(), result -> heard(List.of(), result));
+    }
+  }
+
+  void fail(FastQueueException error) {
+    Errors.nameQueue(error, handling.queue.name());
+    shift.fail(
+        error.status == 403
+            ? error.advise("The worker needs the right \"receive " + handling.queue.name() + "\".")
+            : error);
+  }
+
+  boolean wantsJobs() {
+    return wantsJobs;
+  }
+
+  Share.Room room() {
+    synchronized (GATE) {
+      return share == null ? ownRoom() : share.room(this);
+    }
+  }
+
+  Share.Room ownRoom() {
+    int free = ownFree() - waiting.size();
+    if (isStalled || (GATE.isClosed && GATE.running > 0)) {
+      return new Share.Room(Math.min(free, 0), 0);
+    }
+    return new Share.Room(
+        free, deleting.isEmpty() ? Math.min(Math.max(pace() - concurrency, 0), MAX_BATCH) : 0);
+  }
+
+  int running() {
+    return running.size();
+  }
+
+  /** Returns how many jobs could take a slot of this queue. */
+  int ready() {
+    return Math.max(Math.min(waiting.size(), ownFree()), 0);
+  }
+
+  /** Returns how many jobs begin in a tick. */
+  int pace() {
+    return Math.max(begun, begunBefore);
+  }
+
+  /** Returns when the oldest job with a slot has arrived. */
+  double oldest() {
+    return running.stream().mapToDouble(lease -> lease.since).min().orElse(Clock.NEVER);
+  }
+
+  private int ownFree() {
+    return concurrency - running.size() - deleting.size();
+  }
+
+  /** Takes jobs whose leases have begun at a time. Returns false if they are too old to begin. */
+  boolean deliver(List<Fields> messages, double leased, int maxAttempts) {
+    saves.maxAttempts = maxAttempts;
+    double now = Clock.now();
+    double renewAt = leased + options.visibility / 2.0;
+    List<Lease> leases =
+        messages.stream()
+            .map(
+                message -> new Lease(new Job(handling.queue, message, saves), now, leased, renewAt))
+            .toList();
+    synchronized (GATE) {
+      held += leases.size();
+      delivered += leases.size();
+      if (share != null) {
+        share.deliver(this, leases.size());
+      }
+      for (Lease lease : leases) {
+        if (lease.isAlone && wantsJobs) {
+          addAlone(lease, now);
+        } else {
+          waiting.add(lease);
+        }
+      }
+      returnWaiting(wantsJobs ? Clock.LONG_AGO : Clock.NEVER);
+      startNext();
+    }
+    return now <= renewAt;
+  }
+
+  /** The job needs no free slot, because all are free when it begins. */
+  private void addAlone(Lease lease, double now) {
+    String why = "must run alone in its last attempt, because an earlier lease has expired. ";
+    boolean isNew = GATE.budget.note(lease.job.id(), now);
+    double wait = GATE.closeFor(lease, now);
+    if (wait > 0 && GATE.running > 0) {
+      note(
+          lease,
+          why
+              + String.format(
+                  Locale.ROOT,
+                  "No other job begins for up to %.1f s, until the running ones have ended",
+                  wait));
+    }
+    running.add(lease);
+    GATE.enterAlone(
+        lease,
+        now,
+        delay -> {
+          if (delay == 0) {
+            renew(lease);
+            return;
+          }
+          if (isNew) {
+            note(lease, why + "It waits in the queue while this process has other jobs");
+          }
+          settle(lease, notBegun().with(Map.of("DelaySeconds", delay)));
+        });
+  }
+
+  /** Learns that the gate has changed. */
+  void resume() {
+    startNext();
+    session.wake();
+  }
+
+  void startNext() {
+    if (!isStarting && canStart()) {
+      threads.execute(this::runJobs);
+      isStarting = true;
+    }
+  }
+
+  private boolean canStart() {
+    return !shift.isStopped()
+        && (!confirmed.isEmpty()
+            || (!GATE.isClosed && ready() > 0 && (share == null || share.freeFor(this) > 0)));
+  }
+
+  /** Runs jobs in this thread until none waits. */
+  private void runJobs() {
+    Lease lease;
+    synchronized (GATE) {
+      isStarting = false;
+      lease = take();
+    }
+    while (lease != null) {
+      Ending ending;
+      try {
+        ending = handling.run(lease.job);
+      } catch (RuntimeException | Error e) { // such as no memory for the reason
+        ending = Ending.failure(e.getClass().getName());
+      }
+      synchronized (GATE) {
+        finish(lease, ending);
+        lease = take();
+      }
+    }
+  }
+
+  private Lease take() {
+    if (isStalled) {
+      isStalled = false;
+      session.wake();
+    }
+    while (canStart()) {
+      double now = Clock.now();
+      Lease lease = confirmed.poll();
+      if (lease == null) {
+        lease = waiting.remove();
+        running.add(lease);
+        GATE.running++;
+        if (share != null) {
+          share.begin(this, now);
+        }
+        if (lease.isLast) {
+          renew(lease);
+          continue;
+        }
+      }
+      if (now > lease.renewAt) { // the process was suspended
+        settle(lease, notBegun());
+        continue;
+      }
+      lease.began = now;
+      begun++;
+      startNext();
+      return lease;
+    }
+    return null;
+  }
+
+  private void finish(Lease lease, Ending ending) {
+    if (lease.isOver) { // the worker has given up on it
+      if (ending != null
+          && JobCancelled.LEASE_LOST.equals(lease.job.cancellation.cause())
+          && GATE.members.contains(this)) {
+        held++; // a receipt works until another worker has the job
+        settle(lease, ending);
+      }
+    } else if (ending != null && ending.isUnexpected()) {
+      lease.isOver = true;
+      failed.add(new Failed(Clock.now(), lease, ending));
+      if (!lease.isAlone) {
+        free(lease);
+      }
+    } else {
+      settle(lease, ending);
+    }
+  }
+
+  /**
+   * A last attempt keeps its slot until the result, because a crash of the next job would make it
+   * dead.
+   */
+  private void settle(Lease lease, Ending ending) {
+    lease.isOver = true;
+    if (!lease.hasBegun()) {
+      confirmed.remove(lease);
+    }
+    if (ending == null || !lease.hasBegun() || (!lease.isLast && ending.sends().isEmpty())) {
+      free(lease);
+    }
+    if (ending == null) {
+      held--;
+      session.wake();
+    } else {
+      receipts.settle(lease.job, ending, error -> settled(lease, ending, error));
+    }
+  }
+
+  private boolean free(Lease lease) {
+    boolean hadSlot = running.remove(lease);
+    if (hadSlot) {
+      GATE.leave(lease);
+      if (share != null) {
+        share.free(this);
+      }
+    }
+    return hadSlot;
+  }
+
+  private void settled(Lease lease, Ending ending, FastQueueException error) {
+    if (error != null && !ending.sends().isEmpty() && Rejection.needsRoom(error)) {
+      var delete =
+          new WaitingDelete(lease.job, ending, receipts, last -> settled(lease, ending, last));
+      synchronized (GATE) {
+        deleting.put(lease, delete);
+        free(lease); // another queue of the worker may be the full one
+        delete.repeat();
+      }
+      return;
+    }
+    Ending instead = null;
+    if (error != null
+        && (!ending.sends().isEmpty() || ending.waitName() != null)
+        && !error.isInDoubt()
+        && !Receipts.isJobGone(error)) {
+      var rejection = new Rejection(ending, error);
+      Log.error(lease.job + " has failed: " + rejection.reason());
+      instead = rejection.instead();
+    } else if (error != null
+        && !(JobCancelled.LEASE_LOST.equals(lease.job.cancellation.cause())
+            && Receipts.isGone(error))) {
+      Log.warn(
+          lease.job
+              + " can run again, because its "
+              + ending.action()
+              + " has failed: "
+              + error.getMessage());
+    }
+    synchronized (GATE) {
+      boolean hasRoom = deleting.remove(lease) != null;
+      if (instead != null) {
+        settle(lease, instead);
+      } else {
+        held--;
+        hasRoom |= free(lease);
+      }
+      if (hasRoom) {
+        resume();
+      }
+    }
+  }
+
+  /** The delivery then counts for no rate either. Only a cluster with steps knows that field. */
+  private Ending notBegun() {
+    return saves.maxAttempts == Host.NO_STEPS
+        ? Ending.UNUSED
+        : Ending.returned(Map.of("NotBegun", true));
+  }
+
+  private void note(Lease lease, String text) {
+    notes.add(() -> Log.warn(lease.job + " " + text));
+  }
+
+  /** Does what is due. It replaces timers for each job. */
+  void tick(double now) {
+    List<Lease> watched;
+    List<Runnable> lines;
+    synchronized (GATE) {
+      if (begun != begunBefore) {
+        session.wake();
+      }
+      begunBefore = begun;
+      begun = 0;
+      if (!waiting.isEmpty() && waiting.element().since < now - LONGEST_AHEAD) {
+        isStalled = isStarting;
+        returnWaiting(now - LONGEST_AHEAD);
+      }
+      GATE.check(now);
+      settleFailed(now);
+      checkDeletes(now);
+      for (Lease lease : List.copyOf(running)) {
+        if (!lease.isOver) {
+          check(lease, now);
+        }
+      }
+      startNext();
+      watched =
+          running.stream().filter(lease -> lease.isHeld() && now - lease.began >= 0.5).toList();
+      lines = List.copyOf(notes);
+      notes.clear();
+    }
+    lines.forEach(Runnable::run);
+    heartbeat(watched, now);
+  }
+
+  /** A signal for all processes can end a child before this process notices it. */
+  private void settleFailed(double now) {
+    while (!failed.isEmpty() && failed.element().at() + Signals.ONE_STOP <= now) {
+      Failed one = failed.remove();
+      boolean isExplained = Signals.isNear(one.at());
+      if (isExplained) {
+        note(one.lease(), "uses no attempt, because it has failed with the stop signal");
+      }
+      settle(one.lease(), isExplained ? Ending.UNUSED : one.ending());
+    }
+  }
+
+  private void checkDeletes(double now) {
+    new LinkedHashMap<>(deleting)
+        .forEach(
+            (lease, delete) -> {
+              if (isDrained && delete.isPaused) {
+                note(
+                    lease,
+                    "will run again, because the worker stops, and there is no room for the jobs that it sends");
+                deleting.remove(lease);
+                settle(lease, Ending.UNUSED);
+              } else {
+                delete.check(now);
+              }
+            });
+  }
+
+  private void returnWaiting(double before) {
+    while (!waiting.isEmpty() && waiting.element().since < before) {
+      settle(waiting.remove(), notBegun());
+    }
+  }
+
+  private void check(Lease lease, double now) {
+    if (!lease.hasBegun()) {
+      boolean canBegin = confirmed.contains(lease);
+      if (now - lease.since > (canBegin ? LONGEST_AHEAD : options.visibility / 2.0)) {
+        isStalled |= canBegin && isStarting;
+        settle(lease, notBegun());
+      }
+    } else if (now > lease.giveUpAt) {
+      abandon(lease);
+    } else {
+      if (now - lease.began >= options.timeLimit) {
+        lease.end(JobCancelled.TIME_LIMIT, now + HANG_TIME);
+      }
+      boolean hasNews = !lease.job.progress.equals(lease.shown) && now - lease.reported >= 1;
+      if (now + Shift.TICK > lease.leased + options.visibility) {
+        lose(lease, "no node has renewed its lease in time");
+      } else if (now > lease.renewAt || (hasNews && lease.renewAt < Clock.NEVER)) {
+        renew(lease);
+      }
+    }
+  }
+
+  private void abandon(Lease lease) {
+    String cause = lease.job.cancellation.cause();
+    note(lease, "has not returned, and loses its slot: " + cause);
+    Flow flow = lease.job.usedFlow();
+    Ending decided = flow == null ? null : flow.decided();
+    Ending hung =
+        cause.equals(JobCancelled.DRAINED)
+            ? Ending.UNUSED
+            : Ending.failure("time_limit: " + cause + ", and has not returned");
+    settle(
+        lease,
+        cause.equals(JobCancelled.LEASE_LOST) ? null : Objects.requireNonNullElse(decided, hung));
+  }
+
+  private void lose(Lease lease, String why) {
+    if (lease.isHeld()) {
+      note(lease, "must end, because " + why);
+      lease.leased = Clock.NEVER;
+      lease.renewAt = Clock.NEVER;
+      lease.end(JobCancelled.LEASE_LOST, Clock.now() + HANG_TIME);
+    }
+  }
+
+  private void loseJob(Job job, String why) {
+    synchronized (GATE) {
+      running.stream().filter(lease -> lease.job == job).forEach(lease -> lose(lease, why));
+    }
+  }
+
+  private void renew(Lease lease) {
+    double now = Clock.now();
+    String progress = lease.job.progress;
+    lease.renewAt = Clock.NEVER;
+    lease.reported = now;
+    receipts.renew(
+        lease.job,
+        progress.equals(lease.shown) ? Map.of() : Map.of("Progress", progress),
+        lease.leased + options.visibility,
+        error -> {
+          synchronized (GATE) {
+            if (lease.isHeld()) {
+              renewed(lease, now, progress, error);
+            }
+          }
+        });
+  }
+
+  private void renewed(Lease lease, double asked, String progress, FastQueueException error) {
+    if (error == null) {
+      lease.leased = asked;
+      lease.renewAt = asked + options.visibility / 2.0;
+      lease.shown = progress;
+      if (!lease.hasBegun()) {
+        lease.since = Clock.now();
+        confirmed.add(lease);
+      }
+    } else {
+      note(lease, "has no new lease: " + error.getMessage());
+      if (!lease.hasBegun()) {
+        settle(lease, Receipts.isGone(error) ? null : notBegun());
+      } else if (Receipts.isGone(error)) {
+        lose(lease, "it was cancelled or another worker has it");
+      } else {
+        lease.renewAt = Clock.now() + 1;
+      }
+    }
+    startNext();
+  }
+
+  /**
+   * Idle workers send at the start of a second, because heartbeats that come together are cheaper.
+   */
+  private void heartbeat(List<Lease> leases, double now) {
+    double idlePause =
+        IDLE_HEARTBEAT + (System.currentTimeMillis() % 1000 < Shift.TICK * 1000 ? -0.5 : 0.5);
+    if (now - lastHeartbeat >= (leases.isEmpty() && isConfirmed ? idlePause : 1)) {
+      lastHeartbeat = now;
+      for (int start = 0; start < Math.max(leases.size(), 1); start += MAX_BATCH) {
+        List<Lease> some = leases.subList(start, Math.min(start + MAX_BATCH, leases.size()));
+        receipts.heartbeat(some, result -> heard(some, result));
+      }
+    }
+  }
+
+  private void heard(List<Lease> leases, Fields result) {
+    FastQueueException error = Link.errorOf(result);
+    List<Lease> lost =
+        result.texts("Lost").stream().map(i -> leases.get(Integer.parseInt(i))).toList();
+    isConfirmed |= error == null;
+    if (error != null && (error.status == 403 || error.status == 404)) {
+      lost = error.status == 404 ? leases : lost;
+      fail(error);
+    }
+    synchronized (GATE) {
+      lost.forEach(lease -> lose(lease, "it was cancelled or another worker has it"));
+    }
+  }
+
+  /** Returns the jobs that have not begun, and takes no more. */
+  void stop() {
+    wantsJobs = false;
+    returnWaiting(Clock.NEVER);
+    for (Lease lease : List.copyOf(running)) {
+      if (!lease.hasBegun() && !lease.isOver) { // one return can make the gate postpone others
+        settle(lease, notBegun());
+      }
+    }
+    session.wake();
+  }
+
+  long unfinished() {
+    return deleting.size() + running.stream().filter(lease -> !lease.isOver).count();
+  }
+
+  /** Tells the running jobs to end. */
+  void drain(double since) {
+    isDrained = true;
+    running.stream()
+        .filter(lease -> !lease.isOver)
+        .forEach(lease -> lease.end(JobCancelled.DRAINED, since + HANG_TIME));
+  }
+
+  /** Leaves the process to other workers. */
+  void close() {
+    GATE.members.remove(this);
+    waiting.clear();
+    confirmed.clear();
+    deleting.clear();
+    for (Lease lease : List.copyOf(running)) {
+      lease.isOver = true;
+      lease.job.cancellation.tell(JobCancelled.LEASE_LOST);
+      free(lease);
+    }
+    threads.shutdown();
+  }
+}

@@ -1,0 +1,159 @@
+package com.github.fastqueue;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.WebSocket;
+import java.net.http.WebSocketHandshakeException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+
+/** One WebSocket. The JDK calls it in its own threads, but never twice at a time. */
+final class Socket implements WebSocket.Listener {
+  final String url;
+  final String authorization;
+  final LinkClock.Moment asked = LinkClock.Moment.now();
+
+  /** Completes with the first frame, or with a FastQueueException. */
+  final CompletableFuture<Fields> opened = new CompletableFuture<>();
+
+  /** Its outcome says what has become of the operations without a result. */
+  final CompletableFuture<FastQueueException> ended = new CompletableFuture<>();
+
+  /** Set by each part of a frame. */
+  final AtomicBoolean isArriving = new AtomicBoolean();
+
+  /** Before a link sets it, the node has nothing to say but the time. */
+  volatile Consumer<String> frames = frame -> {};
+
+  private StringBuilder parts = new StringBuilder();
+  private volatile WebSocket socket;
+
+  Socket(String url, String authorization) {
+    this.url = url;
+    this.authorization = authorization;
+  }
+
+  @SuppressWarnings("FutureReturnValueIgnored") // the callbacks complete the two fields
+  void open(Settings settings, String session) {
+    long timeout = Clock.nanos(settings.timeout);
+    settings
+        .http()
+        .newWebSocketBuilder()
+        .subprotocols("fastqueue.v1")
+        .header("Authorization", authorization)
+        .connectTimeout(Duration.ofNanos(timeout))
+        .buildAsync(
+            URI.create("ws" + url.substring("http".length()) + "/v1/stream?session=" + session),
+            this)
+        .whenComplete(
+            (unused, error) -> {
+              if (error != null) {
+                end(refusal(error));
+              }
+            });
+    opened
+        .copy()
+        .orTimeout(timeout, TimeUnit.NANOSECONDS)
+        .whenComplete(
+            (unused, error) -> {
+              if (error instanceof TimeoutException && !opened.isDone()) {
+                end(Errors.ofConnection(url, new IOException("the node is silent"), false));
+              }
+            });
+  }
+
+  /** The JDK allows one send at a time. */
+  CompletableFuture<WebSocket> send(String frame) {
+    return socket.sendText(frame, true);
+  }
+
+  void abort() {
+    end(Errors.ofConnection(url, new IOException("the stream has ended"), true));
+  }
+
+  @Override
+  public void onOpen(WebSocket webSocket) {
+    socket = webSocket;
+    if (ended.isDone()) {
+      webSocket.abort();
+    } else {
+      webSocket.request(Long.MAX_VALUE); // the credit of the worker limits what comes
+    }
+  }
+
+  @Override
+  public CompletionStage<?> onText(WebSocket webSocket, CharSequence part, boolean isLast) {
+    isArriving.set(!isLast);
+    if (!isLast) {
+      parts.append(part.toString());
+      return null;
+    }
+    String frame = part.toString();
+    if (!parts.isEmpty()) {
+      frame = parts.append(frame).toString();
+      parts = new StringBuilder(); // a large buffer would stay
+    }
+    if (opened.isDone()) {
+      frames.accept(frame);
+    } else {
+      Fields first = Fields.parse(frame);
+      if (first == null) {
+        end(Errors.badResponse(url + " does not respond like FastQueue. Check FASTQUEUE_URL."));
+      } else {
+        opened.complete(first);
+      }
+    }
+    return null;
+  }
+
+  @Override
+  public CompletionStage<?> onClose(WebSocket webSocket, int code, String reason) {
+    if (code > 4000) {
+      String[] words = reason.split(": ", 2);
+      end(Errors.of(code - 4000, words[0], words[words.length - 1]));
+    } else {
+      abort();
+    }
+    return null;
+  }
+
+  @Override
+  public void onError(WebSocket webSocket, Throwable error) {
+    end(Errors.ofConnection(url, error, true));
+  }
+
+  private void end(FastQueueException error) {
+    ended.complete(error);
+    opened.completeExceptionally(error);
+    if (socket != null) {
+      socket.abort();
+    }
+  }
+
+  private FastQueueException refusal(Throwable cause) {
+    for (Throwable one : Reason.chain(cause)) {
+      if (one instanceof WebSocketHandshakeException handshake) {
+        FastQueueException error = Errors.ofResponse(url, handshake.getResponse()).inDoubt(false);
+        if (error.is("not_found") || error.is("upgrade_unfinished")) {
+          return new FastQueueException.Upgrade(
+                  error.detail
+                      + " Workers need a cluster of level 2, so finish the upgrade of the nodes, or check FASTQUEUE_URL.")
+              .withStatus(error.status);
+        }
+        if (error.status == 426) {
+          return new FastQueueException.Invalid(
+                  error.code,
+                  "Workers need WebSockets. Let the proxy at " + url + " pass the header Upgrade.")
+              .withStatus(426);
+        }
+        return error;
+      }
+    }
+    return Errors.ofConnection(url, cause, false);
+  }
+}

@@ -1,0 +1,163 @@
+package com.github.fastqueue;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+
+/**
+ * Finds the saved value of a step, or runs its function and has the host save the outcome. A last
+ * failure is saved and thrown only when no other step runs, so nothing overtakes a compensation.
+ */
+final class Step<T> {
+  /** Begin the errors of attempts in which no failure can be saved. */
+  private static final List<String> CUT_OFF =
+      List.of("lease_expired", "time_limit:", JobCancelled.TIME_LIMIT);
+
+  private final Flow flow;
+  private final Job job;
+  private final String name;
+  private final Format<T> format;
+  private final int attempts;
+  private final Map<String, Object> fields = new LinkedHashMap<>();
+
+  Step(Flow flow, String name, Format<T> format, int attempts) {
+    this.flow = flow;
+    this.job = flow.job;
+    this.name = name;
+    this.format = format;
+    this.attempts = attempts;
+  }
+
+  T run(Callable<T> function) {
+    Fields entry = flow.locked(this::enter);
+    if (entry == null) {
+      Flow.End end = null;
+      boolean isSaved = false;
+      try {
+        end = runAndSave(function);
+        isSaved = end == null;
+      } catch (RuntimeException | Error e) { // such as no memory for the value
+        end = Flow.End.of(e);
+      } finally {
+        if (end != null) {
+          flow.end(end);
+        }
+        flow.remove(this, isSaved ? name : null, fields.containsKey("Error"));
+      }
+      if (!isSaved) {
+        throw flow.leave(null);
+      }
+      fields.put("Kind", "step");
+      entry = Fields.of(fields);
+    }
+    if (entry.optional("Error").isEmpty()) {
+      return flow.decode(entry, format);
+    }
+    if (flow.awaitSteps()) {
+      throw flow.leave(null);
+    }
+    throw new StepFailed(name, entry.text("Error"));
+  }
+
+  private Fields enter() {
+    Fields saved = flow.enter("step", name);
+    if (saved == null) {
+      if (attempts < 0) {
+        throw flow.reject(
+            "attempts of step \"" + name + "\" must not be negative, but is " + attempts);
+      }
+      flow.checkRoom("step", name, 1);
+      flow.add(this);
+    }
+    return saved;
+  }
+
+  /** Returns null if the step is saved. */
+  private Flow.End runAndSave(Callable<T> function) {
+    if (job.cancelled()) {
+      return Flow.End.of(new JobCancelled(job.cancellation.cause()));
+    }
+    if (job.host.isStopping(job)) {
+      return Flow.End.STOPPED;
+    }
+    fields.put("Name", name);
+    T value;
+    try {
+      value = call(function);
+    } catch (Throwable error) {
+      return flow.isSpoiled ? flow.ended() : fail(error);
+    }
+    return flow.isSpoiled ? flow.ended() : succeed(value);
+  }
+
+  private T call(Callable<T> function) throws Exception {
+    checkAttempts();
+    Tracer.Span span = job.settings.tracing.step(job, name);
+    Throwable failure = null;
+    Flow.INSIDE.set(this);
+    job.cancellation.enter();
+    try {
+      return function.call();
+    } catch (Throwable error) {
+      failure = error;
+      throw error;
+    } finally {
+      job.cancellation.leave();
+      Flow.INSIDE.remove();
+      span.end(failure);
+    }
+  }
+
+  /** Fails a step whose last attempt was cut off, because it could otherwise run forever. */
+  private void checkAttempts() {
+    if (attempts > 0 && job.attempt() > attempts && !job.failures().isEmpty()) {
+      String last = job.failures().get(job.failures().size() - 1).error();
+      if (CUT_OFF.stream().anyMatch(last::startsWith)) {
+        throw new GiveUp(last);
+      }
+    }
+  }
+
+  private Flow.End succeed(T value) {
+    if (value != null) {
+      String text;
+      try {
+        text = format.encode(value);
+      } catch (FastQueueException e) {
+        return Flow.End.invalid("step \"" + name + "\" cannot be saved: " + e.getMessage());
+      }
+      if (Text.size(text) > Ending.MAX_VALUE_BYTES) {
+        return Flow.End.invalid(
+            "the value of step \""
+                + name
+                + "\" has "
+                + Text.size(text)
+                + " bytes, and the limit is "
+                + Ending.MAX_VALUE_BYTES
+                + ". Store it elsewhere, and return its address");
+      }
+      fields.put("Value", text);
+    }
+    return job.host.save(job, fields, false);
+  }
+
+  /** After the time limit, no step could undo anything, so that is no saved failure. */
+  private Flow.End fail(Throwable error) {
+    Throwable decision = Reason.decision(error);
+    boolean isLast = job.lastAttempt() || (attempts > 0 && job.attempt() >= attempts);
+    if (!(decision instanceof GiveUp) && (job.cancelled() || !isLast || Reason.isSnooze(error))) {
+      return Flow.End.of(error);
+    }
+    fields.put("Error", Reason.shortened(Reason.describe(error)));
+    // After a wait, the worker cannot tell whether its stop has caused the error.
+    if (flow.awaitTurn(this) && decision == null && job.host.isStopping(job)) {
+      return Flow.End.STOPPED;
+    }
+    if (flow.hasEnded()) {
+      return flow.ended();
+    }
+    Log.error(job + ": step " + name + " has failed its last attempt", error);
+    return job.host.save(job, fields, decision == null);
+  }
+}

@@ -1,0 +1,47 @@
+package com.github.fastqueue;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a job with steps has recorded.
+ *
+ * @param kind "step", "sleep" (the end of a wait), "signal", "timeout", "call" or "child"
+ * @param name the name of the step, wait or call
+ * @param time when it was recorded
+ * @param value plain JSON, or a string if it is other text. It is null if there is none, or the
+ *     caller lacks the right receive
+ * @param error why a step or a child has failed
+ * @param isVoid whether a retry of the dead job has made workers skip this entry
+ * @param by the worker, or the sender of a signal
+ * @param queue the queue of the children of a call
+ * @param children the IDs of the children of a call
+ * @param index the position of a child among the items of its call
+ */
+public record StepEntry(
+    String kind,
+    String name,
+    Instant time,
+    Object value,
+    Optional<String> error,
+    boolean isVoid,
+    Optional<String> by,
+    Optional<String> queue,
+    List<String> children,
+    int index) {
+
+  static StepEntry of(Fields entry) {
+    return new StepEntry(
+        entry.text("Kind"),
+        entry.text("Name"),
+        entry.time("Time").orElse(Instant.EPOCH),
+        Json.untyped(entry.text("Value")),
+        entry.optional("Error"),
+        entry.has("Voided"),
+        entry.optional("By"),
+        entry.optional("Queue"),
+        entry.texts("Children"),
+        entry.count("Index"));
+  }
+}

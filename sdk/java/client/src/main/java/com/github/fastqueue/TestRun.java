@@ -1,0 +1,179 @@
+package com.github.fastqueue;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * Runs one attempt of a job without a node, for a test of its handler.
+ *
+ * <p>Values pass through the queue's codec, and the result is checked like that of a kept job.
+ * Waits end at once. <b>The handler runs again from its first line after each step and wait,</b>
+ * which shows effects outside steps.
+ *
+ * @param <I> the type of the payload
+ * @param <O> the type of the result
+ */
+public final class TestRun<I, O> {
+  /**
+   * A follow-up job or a child.
+   *
+   * @param queue the name of its queue
+   * @param data what its handler would get
+   * @param fields its options, with the names of the API
+   */
+  public record Sent(String queue, Object data, Map<String, Object> fields) {
+    static Sent of(Outgoing message) {
+      return new Sent(
+          message.queue.name(), message.queue.payloads.decode(message.body), message.fields());
+    }
+  }
+
+  /**
+   * What a handler has done.
+   *
+   * @param <O> the type of the result
+   * @param result null after an error
+   * @param error what has failed the attempt. It is not thrown, so check it
+   * @param progress each text that it has reported
+   * @param followUps its follow-up jobs, of which there are none after an error
+   * @param steps the entries of its steps, waits and calls
+   * @param children the jobs that its calls have sent
+   */
+  public record Result<O>(
+      O result,
+      Optional<Throwable> error,
+      List<String> progress,
+      List<Sent> followUps,
+      List<StepEntry> steps,
+      List<Sent> children) {}
+
+  private final JobQueue<I, O> queue;
+  private final Handler<I, O> handler;
+  private final List<Middleware> middleware = new ArrayList<>();
+  private final List<Map<String, String>> failures = new ArrayList<>();
+  private final Map<String, List<Object>> signals = new HashMap<>();
+  private final Map<String, List<?>> children = new HashMap<>();
+  private Consumer<SendOptions> options = o -> {};
+  private boolean isLast;
+  private String diedIn;
+  private String topic;
+
+  private TestRun(JobQueue<I, O> queue, Handler<I, O> handler) {
+    this.queue = queue;
+    this.handler = handler;
+  }
+
+  /** Prepares a run. The queue gives its name and its types, and gets no request. */
+  public static <I, O> TestRun<I, O> of(JobQueue<I, O> queue, Handler<I, O> handler) {
+    return new TestRun<>(queue, handler);
+  }
+
+  /** Gives the job a key, a group, a set or attributes. */
+  public TestRun<I, O> options(Consumer<SendOptions> options) {
+    this.options = options;
+    return this;
+  }
+
+  /** Adds middleware, as for a worker. */
+  public TestRun<I, O> middleware(Middleware middleware) {
+    this.middleware.add(middleware);
+    return this;
+  }
+
+  /** Adds an earlier attempt, which also raises {@link Job#attempt}. */
+  public TestRun<I, O> failure(String error) {
+    failures.add(Map.of("Error", error, "Worker", "test", "Failed", Instant.EPOCH.toString()));
+    return this;
+  }
+
+  /** Makes it the last attempt, so a step that throws gives {@link StepFailed}. */
+  public TestRun<I, O> lastAttempt() {
+    isLast = true;
+    return this;
+  }
+
+  /** Makes the job a dead letter from a queue. */
+  public TestRun<I, O> diedIn(String queue) {
+    diedIn = queue;
+    return this;
+  }
+
+  /** Makes the job a copy from a topic. */
+  public TestRun<I, O> topic(String topic) {
+    this.topic = topic;
+    return this;
+  }
+
+  /** Adds a signal. A wait without one times out. */
+  public TestRun<I, O> signal(String name, Object value) {
+    signals.computeIfAbsent(name, key -> new ArrayList<>()).add(value);
+    return this;
+  }
+
+  /** Gives a call a result or an exception for each of its children. */
+  public TestRun<I, O> children(String name, List<?> ends) {
+    children.put(name, ends);
+    return this;
+  }
+
+  /** Runs the handler in this thread. */
+  public Result<O> run(I data) {
+    var handling = new Handling<>(queue, handler, middleware, List.of());
+    var host = new Rehearsal(isLast ? 1 : 0, queue.client.settings.codec, signals, children);
+    Outgoing sent = queue.outgoing(data, options);
+    for (int attempt = failures.size() + 1; ; attempt = 1) {
+      var job = new Job(queue, message(sent, attempt, host.beginRun()), host);
+      try {
+        Ending ending = handling.attempt(job);
+        if (ending.waitName() != null) {
+          host.endWait(
+              Fields.of(ending.fields()).part("Wait").orElseThrow(), job.usedFlow().called);
+        } else if (!host.hasNewEntries()) {
+          return host.result(
+              queue.results.decodeStored((String) ending.fields().getOrDefault("Result", "")),
+              null,
+              job.followUps());
+        }
+      } catch (Exception | JobCancelled e) {
+        return host.result(null, e, List.of());
+      }
+    }
+  }
+
+  private Fields message(Outgoing sent, int attempt, List<Map<String, Object>> entries) {
+    var system =
+        new HashMap<String, Object>(
+            Map.of(
+                "ApproximateReceiveCount",
+                attempt,
+                "SentTimestamp",
+                System.currentTimeMillis(),
+                "KeepSeconds",
+                1));
+    system.put("DeadLetterQueueSource", diedIn);
+    List.of("MessageDeduplicationId", "MessageGroupId", "Set")
+        .forEach(name -> system.put(name, sent.option(name)));
+    var message =
+        new HashMap<String, Object>(
+            Map.of(
+                "MessageId",
+                "00000000-0000-0000-0000-000000000001",
+                "Body",
+                sent.body,
+                "SystemAttributes",
+                system,
+                "Failures",
+                failures,
+                "Steps",
+                entries));
+    message.put("Attributes", sent.fields().get("MessageAttributes"));
+    message.put("Topic", topic);
+    message.put("Confirm", isLast ? true : null);
+    return Fields.of(message);
+  }
+}

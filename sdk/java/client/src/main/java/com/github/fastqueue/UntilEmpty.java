@@ -1,0 +1,58 @@
+package com.github.fastqueue;
+
+import static com.github.fastqueue.Gate.GATE;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Stops a worker when its queues are empty. They are read one by one, so a job could send a
+ * follow-up job to one that was read. No job of this worker runs during a look that counts, and
+ * those of other workers are the reason for a second round.
+ */
+record UntilEmpty(Shift shift, List<Slots> slots) implements Runnable {
+  @Override
+  public void run() {
+    var round = new ArrayList<>(slots);
+    round.addAll(slots.subList(0, slots.size() - 1));
+    try {
+      for (double pause = Shift.TICK; ; ) {
+        Clock.sleep(pause);
+        long before = deliveredIfIdle();
+        if (before >= 0
+            && round.stream().allMatch(UntilEmpty::isEmpty)
+            && before == deliveredIfIdle()) {
+          shift.stop(false);
+          return;
+        }
+        pause = before < 0 ? Shift.TICK : Math.min(2 * pause, 1);
+      }
+    } catch (FastQueueException e) {
+      shift.fail(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt(); // the worker has ended
+    }
+  }
+
+  /** Returns -1 if the worker holds jobs. */
+  private long deliveredIfIdle() {
+    synchronized (GATE) {
+      return slots.stream().anyMatch(one -> one.held > 0)
+          ? -1
+          : slots.stream().mapToLong(one -> one.delivered).sum();
+    }
+  }
+
+  private static boolean isEmpty(Slots slots) {
+    JobQueue<?, ?> queue = slots.handling.queue;
+    try {
+      Fields details = QueueSetup.details(queue.client.api, queue.name());
+      return details.flag("paused") || details.number("ready") + details.number("leased") == 0;
+    } catch (FastQueueException e) {
+      if (e.isTemporary()) {
+        return false;
+      }
+      throw e;
+    }
+  }
+}

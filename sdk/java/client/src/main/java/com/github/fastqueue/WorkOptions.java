@@ -1,0 +1,97 @@
+package com.github.fastqueue;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ThreadFactory;
+
+/** How a worker runs the jobs of one queue. */
+public final class WorkOptions {
+  int concurrency; // 0: the default
+  int visibility = 30; // seconds, like the next two
+  double timeLimit = Clock.NEVER;
+  double drainTime = 30;
+  boolean untilEmpty;
+  ThreadFactory threadFactory;
+  Runnable beforeStep = () -> {};
+  final List<Middleware> middleware = new ArrayList<>();
+
+  WorkOptions() {}
+
+  /**
+   * How many jobs run at a time, each in a thread, up to 100,000. Default: 1, or all slots of a
+   * worker that has {@link Worker#concurrency}.
+   */
+  public WorkOptions concurrency(int concurrency) {
+    this.concurrency = Checks.range("concurrency", concurrency, 1, 100_000);
+    return this;
+  }
+
+  /**
+   * The time until other workers get the jobs of a worker that has died, from 2 seconds to 12
+   * hours. Jobs can take longer. Default: 30 s, whatever the setting of the queue is.
+   */
+  public WorkOptions visibilityTimeout(Duration timeout) {
+    visibility =
+        Checks.range(
+            "visibilityTimeout in seconds",
+            Checks.wholeSeconds("visibilityTimeout", timeout),
+            2,
+            43_200);
+    return this;
+  }
+
+  /**
+   * The time after which the thread of a job is interrupted. Two seconds later, its attempt has
+   * failed. <b>A handler that ignores the interrupt goes on beside its retry,</b> so call {@link
+   * Job#check} in long loops. Default: null, which means no limit.
+   */
+  public WorkOptions timeLimit(Duration limit) {
+    timeLimit = limit == null ? Clock.NEVER : Checks.seconds("timeLimit", limit);
+    if (timeLimit == 0) {
+      throw Errors.invalid("timeLimit must be above 0. Give null for no limit.");
+    }
+    return this;
+  }
+
+  /**
+   * The time that running jobs get after a stop. Then they are interrupted, and use no attempt.
+   * Keep it below the time after which your platform kills the process. Default: 30 s.
+   */
+  public WorkOptions drainTime(Duration time) {
+    drainTime = Checks.seconds("drainTime", time);
+    return this;
+  }
+
+  /** Adds middleware around the handler. The first one is the outermost. */
+  public WorkOptions middleware(Middleware middleware) {
+    this.middleware.add(Objects.requireNonNull(middleware, "middleware"));
+    return this;
+  }
+
+  /** Does what {@link Worker#untilEmpty} does, for all queues of the worker. */
+  public WorkOptions untilEmpty() {
+    untilEmpty = true;
+    return this;
+  }
+
+  /**
+   * Creates the threads of jobs, such as {@code Thread.ofVirtual().factory()} from Java 21.
+   * Default: null, which means daemon threads, so that a job that hangs cannot keep the JVM alive.
+   */
+  public WorkOptions threadFactory(ThreadFactory factory) {
+    threadFactory = factory;
+    return this;
+  }
+
+  /**
+   * A check that runs in the job's thread before each step, wait and call. If it throws, the job is
+   * dead with {@code invalid_step}. A framework can so reject a step inside a transaction, which
+   * would stay saved after a rollback. Default: none.
+   */
+  public WorkOptions beforeStep(Runnable check) {
+    beforeStep = Objects.requireNonNull(check, "check");
+    return this;
+  }
+}

@@ -1,0 +1,190 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Consumer;
+
+/**
+ * Runs the jobs of one or more queues. It renews their leases, and outlives failures of the
+ * cluster. It ends with an error only if its credential is rejected, a queue or right is missing,
+ * or its first connection cannot be made within the retry timeout.
+ *
+ * <p>Set it up in one thread, and then call {@link #run} or {@link #start}. A worker runs once.
+ */
+public final class Worker implements AutoCloseable {
+  private final List<Shift.Assignment> assignments = new ArrayList<>();
+  private final List<Middleware> middleware = new ArrayList<>();
+  private final Shift shift = new Shift();
+  private int concurrency;
+  private boolean inOrder;
+  private boolean untilEmpty;
+  private volatile boolean hasStarted;
+
+  /** Creates a worker without queues. */
+  public Worker() {}
+
+  /**
+   * Limits the jobs of all queues together. A job that waits for a slot uses neither an attempt nor
+   * its time limit. Default: no limit, so each queue has its own slots.
+   */
+  public Worker concurrency(int concurrency) {
+    checkNew();
+    this.concurrency = Checks.range("concurrency", concurrency, 1, 100_000);
+    return this;
+  }
+
+  /**
+   * Gives a free slot to the first queue that has a job, so later ones wait while earlier ones are
+   * busy. It needs {@link #concurrency}. Default: the queues take turns.
+   */
+  public Worker inOrder() {
+    checkNew();
+    inOrder = true;
+    return this;
+  }
+
+  /** Adds middleware around each handler, and around the middleware of its queue. */
+  public Worker middleware(Middleware middleware) {
+    checkNew();
+    this.middleware.add(Objects.requireNonNull(middleware, "middleware"));
+    return this;
+  }
+
+  /**
+   * Ends the worker when none of its queues has a ready or leased job. It does not wait for paused
+   * queues or delayed jobs, such as retries.
+   */
+  public Worker untilEmpty() {
+    checkNew();
+    untilEmpty = true;
+    return this;
+  }
+
+  /** Adds a queue. One of its jobs runs at a time, unless the worker has {@link #concurrency}. */
+  public <I, O> Worker add(JobQueue<I, O> queue, Handler<I, O> handler) {
+    return add(queue, handler, o -> {});
+  }
+
+  /** Adds a queue with options. */
+  public <I, O> Worker add(
+      JobQueue<I, O> queue, Handler<I, O> handler, Consumer<WorkOptions> options) {
+    checkNew();
+    for (Shift.Assignment other : assignments) {
+      JobQueue<?, ?> known = other.handling().queue;
+      if (known.name().equals(queue.name())
+          && known.client.settings.addresses.equals(queue.client.settings.addresses)) {
+        throw Errors.invalid(
+            "The queue "
+                + queue.name()
+                + " has two handlers, and each job would reach only one."
+                + " Use concurrency for more jobs at a time, or a topic for a copy each.");
+      }
+    }
+    var given = new WorkOptions();
+    options.accept(given);
+    untilEmpty |= given.untilEmpty;
+    assignments.add(
+        new Shift.Assignment(new Handling<>(queue, handler, middleware, given.middleware), given));
+    return this;
+  }
+
+  /**
+   * Runs jobs until the worker has stopped. An interrupt of the calling thread stops it, too.
+   *
+   * <p>In the main thread, it takes over SIGTERM and Ctrl-C: it finishes its jobs and returns, and
+   * <b>your program must then exit.</b> A second signal ends the drain time. In another thread, it
+   * finishes its jobs when the JVM shuts down.
+   *
+   * @throws FastQueueException if the worker has ended with an error
+   */
+  public void run() {
+    boolean isMain = Thread.currentThread().getName().equals("main");
+    Runnable restore = isMain ? Signals.takeOver(shift::stop) : Signals.onShutdown(this::close);
+    try {
+      begin();
+      await(shift.ended);
+    } finally {
+      restore.run();
+    }
+  }
+
+  /**
+   * Starts the worker in the background, and returns when a node has accepted all its queues. The
+   * worker keeps the JVM alive, so <b>call {@link #close} when your application shuts down.</b>
+   *
+   * @throws FastQueueException if a queue or right is missing, the credential is rejected, or no
+   *     node has responded within the retry timeout. The worker has then ended
+   */
+  public Worker start() {
+    begin();
+    shift.expectConfirmation();
+    await(CompletableFuture.anyOf(shift.confirmed, shift.ended));
+    return this;
+  }
+
+  /** Begins a graceful stop, and returns at once. Any thread or job can call it. */
+  public void stop() {
+    shift.stop(false);
+  }
+
+  /**
+   * Stops gracefully, and waits for that. Call it before you close what the jobs need. It does not
+   * throw the error of the worker, which {@link #ended} has. In a handler, use {@link #stop}.
+   */
+  @Override
+  public void close() {
+    stop();
+    if (hasStarted) {
+      shift.ended.exceptionally(error -> null).join();
+    }
+  }
+
+  /** Returns a future that completes when the worker has ended, also with its error. */
+  public CompletableFuture<Void> ended() {
+    return shift.ended.copy();
+  }
+
+  /** Reports whether the worker has started, and has not ended. */
+  public boolean isRunning() {
+    return hasStarted && !shift.ended.isDone();
+  }
+
+  /** Reports whether the worker has its connections at this moment. */
+  public boolean isConnected() {
+    return isRunning() && shift.isConnected();
+  }
+
+  private void begin() {
+    checkNew();
+    if (assignments.isEmpty()) {
+      throw Errors.invalid("A worker needs a queue. Call add first.");
+    }
+    if (inOrder && concurrency == 0) {
+      throw Errors.invalid(
+          "inOrder needs concurrency, because each queue has its own slots without it.");
+    }
+    Signals.watchShutdown();
+    shift.start(assignments, concurrency, !inOrder, untilEmpty);
+    hasStarted = true;
+  }
+
+  private void await(CompletableFuture<?> event) {
+    try {
+      event.get();
+    } catch (InterruptedException e) {
+      close();
+      Thread.currentThread().interrupt();
+    } catch (ExecutionException e) {
+      throw Errors.unchecked(e.getCause());
+    }
+  }
+
+  private void checkNew() {
+    if (hasStarted) {
+      throw Errors.invalid("The worker has started, and it runs only once. Create another one.");
+    }
+  }
+}

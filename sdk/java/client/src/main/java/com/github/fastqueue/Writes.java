@@ -1,0 +1,110 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+
+/**
+ * The writes of a session, which are repeated until they have a result. Only add is for all
+ * threads.
+ */
+final class Writes {
+  /** An operation. Its callback gets null for a success, in the loop. */
+  static final class Write {
+    final String action;
+    final String fields;
+    final double deadline;
+    final Consumer<FastQueueException> done;
+    long time; // of the frame with its first attempt
+    boolean isInDoubt; // an attempt may have had an effect
+    boolean isOrphan; // that attempt had another caller, so its result is lost
+    int failures;
+    double pausedUntil;
+
+    Write(String action, String fields, double deadline, Consumer<FastQueueException> done) {
+      this.action = action;
+      this.fields = fields;
+      this.deadline = deadline;
+      this.done = done;
+    }
+  }
+
+  private static final int OPEN_NUMBERS = 16_000;
+
+  /** In the order of their numbers. */
+  final Map<Long, Write> open = new LinkedHashMap<>();
+
+  private final Queue<Write> queued = new ConcurrentLinkedQueue<>();
+  private final List<Write> paused = new ArrayList<>();
+  private long nextNumber = 1;
+
+  void add(Write write) {
+    queued.add(write);
+  }
+
+  boolean hasQueued() {
+    return !queued.isEmpty();
+  }
+
+  long number() {
+    return nextNumber++;
+  }
+
+  long lowestOpen() {
+    return open.isEmpty() ? nextNumber : open.keySet().iterator().next();
+  }
+
+  /** Opens the next write, and returns its number, or 0 if there is none. */
+  long openNext(long lowest) {
+    if (queued.isEmpty() || nextNumber - lowest >= OPEN_NUMBERS) {
+      return 0;
+    }
+    open.put(nextNumber, queued.remove());
+    return nextNumber++;
+  }
+
+  /** Ends the writes whose deadlines are over, or all after a refusal. */
+  void check(double now, FastQueueException refusal) {
+    paused.removeIf(write -> write.pausedUntil <= now && queued.add(write));
+    var late = new ArrayList<Write>();
+    Predicate<Write> isLate =
+        write -> (refusal != null || write.deadline <= now) && late.add(write);
+    open.values().removeIf(isLate);
+    queued.removeIf(isLate);
+    late.forEach(
+        write ->
+            write.done.accept(
+                refusal != null
+                    ? refusal
+                    : Errors.noResponse("No node has responded in time.").inDoubt(true)));
+  }
+
+  void finish(long number, FastQueueException error) {
+    if (error != null && error.isInDoubt() && !error.is("session_expired")) {
+      open.get(number).isInDoubt = true; // the next connection repeats it
+      return;
+    }
+    Write write = open.remove(number);
+    if (error == null) {
+      write.done.accept(null);
+    } else if (error.status == 401
+        || error.isTemporary()
+        || error.is("limit_reached")
+        || error.is("session_expired")) {
+      write.isInDoubt = false;
+      write.pausedUntil =
+          Math.min(Clock.now() + Errors.pause(error, ++write.failures), write.deadline);
+      paused.add(write);
+    } else if (write.isOrphan) {
+      boolean hasLeft = error.is("message_not_found") && !write.action.equals("RenewLease");
+      write.done.accept(hasLeft ? null : error.inDoubt(true));
+    } else {
+      write.done.accept(error);
+    }
+  }
+}

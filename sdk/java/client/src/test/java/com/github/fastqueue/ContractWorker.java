@@ -1,0 +1,262 @@
+package com.github.fastqueue;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonParser;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** The program for systemtest/contract, whose doc.go describes it. */
+final class ContractWorker {
+  private static final FastQueue CLIENT = FastQueue.create();
+
+  private final Job job;
+  private final String name;
+  private final JobQueue<String, String> first;
+
+  private ContractWorker(Job job, String name, JobQueue<String, String> first) {
+    this.job = job;
+    this.name = name;
+    this.first = first;
+  }
+
+  public static void main(String[] args) {
+    List<String> flags = List.of(args).subList(5, args.length);
+    int slots = Integer.parseInt(args[1]);
+    List<Duration> times =
+        List.of(args).subList(2, 5).stream().map(Long::parseLong).map(Duration::ofSeconds).toList();
+    var worker = new Worker();
+    if (flags.contains("shared")) {
+      worker.concurrency(slots);
+    }
+    if (flags.contains("in-order")) {
+      worker.inOrder();
+    }
+    if (flags.contains("until-empty")) {
+      worker.untilEmpty();
+    }
+    List<JobQueue<String, String>> queues =
+        Arrays.stream(args[0].split(",")).map(CLIENT::textQueue).toList();
+    for (JobQueue<String, String> queue : queues) {
+      worker.add(
+          queue,
+          (body, job) -> handle(body, job, queues.get(0)),
+          o -> {
+            if (!flags.contains("shared")) {
+              o.concurrency(slots);
+            }
+            List<Consumer<Duration>> options =
+                List.of(o::visibilityTimeout, o::timeLimit, o::drainTime);
+            IntStream.range(0, 3)
+                .filter(i -> !times.get(i).isZero())
+                .forEach(i -> options.get(i).accept(times.get(i)));
+          });
+    }
+    worker.run();
+  }
+
+  private static String handle(String body, Job job, JobQueue<String, String> first)
+      throws Exception {
+    String[] words = body.lines().findFirst().orElseThrow().split(" ", 2);
+    var running = new ContractWorker(job, words[0], first);
+    running.say("begin", ProcessHandle.current().pid());
+    return running.act(words[1]);
+  }
+
+  private void say(String event, Object... words) {
+    String line =
+        event
+            + " "
+            + name
+            + Arrays.stream(words).map(word -> " " + word).collect(Collectors.joining());
+    System.out.writeBytes((line + "\n").getBytes(UTF_8));
+  }
+
+  private String act(String text) throws Exception {
+    String[] words = text.split(" ", 2);
+    try {
+      return act(words[0], words.length > 1 ? words[1] : "");
+    } catch (InterruptedException e) {
+      say("told");
+      throw e;
+    }
+  }
+
+  private String act(String action, String argument) throws Exception {
+    switch (action) {
+      case "ok" -> {}
+      case "give-up" -> throw new GiveUp(argument);
+      case "fail" -> throw new IOException(argument);
+      case "panic" -> throw new AssertionError("panic");
+      case "crash" -> new ProcessBuilder("sh", "-c", "kill -9 $PPID; sleep 1").start().waitFor();
+      case "sleep" -> Thread.sleep(1000 * Long.parseLong(argument));
+      case "spawn" -> spawn(argument);
+      case "wait" -> {
+        while (!Files.exists(Path.of(argument))) {
+          Thread.sleep(50);
+        }
+      }
+      case "block" ->
+          new CompletableFuture<Void>()
+              .completeOnTimeout(null, Long.parseLong(argument), TimeUnit.SECONDS)
+              .join();
+      case "follow" -> job.send(first, name + "-next ok");
+      case "send" -> {
+        String[] words = argument.split(" ", 2);
+        for (int i = 1; i <= Integer.parseInt(words[1]); i++) {
+          job.send(CLIENT.textQueue(words[0]), name + "-" + i + " ok");
+        }
+      }
+      case "history" -> failWithHistory();
+      case "report" -> report(Path.of(argument));
+      case "flow" -> {
+        run(JsonParser.parseString(argument));
+        say("end");
+      }
+      case "result", "large", "binary" -> {}
+      default -> throw new IllegalArgumentException(action);
+    }
+    return switch (action) {
+      case "result", "follow" -> argument;
+      case "large" -> "x".repeat(Integer.parseInt(argument));
+      case "binary" -> "\ud800";
+      default -> null;
+    };
+  }
+
+  private void spawn(String seconds) throws Exception {
+    Process child = new ProcessBuilder("sleep", seconds).start();
+    say("child", child.pid());
+    if (child.waitFor() != 0) {
+      throw new IOException("the child has failed");
+    }
+  }
+
+  private void failWithHistory() throws IOException {
+    int count = job.failures().size();
+    Matcher error =
+        Pattern.compile("failure-\\d+")
+            .matcher(count == 0 ? "" : job.failures().get(count - 1).error());
+    say(
+        "history",
+        job.lastAttempt(),
+        count,
+        job.diedIn().orElse("-"),
+        error.find() ? error.group() : "-");
+    throw new IOException("failure-" + (count + 1));
+  }
+
+  private void report(Path file) throws InterruptedException {
+    for (int i = 1; !Files.exists(file); i++) {
+      job.progress(String.valueOf(i));
+      Thread.sleep(1);
+    }
+    job.progress("last");
+    say("reported");
+    Thread.sleep(600_000);
+  }
+
+  private void run(JsonElement operations) throws Exception {
+    for (JsonElement one : operations instanceof JsonArray list ? list : new JsonArray()) {
+      if (one.isJsonObject()) {
+        run(Fields.parse(one.toString()));
+      } else {
+        act(one.getAsString());
+      }
+    }
+  }
+
+  private void run(Fields op) throws Exception {
+    String step = op.text("name");
+    Duration time = op.has("seconds") ? Duration.ofSeconds(op.number("seconds")) : null;
+    switch (op.text("op")) {
+      case "step" -> step(op);
+      case "wait" -> {
+        job.wait(step, time);
+        say("got", step, "null");
+      }
+      case "wait_for" -> say("got", step, Json.write(job.waitFor(step, Object.class, time)));
+      case "call", "call_many" -> say("got", step, "[" + String.join(",", call(op)) + "]");
+      case "has" -> say("has", step, job.has(step));
+      case "try" -> {
+        try {
+          run(op.value("do"));
+        } catch (FlowFailure e) {
+          say(
+              "caught",
+              e instanceof StepFailed ? "step" : e instanceof SignalTimeout ? "timeout" : "child",
+              e.name());
+          run(op.value("else"));
+        }
+      }
+      case "swallow" -> swallow(op);
+      case "start" -> {
+        Threads.start("background", () -> swallow(op));
+        Thread.sleep(300);
+      }
+      case "if" -> run(op.value(Files.exists(Path.of(op.text("file"))) ? "do" : "else"));
+      default -> throw new IllegalArgumentException(op.text("op"));
+    }
+  }
+
+  private void step(Fields op) {
+    Object value =
+        job.step(
+            op.text("name"),
+            Object.class,
+            () -> {
+              say("run", op.text("name"), job.lastAttempt());
+              run(op.value("do"));
+              if (op.has("special")) {
+                return op.text("special").equals("lossy") ? new int[] {1, 2} : Double.NaN;
+              }
+              return op.has("size") ? "x".repeat(op.count("size")) : op.toMap().get("value");
+            },
+            op.count("attempts"));
+    say(
+        "got",
+        op.text("name"),
+        op.has("size")
+            ? ((String) value).length()
+            : op.has("special") ? value instanceof List : Json.write(value));
+  }
+
+  private List<String> call(Fields op) {
+    JobQueue<String, String> queue = CLIENT.textQueue(op.text("queue"));
+    Consumer<SendOptions> options = o -> o.group(op.optional("group").orElse(null));
+    List<String> items = op.texts("items");
+    List<String> results;
+    if (op.text("op").equals("call")) {
+      results = List.of(job.call(op.text("name"), queue, items.get(0), options));
+    } else if (op.flag("errors") || op.has("group")) {
+      results =
+          job.callEach(op.text("name"), queue, Message.all(items, options)).stream()
+              .map(end -> op.flag("errors") && end.failure().isPresent() ? "failed" : end.get())
+              .toList();
+    } else {
+      results = job.callMany(op.text("name"), queue, items);
+    }
+    return results.stream().map(result -> result.isEmpty() ? "null" : result).toList();
+  }
+
+  private void swallow(Fields op) {
+    try {
+      run(op.value("do"));
+    } catch (Throwable error) {
+      Log.debug("swallowed " + error);
+    }
+  }
+}
