@@ -23,6 +23,7 @@ type fastQueue struct {
 	logStore  string
 	size      int           // number of nodes
 	roundTrip time.Duration // that a proxy adds between the nodes, or 0
+	oneSlow   bool          // only in front of the last node, which then does not lead
 	profiled  bool          // nodes write CPU profiles
 
 	dir     string
@@ -63,7 +64,9 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 		if f.proxy, err = startDelayProxy(ctx, filepath.Join(dir, "proxy"), f.ports, f.roundTrip, f.cluster); err != nil {
 			return err
 		}
-		f.peers = f.proxy.addresses
+		if f.peers = f.proxy.addresses; f.oneSlow {
+			f.peers = slices.Concat(f.cluster[:f.size-1], f.peers[f.size-1:])
+		}
 	}
 	password := rand.Text()
 	f.env = []string{"FASTQUEUE_ADMIN_PASSWORD=" + password, "FASTQUEUE_JOIN_TOKEN=" + rand.Text() + rand.Text()}
@@ -72,6 +75,11 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 	}
 	if err := f.serve(ctx); err != nil {
 		return err
+	}
+	if leader, err := f.leader(ctx); f.oneSlow && (err != nil || leader == f.size-1) {
+		if _, err := f.admin.TransferLeadership(ctx, fastQueueName(0)); err != nil {
+			return err
+		}
 	}
 	key, err := f.admin.CreateAPIKey(ctx, "compare", []string{"manage *"}, 0)
 	f.key = key.Key
@@ -166,16 +174,16 @@ func (f *fastQueue) connect(ctx context.Context, node int, s shape, number int) 
 		return nil, err
 	}
 	_, err = c.Queue(ctx, f.queues[0]) // the client connects with its first request
-	return &fastQueueConnection{client: c, plain: plain, shape: s, queues: f.queues, served: shareOf(f.queues, number, s.clients)}, err
+	return &fastQueueConnection{client: c, plain: plain, shape: s, queueShare: newQueueShare(f.queues, number, s.clients)}, err
 }
 
-// shareOf returns the queues that one of several clients works on. Each client gets at least one
-// queue, and each queue at least one client.
-func shareOf(queues []string, number, clients int) (share []string) {
-	for i := number % len(queues); i < len(queues); i += clients {
-		share = append(share, queues[i])
+// logIndex returns how many log entries the cluster has applied.
+func (f *fastQueue) logIndex(ctx context.Context) (index uint64, err error) {
+	c, err := f.admin.ClusterNow(ctx)
+	for _, m := range c.Members {
+		index = max(index, m.AppliedIndex)
 	}
-	return share
+	return index, err
 }
 
 // buildFastQueue builds FastQueue and returns its version.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,12 +17,8 @@ type fastQueueConnection struct {
 	client *client.Client
 	plain  *client.Client // never opens a stream
 	shape  shape
-	queues []string // all queues of the shape
-	served []string // the queues of this client's workers
+	queueShare
 }
-
-// queue returns the queue for the next send.
-func (c *fastQueueConnection) queue() string { return c.queues[rand.N(len(c.queues))] }
 
 // message returns a new message of the shape.
 func (c *fastQueueConnection) message() client.Message {
@@ -34,6 +31,9 @@ func (c *fastQueueConnection) message() client.Message {
 	}
 	if c.shape.keys {
 		m.Key = "order-" + strconv.FormatUint(rand.Uint64(), 16)
+	}
+	if c.shape.kept {
+		m.Keep = time.Hour
 	}
 	return m
 }
@@ -77,6 +77,9 @@ func (c *fastQueueConnection) work(ctx context.Context, n int, started func(stam
 		workers.Go(func() error {
 			return c.client.Work(ctx, queue, o, func(_ context.Context, d client.Delivery) error {
 				started(stampOf(d.Body))
+				if c.shape.kept {
+					d.SetResult(d.Body)
+				}
 				finished(nil)
 				return nil
 			})

@@ -20,6 +20,7 @@ type figure struct {
 	Anonymous      int64         // highest RssAnon of all nodes in bytes
 	Resident       int64         // highest RSS (VmHWM) of all nodes in bytes
 	Written        float64       // bytes written to disk for each message
+	Entries        float64       // log entries for each message; only FastQueue has them
 	Failed         int           // failed calls
 	Failure        string        // first error
 }
@@ -101,6 +102,7 @@ func medianFigure(rounds []figure) figure {
 		Anonymous:   medianOf(rounds, func(f figure) int64 { return f.Anonymous }),
 		Resident:    medianOf(rounds, func(f figure) int64 { return f.Resident }),
 		Written:     medianOf(rounds, func(f figure) float64 { return f.Written }),
+		Entries:     medianOf(rounds, func(f figure) float64 { return f.Entries }),
 	}
 	for _, f := range rounds {
 		m.Failed += f.Failed

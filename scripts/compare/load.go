@@ -43,6 +43,9 @@ func (l *load) measure(ctx context.Context) (figure, error) {
 	if err != nil {
 		return figure{}, err
 	}
+	if ours, ok := l.system.(*fastQueue); ok {
+		m.logIndex = func() (uint64, error) { return ours.logIndex(ctx) }
+	}
 	before, err := l.disk.written()
 	if err != nil {
 		return figure{}, err
@@ -54,6 +57,9 @@ func (l *load) measure(ctx context.Context) (figure, error) {
 	after, err := l.disk.written()
 	f := newFigure(l.shape, callers, s, after-before)
 	f.LeaderCPU, f.FollowerCPU = byRole(f.ServerCPU, s.nodes, l.leader)
+	if f.Rate > 0 {
+		f.Entries = float64(s.entries) / (f.Rate * s.elapsed.Seconds())
+	}
 	return f, err
 }
 

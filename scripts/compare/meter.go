@@ -20,7 +20,8 @@ const sampleInterval = 100 * time.Millisecond
 
 // meter measures the CPU time and memory of one system. Each node is a process with its children.
 type meter struct {
-	nodes [][]int // process IDs of each node
+	nodes    [][]int                // process IDs of each node
+	logIndex func() (uint64, error) // nil for systems without one log
 }
 
 // newMeter finds the processes and resets their highest RSS (VmHWM).
@@ -83,10 +84,15 @@ type spent struct {
 	server, client      time.Duration   // CPU time of the nodes and of this program
 	nodes               []time.Duration // CPU time of each node
 	anonymous, resident int64           // highest values of all nodes in bytes
+	entries             uint64          // of the log
 }
 
 // observe measures the resources that are used during a call.
 func (m *meter) observe(during func()) (s spent, err error) {
+	first, err := m.entries()
+	if err != nil {
+		return s, err
+	}
 	before, err := m.usedByNode()
 	if err != nil {
 		return s, err
@@ -114,8 +120,21 @@ func (m *meter) observe(during func()) (s spent, err error) {
 		s.nodes[i] -= before[i]
 	}
 	s.server, s.client = sum(s.nodes), clientAfter-client
+	last, err := m.entries()
+	if err != nil {
+		return s, err
+	}
+	s.entries = last - first
 	s.resident, err = m.largest("VmHWM:")
 	return s, errors.Join(peakErr, err)
+}
+
+// entries returns the number of log entries so far.
+func (m *meter) entries() (uint64, error) {
+	if m.logIndex == nil {
+		return 0, nil
+	}
+	return m.logIndex()
 }
 
 // peakMemory returns the highest RssAnon of all nodes until done is closed.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 )
 
 // natsConsumer is the consumer that all clients share.
@@ -32,7 +33,8 @@ type natsCluster struct {
 	monitors  []string
 	running   []*process
 	control   *nats.Conn
-	queues    int // number of queues so far
+	shapes    int      // so far
+	streams   []string // of the current shape. A name is also the subject
 }
 
 func (n *natsCluster) processes() []*process { return n.running }
@@ -50,7 +52,7 @@ func (n *natsCluster) start(ctx context.Context, dir string) error {
 		return err
 	}
 	n.addresses, n.monitors, n.running, n.control = nil, nil, nil, nil
-	n.queues = 0
+	n.shapes, n.streams = 0, nil
 	var routes []string
 	for i := range nodes {
 		n.addresses = append(n.addresses, loopback(found[3*i]))
@@ -147,32 +149,39 @@ func natsInfo(ctx context.Context, monitor string) (info natsServerInfo, err err
 	return info, json.NewDecoder(answer.Body).Decode(&info)
 }
 
-func (n *natsCluster) newQueue(ctx context.Context, _ shape) (leader int, err error) {
+func (n *natsCluster) newQueue(ctx context.Context, s shape) (leader int, err error) {
 	js, err := jetstream.New(n.control)
 	if err != nil {
 		return 0, err
 	}
-	if n.queues > 0 {
-		if err := js.DeleteStream(ctx, n.stream()); err != nil {
+	for _, name := range n.streams {
+		if err := js.DeleteStream(ctx, name); err != nil {
 			return 0, fmt.Errorf("delete stream: %w", err)
 		}
 	}
-	n.queues++ // deleting the old stream takes time, so use a new name
-	led := ""
-	err = await(ctx, "NATS stream", n.running, func(ctx context.Context) error {
-		led, err = n.makeStream(ctx, js)
-		return err
-	})
-	if err != nil {
+	n.shapes++
+	n.streams = queueNames(n.shapes, s)
+	leaders := make([]string, len(n.streams))
+	var creating errgroup.Group
+	creating.SetLimit(dialers)
+	for i, name := range n.streams {
+		creating.Go(func() error {
+			return await(ctx, "NATS stream", n.running, func(ctx context.Context) (err error) {
+				leaders[i], err = makeStream(ctx, js, name)
+				return err
+			})
+		})
+	}
+	if err := creating.Wait(); err != nil {
 		return 0, err
 	}
-	return strconv.Atoi(strings.TrimPrefix(led, "node"))
+	return strconv.Atoi(strings.TrimPrefix(leaders[0], "node"))
 }
 
 // makeStream creates the stream and its consumer if necessary, and returns the leader of the
 // stream. It returns an error until all replicas are ready.
-func (n *natsCluster) makeStream(ctx context.Context, js jetstream.JetStream) (leader string, err error) {
-	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: n.stream(), Subjects: []string{n.stream()}, Storage: jetstream.FileStorage,
+func makeStream(ctx context.Context, js jetstream.JetStream, name string) (leader string, err error) {
+	stream, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: jetstream.FileStorage,
 		Replicas: nodes, Retention: jetstream.WorkQueuePolicy})
 	if err != nil {
 		return "", fmt.Errorf("create stream: %w", err)
@@ -192,9 +201,6 @@ func (n *natsCluster) makeStream(ctx context.Context, js jetstream.JetStream) (l
 	return s.Cluster.Leader, errors.Join(natsComplete(s.Cluster), natsComplete(c.Cluster))
 }
 
-// stream returns the name of the current stream, which is also its subject.
-func (n *natsCluster) stream() string { return "JOBS" + strconv.Itoa(n.queues) }
-
 // natsComplete returns an error unless a Raft group has a leader and two current followers.
 func natsComplete(c *jetstream.ClusterInfo) error {
 	if c == nil || c.Leader == "" || len(c.Replicas) != nodes-1 {
@@ -208,13 +214,13 @@ func natsComplete(c *jetstream.ClusterInfo) error {
 	return nil
 }
 
-func (n *natsCluster) connect(_ context.Context, node int, s shape, _ int) (connection, error) {
+func (n *natsCluster) connect(_ context.Context, node int, s shape, number int) (connection, error) {
 	conn, err := nats.Connect(n.addresses[node])
 	if err != nil {
 		return nil, err
 	}
 	js, err := jetstream.New(conn)
-	return &natsConnection{conn: conn, js: js, stream: n.stream(), bodyBytes: s.bodyBytes()}, err
+	return &natsConnection{conn: conn, js: js, queueShare: newQueueShare(n.streams, number, s.clients), bodyBytes: s.bodyBytes()}, err
 }
 
 // buildNATS builds the server and returns its version.

@@ -5,14 +5,15 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
 )
 
 // natsConnection uses the jetstream package of nats.go.
 type natsConnection struct {
 	conn      *nats.Conn
 	js        jetstream.JetStream
-	stream    string // also the subject
 	bodyBytes int
+	queueShare
 }
 
 func (c *natsConnection) send(ctx context.Context) error {
@@ -33,7 +34,7 @@ func (c *natsConnection) publish(ctx context.Context, bodies ...[]byte) error {
 	var sent [ten]jetstream.PubAckFuture
 	for i, body := range bodies {
 		var err error
-		if sent[i], err = c.js.PublishAsync(c.stream, body); err != nil {
+		if sent[i], err = c.js.PublishAsync(c.queue(), body); err != nil {
 			return err
 		}
 	}
@@ -51,7 +52,15 @@ func (c *natsConnection) publish(ctx context.Context, bodies ...[]byte) error {
 
 // work ignores n, because NATS sends messages in advance and runs one job after the other.
 func (c *natsConnection) work(ctx context.Context, _ int, started func(stamp), finished func(error)) error {
-	consumer, err := c.js.Consumer(ctx, c.stream, natsConsumer)
+	workers, ctx := errgroup.WithContext(ctx)
+	for _, stream := range c.served {
+		workers.Go(func() error { return c.consume(ctx, stream, started, finished) })
+	}
+	return workers.Wait()
+}
+
+func (c *natsConnection) consume(ctx context.Context, stream string, started func(stamp), finished func(error)) error {
+	consumer, err := c.js.Consumer(ctx, stream, natsConsumer)
 	if err != nil {
 		return err
 	}

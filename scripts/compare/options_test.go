@@ -42,11 +42,11 @@ func TestTheWholeComparisonRunsUnlessAFlagSelectsParts(t *testing.T) {
 
 func TestRabbitLeaderWantsThreeMembersOnline(t *testing.T) {
 	nodes := `["compare0@localhost","compare1@localhost","compare2@localhost"]`
-	if leader, err := rabbitLeader(`[{"name":"jobs1","leader":"compare2@localhost","members":` + nodes + `,"online":` + nodes + `}]`); err != nil || leader != 2 {
+	if leader, err := rabbitLeader(`[{"name":"jobs1","leader":"compare2@localhost","members":`+nodes+`,"online":`+nodes+`}]`, 1); err != nil || leader != 2 {
 		t.Errorf("leader %d, %v", leader, err)
 	}
 	for _, text := range []string{`[]`, `{`, `[{"leader":"compare0@localhost","members":` + nodes + `,"online":["compare0@localhost"]}]`, `[{"leader":"other","members":` + nodes + `,"online":` + nodes + `}]`} {
-		if leader, err := rabbitLeader(text); err == nil {
+		if leader, err := rabbitLeader(text, 1); err == nil {
 			t.Errorf("%s has the leader %d", text, leader)
 		}
 	}

@@ -25,7 +25,8 @@ type rabbitMQ struct {
 	epmd      *process
 	running   []*process
 	control   *amqp.Connection
-	queues    int // number of queues so far
+	shapes    int      // so far
+	queues    []string // of the current shape
 }
 
 func (r *rabbitMQ) processes() []*process { return r.running }
@@ -43,7 +44,7 @@ func (r *rabbitMQ) start(ctx context.Context, dir string) error {
 		return err
 	}
 	r.addresses, r.running, r.epmd, r.control = nil, nil, nil, nil
-	r.queues = 0
+	r.shapes, r.queues = 0, nil
 	epmdPort := strconv.Itoa(found[2*nodes])
 	r.env = []string{"PATH=" + filepath.Join(r.prefix, "bin") + ":" + os.Getenv("PATH"),
 		"ERL_EPMD_PORT=" + epmdPort, "ERL_EPMD_ADDRESS=127.0.0.1", "HOME=" + dir, "RABBITMQ_CONF_ENV_FILE=" + filepath.Join(dir, "none"),
@@ -127,37 +128,38 @@ func (r *rabbitMQ) ctl(ctx context.Context, args ...string) (string, error) {
 	return printed(c)
 }
 
-func (r *rabbitMQ) newQueue(ctx context.Context, _ shape) (leader int, err error) {
+func (r *rabbitMQ) newQueue(ctx context.Context, s shape) (leader int, err error) {
 	ch, err := r.control.Channel()
 	if err != nil {
 		return 0, fmt.Errorf("RabbitMQ: open channel: %w", err)
 	}
 	defer ch.Close()
-	if r.queues > 0 {
-		if _, err := ch.QueueDelete(r.queue(), false, false, false); err != nil {
+	for _, queue := range r.queues {
+		if _, err := ch.QueueDelete(queue, false, false, false); err != nil {
 			return 0, fmt.Errorf("RabbitMQ: delete queue: %w", err)
 		}
 	}
-	r.queues++
-	if _, err := ch.QueueDeclare(r.queue(), true, false, false, false, amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": nodes}); err != nil {
-		return 0, fmt.Errorf("RabbitMQ: declare queue: %w", err)
+	r.shapes++
+	r.queues = queueNames(r.shapes, s)
+	settings := amqp.Table{"x-queue-type": "quorum", "x-quorum-initial-group-size": nodes, "x-queue-leader-locator": "balanced"}
+	for _, queue := range r.queues {
+		if _, err := ch.QueueDeclare(queue, true, false, false, false, settings); err != nil {
+			return 0, fmt.Errorf("RabbitMQ: declare queue: %w", err)
+		}
 	}
 	err = await(ctx, "RabbitMQ queue", r.running, func(ctx context.Context) error {
 		text, err := r.ctl(ctx, "list_queues", "name", "leader", "members", "online", "--formatter", "json")
 		if err != nil {
 			return err
 		}
-		leader, err = rabbitLeader(text)
+		leader, err = rabbitLeader(text, len(r.queues))
 		return err
 	})
 	return leader, err
 }
 
-// queue returns the name of the current queue.
-func (r *rabbitMQ) queue() string { return "jobs" + strconv.Itoa(r.queues) }
-
-// rabbitLeader returns the leader from the output of list_queues. All nodes must have a replica.
-func rabbitLeader(text string) (int, error) {
+// rabbitLeader returns the leader of the first queue in the output of list_queues. All nodes must have a replica of each queue.
+func rabbitLeader(text string, count int) (int, error) {
 	var queues []struct {
 		Leader  string   `json:"leader"`
 		Members []string `json:"members"`
@@ -166,8 +168,14 @@ func rabbitLeader(text string) (int, error) {
 	if err := json.Unmarshal([]byte(text), &queues); err != nil {
 		return 0, fmt.Errorf("list queues: %w: %s", err, text)
 	}
-	if len(queues) != 1 || len(queues[0].Members) != nodes || len(queues[0].Online) != nodes {
-		return 0, fmt.Errorf("want one queue with three online members: %s", text)
+	complete := 0
+	for _, q := range queues {
+		if len(q.Members) == nodes && len(q.Online) == nodes {
+			complete++
+		}
+	}
+	if len(queues) != count || complete != count {
+		return 0, fmt.Errorf("want %d queues with three online members: %s", count, text)
 	}
 	for i := range nodes {
 		if queues[0].Leader == rabbitName(i) {
@@ -177,12 +185,12 @@ func rabbitLeader(text string) (int, error) {
 	return 0, fmt.Errorf("the queue has no leader: %s", text)
 }
 
-func (r *rabbitMQ) connect(_ context.Context, node int, s shape, _ int) (connection, error) {
+func (r *rabbitMQ) connect(_ context.Context, node int, s shape, number int) (connection, error) {
 	conn, err := r.dial(node)
 	if err != nil {
 		return nil, err
 	}
-	return newRabbitConnection(conn, r.queue(), s.bodyBytes())
+	return newRabbitConnection(conn, newQueueShare(r.queues, number, s.clients), s.bodyBytes())
 }
 
 // rabbitSeries is the release series that the comparison installs.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 )
 
 // rabbitPrefetch is the number of messages that RabbitMQ sends to a worker in advance. Its
@@ -16,11 +17,11 @@ const rabbitPrefetch = 300
 type rabbitConnection struct {
 	conn      *amqp.Connection
 	channel   *amqp.Channel
-	queue     string
 	bodyBytes int
+	queueShare
 }
 
-func newRabbitConnection(conn *amqp.Connection, queue string, bodyBytes int) (*rabbitConnection, error) {
+func newRabbitConnection(conn *amqp.Connection, queues queueShare, bodyBytes int) (*rabbitConnection, error) {
 	channel, err := conn.Channel()
 	if err == nil {
 		err = channel.Confirm(false)
@@ -28,7 +29,7 @@ func newRabbitConnection(conn *amqp.Connection, queue string, bodyBytes int) (*r
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	return &rabbitConnection{conn: conn, channel: channel, queue: queue, bodyBytes: bodyBytes}, nil
+	return &rabbitConnection{conn: conn, channel: channel, queueShare: queues, bodyBytes: bodyBytes}, nil
 }
 
 func (c *rabbitConnection) send(ctx context.Context) error {
@@ -49,7 +50,7 @@ func (c *rabbitConnection) publish(ctx context.Context, bodies ...[]byte) error 
 	for i, body := range bodies {
 		message := amqp.Publishing{DeliveryMode: amqp.Persistent, Body: body}
 		var err error
-		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue, false, false, message); err != nil {
+		if sent[i], err = c.channel.PublishWithDeferredConfirm("", c.queue(), false, false, message); err != nil {
 			return err
 		}
 	}
@@ -71,7 +72,15 @@ func (c *rabbitConnection) work(ctx context.Context, _ int, started func(stamp),
 	if err := c.channel.Qos(rabbitPrefetch, 0, false); err != nil {
 		return err
 	}
-	deliveries, err := c.channel.ConsumeWithContext(ctx, c.queue, "", false, false, false, false, nil)
+	workers, ctx := errgroup.WithContext(ctx)
+	for _, queue := range c.served {
+		workers.Go(func() error { return c.consume(ctx, queue, started, finished) })
+	}
+	return workers.Wait()
+}
+
+func (c *rabbitConnection) consume(ctx context.Context, queue string, started func(stamp), finished func(error)) error {
+	deliveries, err := c.channel.ConsumeWithContext(ctx, queue, "", false, false, false, false, nil)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func latencyTable(r *results) *table {
 // resourceTable shows what the tables of rates and latencies leave out.
 func resourceTable(r *results) *table {
 	t := &table{text: 2}
-	t.add("", "", "lowest-highest messages/s", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "failed")
+	t.add("", "", "lowest-highest messages/s", "p99.9", "CPU s/million: servers", "client", "RssAnon MB", "VmHWM MB", "bytes written/message", "log entries/message", "failed")
 	for _, s := range r.shapes {
 		title := s.title
 		for _, c := range r.contenders {
@@ -121,10 +121,13 @@ func resourceTable(r *results) *table {
 			if lowest, highest := spread(rounds); s.hasRate() {
 				rates = thousands(lowest) + "-" + thousands(highest)
 			}
-			f := medianFigure(rounds)
+			f, entries := medianFigure(rounds), ""
+			if f.Entries > 0 {
+				entries = fmt.Sprintf("%.3f", f.Entries)
+			}
 			t.add(title, c.title, rates, milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()),
 				fmt.Sprintf("%.1f", f.ClientCPU.Seconds()), megabytes(f.Anonymous), megabytes(f.Resident), thousands(f.Written),
-				fmt.Sprint(f.Failed))
+				entries, fmt.Sprint(f.Failed))
 			title = ""
 		}
 	}

@@ -17,12 +17,13 @@ type shape struct {
 	burst      bool // all callers send one message at the same time after each pause
 	large      bool // bodies have 16 KiB
 	pace       int  // sends per second at planned times; the latency ends at the start of the job
+	queues     int  // each message goes to a random one of this many queues; 0 means 1
 
 	// Only FastQueue has these.
-	queues     int  // each message goes to a random one of this many queues; 0 means 1
 	groups     int  // each message has a random one of this many groups
 	priorities int  // each message has a random one of this many priorities
 	keys       bool // each message has its own key
+	kept       bool // each job stays with a result as large as its body
 }
 
 func (s shape) bodyBytes() int {
@@ -45,12 +46,14 @@ const (
 	jobsGroups     = "jobs-groups"
 	jobsPriorities = "jobs-priorities"
 	jobsKeys       = "jobs-keys"
+	jobsKept       = "jobs-kept"
 	jobsPaced      = "jobs-paced"
+	jobsSlow       = "jobs-slow"
 )
 
 // documentedShapes returns the names of the shapes in docs/benchmarks.md.
 func documentedShapes() []string {
-	return []string{sends1600, jobs512, jobsLarge, sendsOne, jobsOne, jobsPaced, sends256, requests256, jobsQueues}
+	return []string{sends1600, jobs512, jobsLarge, sendsOne, jobsOne, jobsPaced, jobsSlow, sends256, requests256, jobsQueues, jobsGroups, jobsKeys, jobsKept}
 }
 
 // hasRate reports whether the rate of the shape depends on the system, and not on pauses.
@@ -65,6 +68,7 @@ func shapes() []shape {
 		{name: sendsOne, title: "sends, 1 caller", clients: 1, callers: 1, messages: 1, call: connection.send},
 		{name: jobsOne, title: "jobs, 1 at a time", clients: 1, callers: 1, messages: 1, call: connection.send, jobs: true},
 		{name: jobsPaced, title: "send to start of job, 1,000 a second", clients: 16, callers: 32, messages: 1, jobs: true, pace: 1000},
+		{name: jobsSlow, title: "send to start of job, 100 a second", clients: 16, callers: 32, messages: 1, jobs: true, pace: 100},
 		{name: "sends-64", title: "sends, 64 clients", clients: 64, callers: 1, messages: 1, call: connection.send},
 		{name: sends256, title: "sends, 256 clients", clients: 256, callers: 1, messages: 1, call: connection.send},
 		{name: requests256, title: "sends by HTTP, 256 clients", clients: 256, callers: 1, messages: 1, call: sendRequest, oursOnly: true},
@@ -72,10 +76,11 @@ func shapes() []shape {
 		{name: "sends-1024", title: "sends, 1,024 clients", clients: 1024, callers: 1, messages: 1, call: connection.send},
 		{name: "tens-16", title: "sends in tens, 16 clients", clients: 16, callers: 1, messages: ten, call: connection.sendTen},
 		{name: "burst-1000", title: "bursts of 1,000 sends after a pause", clients: 1000, callers: 1, messages: 1, call: connection.send, oursOnly: true, burst: true},
-		{name: jobsQueues, title: "jobs in 100 queues, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, queues: 100},
+		{name: jobsQueues, title: "jobs in 100 queues, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, queues: 100},
 		{name: jobsGroups, title: "jobs in 1,000 groups, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, groups: 1000},
 		{name: jobsPriorities, title: "jobs with 3 priorities, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, priorities: 3},
 		{name: jobsKeys, title: "jobs with keys, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true},
+		{name: jobsKept, title: "jobs with kept results, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, kept: true},
 	}
 }
 

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	sizingRounds   = 3                    // at most
-	sizingAttempts = 3                    // of a measurement during which the leader changes
-	zoneRoundTrip  = 2 * time.Millisecond // as between the zones of a cloud region
+	sizingRounds   = 3                     // at most
+	sizingAttempts = 3                     // of a measurement during which the leader changes
+	zoneRoundTrip  = 2 * time.Millisecond  // as between the zones of a cloud region
+	slowRoundTrip  = 20 * time.Millisecond // to a slow follower
 )
 
 // layout is a cluster of FastQueue for --sizing.
@@ -21,13 +22,15 @@ type layout struct {
 	nodes     int
 	roundTrip time.Duration // between the nodes; clients have none
 	shapes    []string
+	oneSlow   bool // only the requests to one follower have the round trip
 }
 
 func layouts() []layout {
 	return []layout{
-		{"3 nodes", 3, 0, []string{jobs512, jobsPaced}},
-		{"5 nodes", 5, 0, []string{jobs512, jobsPaced}},
-		{"3 nodes, 2 ms apart", 3, zoneRoundTrip, []string{jobs512, jobsOne, jobsPaced}},
+		{"3 nodes", 3, 0, []string{jobs512, jobsPaced}, false},
+		{"5 nodes", 5, 0, []string{jobs512, jobsPaced}, false},
+		{"3 nodes, 2 ms apart", 3, zoneRoundTrip, []string{jobs512, jobsOne, jobsPaced}, false},
+		{"3 nodes, one 20 ms away", 3, slowRoundTrip, []string{jobsPaced}, true},
 	}
 }
 
@@ -56,7 +59,7 @@ func (r *results) measureLayout(ctx context.Context, o *options, l layout, work 
 		return nil
 	}
 	usual := r.ours()[0].system.(*fastQueue)
-	f := &fastQueue{ports: usual.ports, program: usual.program, logStore: usual.logStore, size: l.nodes, roundTrip: l.roundTrip}
+	f := &fastQueue{ports: usual.ports, program: usual.program, logStore: usual.logStore, size: l.nodes, roundTrip: l.roundTrip, oneSlow: l.oneSlow}
 	c := contender{title: l.title, system: f}
 	return running(ctx, c, filepath.Join(work, "sizing"), func() error {
 		for _, s := range shapes {

@@ -8,7 +8,7 @@ const nodes = 3
 // ten is the number of messages in a batch.
 const ten = 10
 
-// system is a cluster of three nodes on this machine with one queue.
+// system is a cluster of three nodes on this machine.
 type system interface {
 	// start starts three new nodes with their files in dir, and waits until they are ready.
 	start(ctx context.Context, dir string) error
@@ -16,8 +16,8 @@ type system interface {
 	stop()
 	// processes returns the processes of the nodes.
 	processes() []*process
-	// newQueue replaces the queue by an empty one with three replicas, and returns the node that
-	// leads it. Only FastQueue can create several queues for a shape.
+	// newQueue replaces the queues by the empty ones of a shape, each with three replicas. It returns
+	// the node that leads the first one.
 	newQueue(ctx context.Context, s shape) (leader int, err error)
 	// connect opens a connection to a node with the system's own client library. number is its
 	// position among the clients of the shape, from 0.
