@@ -54,6 +54,17 @@ type prezeroingFile struct {
 	zeros  []byte // written in advance
 	size   int64  // reserved bytes
 	zeroed int64  // end of the written part
+	synced bool   // the file and its directory, at least once
+}
+
+// Sync implements types.WritableFile.
+func (f *prezeroingFile) Sync() error {
+	if f.synced {
+		return syncData(f.WritableFile)
+	}
+	err := f.WritableFile.Sync()
+	f.synced = err == nil
+	return err
 }
 
 // WriteAt implements io.WriterAt.
