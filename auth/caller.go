@@ -18,7 +18,7 @@ type Cluster interface {
 	// to their queue.
 	Receive(ctx context.Context, command *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error)
 	// Merge applies operations on single messages together with those of other clients, and calls done with the results.
-	Merge(by *fsmpb.Principal, part *fsmpb.Part, deadline time.Time, done fsm.PartDone)
+	Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool, deadline time.Time, done fsm.PartDone)
 	// Read sees every write that was acknowledged before the call.
 	Read(ctx context.Context, query *fsmpb.Query) (*fsmpb.QueryResult, error)
 	// ReadStale reads the state of this node, which may be old.
@@ -91,9 +91,9 @@ func (c *Caller) Receive(ctx context.Context, command *fsmpb.Command, wait time.
 }
 
 // Merge applies operations on single messages, which are all sends or include none. It does not block, and calls done
-// with the results.
-func (c *Caller) Merge(part *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
-	c.auth.cluster.Merge(c.principal, part, deadline, done)
+// with the results. With patient, nobody waits for them, so they can join a later log entry.
+func (c *Caller) Merge(part *fsmpb.Part, patient bool, deadline time.Time, done fsm.PartDone) {
+	c.auth.cluster.Merge(c.principal, part, patient, deadline, done)
 }
 
 // sign adds who sends a command, and for the audit trail also from where.

@@ -102,7 +102,7 @@ func (w *worker) subscribe(ctx context.Context, l *link) error {
 	}
 	fields = fields.withNumber("Slots", int64(min(w.o.Concurrency, maxSlots))).withNumber("VisibilityTimeout", seconds(w.o.VisibilityTimeout))
 	if l.maxLevel >= jobsLevel { // older nodes reject these fields
-		fields = append(fields, `,"Steps":true`...)
+		fields = append(fields, `,"Steps":true,"Patient":true`...)
 	}
 	if w.pool != nil && l.maxLevel >= jobsLevel {
 		fields, _ = fields.withText("Pool", w.pool.name) // a number

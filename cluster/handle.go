@@ -65,7 +65,11 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 			respond(failed(err))
 			return
 		}
-		l.Propose(op.Propose, deadline(ctx, req), func(result *fsmpb.Result, err *fsm.Error) {
+		propose := l.Propose
+		if req.Patient {
+			propose = l.ProposePatiently
+		}
+		propose(op.Propose, deadline(ctx, req), func(result *fsmpb.Result, err *fsm.Error) {
 			n.logRequest("propose", sender, req, err)
 			if err != nil {
 				respond(failed(err))

@@ -28,6 +28,7 @@ type lane struct {
 	user, version, family uint64
 	sends                 bool
 	numbered              bool // the parts have no client session, so their command needs that of the node
+	patient               bool // nobody waits for the parts, so no urgent one may wait behind them
 }
 
 // part is a call of Merge.
@@ -39,22 +40,30 @@ type part struct {
 	alone    bool // the leader may reject its command (see TooNew)
 }
 
+// laneParts are the parts of a lane that have no results yet.
+type laneParts struct {
+	current []part // in the command under way
+	waiting []part
+}
+
 // merger has the parts that wait for a command. A lane has one command under way, so it keeps the order of its operations, and
 // needs no timer: the next command takes all that has gathered in the meantime.
 type merger struct {
 	mu    sync.Mutex
-	lanes map[lane][]part // only those with a command under way
+	lanes map[lane]*laneParts // only those with a command under way
+	// passing has a key for each client whose send passes its lane (merge_pass.go). The value has its later parts.
+	passing map[laneClient][]part
 
 	sends atomic.Int32 // calls of proposeSend
 }
 
 // Merge applies operations in one command with those of other clients of the same caller. Either all operations are
 // sends (see IsSend), or none is. It retries like Propose until the deadline, and calls done once, in another goroutine. The caller limits how
-// many operations wait.
-func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
+// many operations wait. With patient, the client does not wait for the operations, and they have no order (see patient.go).
+func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, patient bool, deadline time.Time, done fsm.PartDone) {
 	l := lane{
 		apiKey: string(by.GetApiKey()), signingKey: by.GetSigningKey(), user: by.GetUser(), version: by.GetVersion(), family: by.GetFamily(),
-		sends: IsSend(operations.Operations[0]), numbered: operations.Session == "",
+		sends: IsSend(operations.Operations[0]), numbered: operations.Session == "", patient: patient && n.blocksNobody(operations),
 	}
 	if by.GetSubject() != nil {
 		encoded, _ := by.Subject.MarshalVT() // never fails
@@ -64,18 +73,27 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, deadline time.
 	m := &n.merger
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if !n.pass(by, l, p) {
+		n.joinLane(by, l, p)
+	}
+}
+
+// joinLane adds parts to a lane, and starts it if necessary. The caller holds the mutex of the merger.
+func (n *Node) joinLane(by *fsmpb.Principal, l lane, parts ...part) {
+	m := &n.merger
+	if busy := m.lanes[l]; busy != nil {
+		busy.waiting = append(busy.waiting, parts...)
+		return
+	}
 	if m.lanes == nil {
-		m.lanes = map[lane][]part{}
+		m.lanes = map[lane]*laneParts{}
 	}
-	waiting, busy := m.lanes[l]
-	m.lanes[l] = append(waiting, p)
-	if !busy {
-		go func() {
-			for parts := m.take(l); parts != nil; parts = m.take(l) {
-				n.proposeParts(by, l, parts)
-			}
-		}()
-	}
+	m.lanes[l] = &laneParts{waiting: slices.Clone(parts)}
+	go func() {
+		for parts := m.take(l); parts != nil; parts = m.take(l) {
+			n.proposeParts(by, l, parts)
+		}
+	}()
 }
 
 // IsSend reports whether an operation belongs into a command with sends. A signal does: it adds to the disk, and can make a
@@ -97,7 +115,8 @@ func TooNew(level uint32, operations ...*fsmpb.Operation) bool {
 func (m *merger) take(l lane) []part {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	waiting := m.lanes[l]
+	own := m.lanes[l]
+	waiting := own.waiting
 	if len(waiting) == 0 {
 		delete(m.lanes, l)
 		return nil
@@ -114,13 +133,12 @@ func (m *merger) take(l lane) []part {
 		count++
 	}
 	if count == len(waiting) {
-		m.lanes[l] = nil
+		own.current, own.waiting = waiting, nil
 		return waiting
 	}
-	m.lanes[l] = waiting[count:]
-	parts := slices.Clone(waiting[:count])
+	own.current, own.waiting = slices.Clone(waiting[:count]), waiting[count:]
 	clear(waiting[:count]) // sends can be large
-	return parts
+	return own.current
 }
 
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
@@ -135,7 +153,7 @@ func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
 	if l.sends {
 		c.Op = &fsmpb.Command_MergedSends{MergedSends: merged}
 	}
-	results, doubt, err := n.proposeMerged(c, l.numbered, parts[0].deadline)
+	results, doubt, err := n.proposeMerged(c, l, parts[0].deadline)
 	if err == nil && len(results) != operations {
 		err = orUnknown(errRefused("a merged command has the wrong number of results"), true)
 	}
@@ -159,13 +177,16 @@ func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
 
 // proposeMerged returns the results of a merged command, and whether an attempt without a result may have been applied. The
 // sessions of the clients make retries safe, or that of the node if the command is numbered.
-func (n *Node) proposeMerged(c *fsmpb.Command, numbered bool, deadline time.Time) (results []*fsmpb.OperationResult, doubt bool, _ *fsm.Error) {
+func (n *Node) proposeMerged(c *fsmpb.Command, l lane, deadline time.Time) (results []*fsmpb.OperationResult, doubt bool, _ *fsm.Error) {
 	if !time.Now().Before(deadline) {
 		return nil, false, &fsm.Error{Code: CodeExpired}
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	if numbered {
+	if l.patient {
+		ctx = patiently(ctx)
+	}
+	if l.numbered {
 		result, err := n.proposeAlone(ctx, c)
 		failure, _ := errors.AsType[*fsm.Error](err)
 		return result.GetMerged().GetResults(), failure != nil && failure.Unknown, failure

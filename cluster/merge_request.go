@@ -34,7 +34,7 @@ func (n *Node) proposeSend(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result
 	send, done := c.GetSendMessage(), make(chan *fsm.Error, 1)
 	deadline, _ := ctx.Deadline()
 	operations := &fsmpb.Part{Queue: send.Queue, Operations: []*fsmpb.Operation{{Send: send.Messages[0], IdempotencyKey: send.IdempotencyKey}}}
-	n.Merge(c.Principal, operations, deadline, func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
+	n.Merge(c.Principal, operations, false, deadline, func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
 		if err == nil {
 			result = results[0]
 		}

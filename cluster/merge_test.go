@@ -26,7 +26,7 @@ func (c *testCluster) merge(i int, session string, o *fsmpb.Operation, timeout t
 	o.TimeMs = c.nodes[i].FSM().Now()
 	part := &fsmpb.Part{Session: session, Operations: []*fsmpb.Operation{o}}
 	part.Queue = "q"
-	c.nodes[i].Merge(admin, part, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	c.nodes[i].Merge(admin, part, false, time.Now().Add(timeout), func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		done <- partResult{results, doubt, err}
 	})
 	return done
@@ -77,9 +77,9 @@ func TestPartWithANewFieldGetsItsOwnCommand(t *testing.T) {
 	unique := sendOperation(3)
 	unique.Send.IfExists = fsmpb.IfExists_IGNORE
 	for level, want := range map[uint32][]int{2: {2, 1, 1}, 3: {4}} {
-		m := merger{lanes: map[lane][]part{}}
+		m := merger{lanes: map[lane]*laneParts{{}: {}}}
 		for _, o := range []*fsmpb.Operation{sendOperation(1), sendOperation(2), unique, sendOperation(4)} {
-			m.lanes[lane{}] = append(m.lanes[lane{}], part{Part: &fsmpb.Part{Operations: []*fsmpb.Operation{o}}, alone: TooNew(level, o)})
+			m.lanes[lane{}].waiting = append(m.lanes[lane{}].waiting, part{Part: &fsmpb.Part{Operations: []*fsmpb.Operation{o}}, alone: TooNew(level, o)})
 		}
 		var sizes []int
 		for parts := m.take(lane{}); parts != nil; parts = m.take(lane{}) {

@@ -48,6 +48,7 @@ type Node struct {
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger
+	polls         ownPolls
 	late          atomic.Pointer[lateness] // nil: receives arrive in time
 	localWorkers  atomic.Pointer[func(queue string) []*Worker]
 	failures      LogLimit

@@ -103,6 +103,12 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 	if wait > 0 {
 		lane = longPollSession
 	}
+	if receive := c.GetReceiveMessage(); receive.GetPushed() && wait > 0 {
+		if n.polls.begin(receive.Queue, foundNoMore(ctx)) {
+			ctx = patiently(ctx)
+		}
+		defer n.polls.end(receive.Queue)
+	}
 	repeated := false
 	var failing time.Time // since when no leader has accepted it
 	try := func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
@@ -176,7 +182,7 @@ func (n *Node) request(ctx context.Context, req *clusterpb.Request) (*clusterpb.
 	if leader == "" {
 		return nil, replica.NotLeader("no leader is known")
 	}
-	req.RequestId = requestID(ctx)
+	req.RequestId, req.Patient = requestID(ctx), isPatient(ctx) && !n.Draining()
 	var enough <-chan struct{} // ends a long poll or a wait when this node is stopping
 	if req.GetReceive().GetWaitMs() > 0 || req.GetWait() != nil {
 		enough = n.draining.Done()

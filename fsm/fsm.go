@@ -319,6 +319,9 @@ func (f *FSM) ReadyMessages(queue string) (int64, bool) {
 // DeliversAtOnce reports whether a new message of a queue can usually be received by the next command.
 func (f *FSM) DeliversAtOnce(queue string) bool { return f.published(queue).direct.Load() }
 
+// HasRoom reports whether no message or producer waits for a delete in a queue: it is not FIFO, limited or nearly full.
+func (f *FSM) HasRoom(queue string) bool { return f.published(queue).room.Load() }
+
 // WaitTime returns how long a receive without its own wait time waits for a message.
 func (f *FSM) WaitTime(queue string) time.Duration {
 	return time.Duration(f.published(queue).wait.Load()) * time.Second

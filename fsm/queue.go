@@ -44,16 +44,21 @@ type published struct {
 	lease    atomic.Uint32 // visibility_timeout in seconds
 	attempts atomic.Uint32 // max_attempts
 	direct   atomic.Bool   // see DeliversAtOnce
+	room     atomic.Bool   // see HasRoom
 	topic    atomic.Bool
 	leases   atomic.Bool                   // it has leased messages
 	oldest   atomic.Pointer[oldestMessage] // found by a view; nil: unknown
 }
+
+// spareRoom is how many more messages a queue must take for HasRoom.
+const spareRoom = 100
 
 func (q *queue) publish(deliverable int64) {
 	q.published.ready.Store(deliverable)
 	q.published.topic.Store(q.isTopic())
 	q.published.leases.Store(q.rec.Leased > 0)
 	q.published.direct.Store(!q.isLimited() && !q.isFIFO() && !q.isTopic() && q.rec.Settings.GetPaused() == 0 && q.rec.Settings.GetDelayS() == 0)
+	q.published.room.Store(!q.isLimited() && !q.isFIFO() && q.length()+spareRoom <= q.maxLength())
 	q.published.lease.Store(q.rec.Settings.GetVisibilityTimeoutS())
 	q.published.attempts.Store(q.rec.Settings.GetMaxAttempts())
 	q.published.wait.Store(q.rec.Settings.GetWaitTimeS())

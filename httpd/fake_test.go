@@ -84,7 +84,7 @@ func (n *fakeNode) Now() time.Time {
 
 func (n *fakeNode) Keys(context.Context) (*fsmpb.Keys, error) { return n.keys, n.keysErr }
 func (n *fakeNode) Ready() []string                           { return n.notReady }
-func (n *fakeNode) Merge(*fsmpb.Principal, *fsmpb.Part, time.Time, fsm.PartDone) {
+func (n *fakeNode) Merge(*fsmpb.Principal, *fsmpb.Part, bool, time.Time, fsm.PartDone) {
 	panic("the tests of streams need a real node")
 }
 

@@ -60,7 +60,9 @@ type stream struct {
 	results       *bytes.Buffer       // that wait for the writer; nil: none
 	resultCount   int
 	resultMemory  holding
-	panicked      bool // so open may never reach 0
+	overdue       *time.Timer // not nil: the results are held back
+	unawaited     []uint64    // numbers of the latest pushed jobs whose deletes can be patient
+	panicked      bool        // so open may never reach 0
 	writing       bool
 	ending        bool
 	lifetime      *time.Timer
@@ -178,7 +180,10 @@ func (st *stream) hasDrifted() bool {
 }
 
 // respond queues the results of count operations. add appends them, each with a comma before it. respond does not block.
-func (st *stream) respond(count int, add func(b []byte) []byte) {
+func (st *stream) respond(count int, add func(b []byte) []byte) { st.respondSoon(count, false, add) }
+
+// respondSoon is respond. With patient, nobody waits for the results.
+func (st *stream) respondSoon(count int, patient bool, add func(b []byte) []byte) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if st.results == nil {
@@ -194,7 +199,16 @@ func (st *stream) respond(count int, add func(b []byte) []byte) {
 	if !st.holdResults() {
 		_ = st.socket.Close() // the writer fails, which frees the results and ends the stream
 	}
-	if !st.writing {
+	if patient && !st.writing && !st.ending && st.resultCount < maxUnawaited {
+		st.holdBack()
+	} else {
+		st.startWriter()
+	}
+}
+
+// startWriter writes the results that wait. The caller holds the mutex.
+func (st *stream) startWriter() {
+	if !st.writing && st.results != nil {
 		st.writing = true
 		go st.writeResults()
 	}
@@ -217,23 +231,44 @@ func (st *stream) holdResults() bool {
 
 // writeResults writes all results that have gathered during its last write, until there are none.
 func (st *stream) writeResults() {
-	written := 0
 	for {
 		st.mu.Lock()
-		st.open -= written
-		frame, held := st.results, st.resultMemory
-		written, st.writing = st.resultCount, frame != nil
-		st.results, st.resultCount, st.resultMemory = nil, 0, holding{}
-		st.changed.Broadcast()
-		st.mu.Unlock()
-		if frame == nil {
+		if st.writing = st.results != nil; !st.writing {
+			st.mu.Unlock()
 			return
 		}
-		frame.WriteString("]}")
-		st.write(frame.Bytes())
-		st.server.buffers.put(frame)
-		held.release()
+		results := st.takeResults()
+		st.mu.Unlock()
+		st.write(results.frame.Bytes())
+		st.finishResults(results)
 	}
+}
+
+// resultFrame is a complete frame with results.
+type resultFrame struct {
+	frame *bytes.Buffer
+	count int
+	held  holding
+}
+
+// takeResults returns the results that wait. The caller holds the mutex, writes the frame, and then calls finishResults.
+func (st *stream) takeResults() resultFrame {
+	if st.overdue != nil {
+		st.overdue.Stop()
+	}
+	taken := resultFrame{st.results, st.resultCount, st.resultMemory}
+	st.results, st.resultCount, st.resultMemory, st.overdue = nil, 0, holding{}, nil
+	taken.frame.WriteString("]}")
+	return taken
+}
+
+func (st *stream) finishResults(written resultFrame) {
+	st.server.buffers.put(written.frame)
+	written.held.release()
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.open -= written.count
+	st.changed.Broadcast()
 }
 
 // abort closes the connection at once. Open operations can still take effect.
@@ -251,6 +286,7 @@ func (st *stream) end(reason *fsm.Error) {
 	}
 	st.ending = true
 	st.cancel()
+	st.startWriter()
 	st.changed.Broadcast()
 	go st.close(reason)
 }

@@ -83,14 +83,18 @@ func (o *outlet) gather(on bool) int64 {
 }
 
 // send writes a frame, and returns when it has reached the socket. With share, other goroutines can add their frames first.
-// The error can be that of a later frame, so only mayArrive says what has become of this one.
-func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.Duration) (mayArrive bool, err error) {
+// The error can be that of a later frame, so only mayArrive says what has become of this one. The frames of before precede it.
+func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.Duration, before ...[]byte) (mayArrive bool, err error) {
 	o.turn.Lock()
 	defer o.turn.Unlock()
 	defer o.socket.SetWriteDeadline(time.Time{})         // for pongs
 	_ = o.socket.SetWriteDeadline(time.Now().Add(limit)) // after an error, the write fails, too
+	for _, earlier := range before {
+		o.gather(true)
+		err = errors.Join(err, ws.Write(context.Background(), websocket.MessageText, earlier))
+	}
 	start := o.gather(len(frame) < maxGathered)
-	err = ws.Write(context.Background(), websocket.MessageText, frame)
+	err = errors.Join(err, ws.Write(context.Background(), websocket.MessageText, frame))
 	o.gather(false)
 	if share && err == nil {
 		o.turn.Unlock()
@@ -105,14 +109,14 @@ func (o *outlet) send(ws *websocket.Conn, frame []byte, share bool, limit time.D
 }
 
 // write writes a frame. If that fails or takes too long, it closes the connection. It returns false only if the client
-// cannot get the whole frame.
-func (st *stream) write(frame []byte) bool {
+// cannot get the whole frame. The small frames of before precede it in the same system call.
+func (st *stream) write(frame []byte, before ...[]byte) bool {
 	d := st.server.limits.Response
 	d += time.Duration(int64(d/10) * int64(len(frame)) >> 20)
 	st.mu.Lock()
 	share := len(st.subscriptions) > 1
 	st.mu.Unlock()
-	mayArrive, err := st.out.send(st.ws, frame, share, d)
+	mayArrive, err := st.out.send(st.ws, frame, share, d, before...)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		st.server.metrics.slowClients.Inc()
 	}

@@ -33,6 +33,7 @@ type subscribe struct {
 	PoolSlots         integer `json:"PoolSlots"`
 	VisibilityTimeout integer `json:"VisibilityTimeout"`
 	Steps             bool    `json:"Steps"`
+	Patient           bool    `json:"Patient"`
 	credit
 }
 
@@ -69,6 +70,7 @@ type subscription struct {
 	poolSlots     int64
 	visibility    uint32 // seconds
 	steps         bool   // the worker wants MaxAttempts
+	patient       bool   // the worker does not wait for the results of its deletes
 	since         time.Time
 	cancel        context.CancelCauseFunc
 	more          chan struct{} // holds a token after a change of the credit
@@ -108,7 +110,7 @@ func (in *subscribe) subscription(st *stream) (*subscription, error) {
 	if u.poolSlots, err = in.PoolSlots.between("PoolSlots", 1, maxSlots, 0); err != nil {
 		return nil, err
 	}
-	u.pool, u.steps = in.Pool, in.Steps
+	u.pool, u.steps, u.patient = in.Pool, in.Steps, in.Patient
 	u.credit, u.ahead, err = in.values(u.slots)
 	u.aheadUntil = time.Now().Add(aheadLife)
 	return u, err
@@ -226,13 +228,16 @@ func (st *stream) setCredit(in *setCredit) {
 func (u *subscription) run(ctx context.Context) error {
 	ctx = cluster.WithLease(ctx, &u.lease)
 	limited := true // until a receive says otherwise
-	idle := true
+	idle, emptied := true, false
 	for {
 		poll, endPoll := context.WithCancel(ctx)
 		most, valid := u.awaitCredit(ctx, limited, endPoll)
 		if most == 0 {
 			endPoll()
 			return ctx.Err()
+		}
+		if emptied {
+			poll = cluster.AfterEmptying(poll)
 		}
 		received, err := u.receive(poll, most, min(valid, pollTime(idle)))
 		ended := poll.Err() != nil && ctx.Err() == nil
@@ -241,6 +246,7 @@ func (u *subscription) run(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
+		emptied = !received.GetLimited() && len(received.GetDeliveries()) < int(most)
 		if idle = len(received.GetDeliveries()) == 0; !idle {
 			limited, err = received.GetLimited(), u.push(ctx, received)
 		}
@@ -300,13 +306,15 @@ func (u *subscription) receive(ctx context.Context, most uint32, wait time.Durat
 var errNoCredit = errors.New("no credit")
 
 // spend counts jobs as pushed, unless the worker no longer wants so many.
-func (u *subscription) spend(jobs int64) bool {
+func (u *subscription) spend(jobs []*fsmpb.Delivery) bool {
 	u.st.mu.Lock()
 	defer u.st.mu.Unlock()
-	if u.lowered && u.pushed+jobs > u.credit {
+	if u.lowered && u.pushed+int64(len(jobs)) > u.credit {
 		return false
 	}
-	u.pushed += jobs
+	if u.pushed += int64(len(jobs)); u.patient {
+		u.st.noteUnawaited(jobs)
+	}
 	return true
 }
 
@@ -353,10 +361,10 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err
 	}
-	if !u.spend(int64(len(received.GetDeliveries()))) {
+	if !u.spend(received.GetDeliveries()) {
 		return errNoCredit
 	}
-	if !st.write(append(b, '}')) {
+	if !st.writeWithResults(append(b, '}')) {
 		return context.Canceled
 	}
 	return nil

@@ -55,6 +55,8 @@ func TestStream(t *testing.T) {
 		{"expired Ahead", (*rig).expiredAhead},
 		{"limited queue", (*rig).limitedQueue},
 		{"last attempt", (*rig).lastAttempt},
+		{"patient deletes", (*rig).patientDeletes},
+		{"awaited deletes", (*rig).awaitedDeletes},
 		{"time of jobs", (*rig).timeOfJobs},
 		{"late jobs", (*rig).lateJobs},
 		{"deleted queue", (*rig).deletedQueue},
@@ -136,6 +138,7 @@ type hinderedNode struct {
 	most                            atomic.Int64 // messages that the latest receive has asked for
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
+	patient                         atomic.Int64 // operations that nobody has waited for
 }
 
 func (n *hinderedNode) Draining() bool { return n.stopping.Load() }
@@ -166,13 +169,16 @@ func (n *hinderedNode) Level() uint32 {
 	return n.Node.Level()
 }
 
-func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, deadline time.Time, done fsm.PartDone) {
+func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool, deadline time.Time, done fsm.PartDone) {
 	n.merged.Add(int64(len(part.Operations)))
+	if patient {
+		n.patient.Add(int64(len(part.Operations)))
+	}
 	if n.upgrading.Load() && cluster.TooNew(2, part.Operations...) {
 		go done(nil, false, &fsm.Error{Code: fsm.CodeUpgradeUnfinished})
 		return
 	}
-	n.Node.Merge(by, part, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
+	n.Node.Merge(by, part, patient, deadline, func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		go func() {
 			n.slow.RLock()
 			defer n.slow.RUnlock()

@@ -133,6 +133,7 @@ type pendingPart struct {
 	repeats  []bool // for each operation, whether an earlier attempt may have been applied
 	bytes    int
 	deadline time.Time
+	patient  bool // nobody waits for the results
 }
 
 func (w *writes) add(in streamWrite) {
@@ -194,7 +195,8 @@ func (w *writes) flush() {
 
 func (p *pendingPart) propose() {
 	p.frame.users.Add(1)
-	p.st.caller.Merge(&p.part, p.deadline, p.done)
+	p.patient = p.st.arePatient(p.part.Operations)
+	p.st.caller.Merge(&p.part, p.patient, p.deadline, p.done)
 }
 
 // done implements fsm.PartDone. One log entry moves a limited number of messages, so it proposes other returns again.
@@ -228,7 +230,7 @@ func (p *pendingPart) done(results []*fsmpb.OperationResult, doubt bool, err *fs
 	}
 	if succeeded > 0 {
 		st.server.metrics.applied(operations, results, doubt)
-		st.respond(succeeded, func(b []byte) []byte { return appendSuccesses(b, operations, results) })
+		st.respondSoon(succeeded, p.patient, func(b []byte) []byte { return appendSuccesses(b, operations, results) })
 	}
 }
 

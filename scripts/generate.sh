@@ -14,9 +14,9 @@ go install google.golang.org/grpc/cmd/protoc-gen-go-grpc@v1.6.2 # go.mod does no
 
 module=module=github.com/fastqueue/fastqueue
 protoc --go_out="$out" --go_opt=$module --go-grpc_out="$out" --go-grpc_opt=$module \
-  fsm/fsmpb/{entry,command,message,merged,set,step,admin,level}.proto fsm/store/storepb/store.proto cluster/clusterpb/{peer,admin}.proto
+  fsm/fsmpb/{entry,command,message,merged,set,step,admin,level}.proto fsm/store/storepb/store.proto cluster/clusterpb/{peer,admin,append}.proto
 
 # Code without reflection is fast but long, so only the messages of the hot paths get it.
 vt() { protoc --go-vtproto_out="$out" --go-vtproto_opt=$module,features="$1" "${@:2}"; }
 vt marshal+unmarshal+size fsm/fsmpb/{command,message,merged,step}.proto cluster/clusterpb/peer.proto
-vt marshal+unmarshal+unmarshal_unsafe+size fsm/fsmpb/entry.proto
+vt marshal+unmarshal+unmarshal_unsafe+size fsm/fsmpb/entry.proto cluster/clusterpb/append.proto

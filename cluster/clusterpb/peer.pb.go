@@ -118,6 +118,7 @@ type Request struct {
 	Id        uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`                                // unique on this stream
 	TimeoutMs int64                  `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // remaining time of the caller
 	RequestId string                 `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`  // ID of the client's request in the logs
+	Patient   bool                   `protobuf:"varint,4,opt,name=patient,proto3" json:"patient,omitempty"`                      // nobody waits for it, so it can travel with the next frame and join the next log entry
 	// Types that are valid to be assigned to Op:
 	//
 	//	*Request_Propose
@@ -185,6 +186,13 @@ func (x *Request) GetRequestId() string {
 		return x.RequestId
 	}
 	return ""
+}
+
+func (x *Request) GetPatient() bool {
+	if x != nil {
+		return x.Patient
+	}
+	return false
 }
 
 func (x *Request) GetOp() isRequest_Op {
@@ -892,13 +900,14 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\fRequestFrame\x126\n" +
 	"\brequests\x18\x01 \x03(\v2\x1a.fastqueue.cluster.RequestR\brequests\"J\n" +
 	"\rResponseFrame\x129\n" +
-	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xbb\x05\n" +
+	"\tresponses\x18\x01 \x03(\v2\x1b.fastqueue.cluster.ResponseR\tresponses\"\xd5\x05\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x02 \x01(\x03R\ttimeoutMs\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\x12\x1a\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\x12\x18\n" +
+	"\apatient\x18\x04 \x01(\bR\apatient\x12\x1a\n" +
 	"\apropose\x18\n" +
 	" \x01(\fH\x00R\apropose\x126\n" +
 	"\areceive\x18\v \x01(\v2\x1a.fastqueue.cluster.ReceiveH\x00R\areceive\x120\n" +

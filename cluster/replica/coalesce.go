@@ -20,6 +20,7 @@ const (
 	maxQueuedBytes   = 64 << 20  // of waiting commands
 	commandOverhead  = 256       // bytes that a waiting command needs besides its data
 	enqueueTimeout   = time.Second
+	patience         = 15 * time.Millisecond // how long a patient command waits for the entry of another one
 )
 
 // proposal is one encoded command. done is called exactly once and must not block.
@@ -28,6 +29,7 @@ type proposal struct {
 	done     func(*fsmpb.Result, *fsm.Error)
 	deadline time.Time // zero: none
 	leases   int64     // messages that a receive can lease. Its time grows with them and not with its bytes
+	patient  bool      // nobody waits for its result
 
 	arrivals map[string]int64 // messages that a send brings to each queue
 }
@@ -54,10 +56,12 @@ type coalescer struct {
 	mu       sync.Mutex
 	queue    []proposal
 	bytes    int
-	inFlight int  // entries
-	flying   int  // commands in them
-	pending  int  // commands that have no result yet
-	paused   bool // during a leadership transfer: reject new commands
+	patient  int         // commands in the queue that start no entry yet
+	overdue  *time.Timer // ends their patience
+	inFlight int         // entries
+	flying   int         // commands in them
+	pending  int         // commands that have no result yet
+	paused   bool        // during a leadership transfer: reject new commands
 	closed   bool
 }
 
@@ -66,6 +70,13 @@ func newCoalescer(apply func([]byte, time.Duration) raft.ApplyFuture, stamp func
 		apply: apply, stamp: stamp, after: after, limit: limit, m: m,
 	}
 	c.turn, c.idle = sync.NewCond(&c.mu), sync.NewCond(&c.mu)
+	c.overdue = time.AfterFunc(patience, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.patient = 0
+		c.turn.Signal()
+	})
+	c.overdue.Stop()
 	go c.run()
 	return c
 }
@@ -89,7 +100,11 @@ func (c *coalescer) enqueue(p proposal) *fsm.Error {
 	}
 	c.bytes += len(p.data) + commandOverhead
 	c.pending++
-	c.queue = append(c.queue, p)
+	if c.queue = append(c.queue, p); p.patient {
+		if c.patient++; c.patient == 1 {
+			c.overdue.Reset(patience)
+		}
+	}
 	if c.mayPropose() {
 		c.turn.Signal()
 	}
@@ -100,7 +115,7 @@ func (c *coalescer) enqueue(p proposal) *fsm.Error {
 func (c *coalescer) mayPropose() bool {
 	waiting := len(c.queue)
 	switch {
-	case waiting == 0 || c.inFlight >= maxInFlight:
+	case waiting == c.patient || c.inFlight >= maxInFlight:
 		return false
 	case c.inFlight == 0 || waiting >= maxEntryCommands || c.bytes >= maxEntryBytes:
 		return true
@@ -155,6 +170,10 @@ func (c *coalescer) take() (batch, expired []proposal) {
 			break
 		}
 		size, leases = size+len(next.data), leases+next.leases
+	}
+	if c.patient > 0 { // any that do not fit follow at once
+		c.patient = 0
+		c.overdue.Stop()
 	}
 	batch = c.queue[:n:n]
 	c.queue = c.queue[n:]
@@ -250,7 +269,8 @@ func (c *coalescer) finish(commands int) {
 func (c *coalescer) pause() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.paused = true
+	c.paused, c.patient = true, 0
+	c.turn.Signal()
 }
 
 // waitUntilIdle returns when all commands from before pause have results, or after resume.
@@ -274,7 +294,7 @@ func (c *coalescer) resume() {
 func (c *coalescer) close() {
 	c.mu.Lock()
 	queue := c.queue
-	c.queue, c.closed = nil, true
+	c.queue, c.patient, c.closed = nil, 0, true
 	c.pending -= len(queue)
 	c.turn.Signal()
 	c.idle.Broadcast()

@@ -130,6 +130,11 @@ func (l *Leadership) Propose(command []byte, deadline time.Time, done func(*fsmp
 	l.writes.submit(proposal{data: command, deadline: deadline, done: done, arrivals: arrivals})
 }
 
+// ProposePatiently is Propose for a command without sends that nobody waits for. It joins the entry of another command if one comes soon.
+func (l *Leadership) ProposePatiently(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
+	l.writes.submit(proposal{data: command, deadline: deadline, done: done, patient: true})
+}
+
 // Pending returns the number of commands without a result.
 func (l *Leadership) Pending() int { return l.writes.pendingCommands() }
 

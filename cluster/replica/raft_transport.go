@@ -28,6 +28,7 @@ type retryingTransport struct {
 	hanging func() uint64             // leaderLog.hanging
 
 	confirmed confirmedEntries
+	commits   toldCommits
 }
 
 // memberTransport is the interface that Raft needs.
@@ -61,6 +62,7 @@ func (t *retryingTransport) AppendEntries(id raft.ServerID, at raft.ServerAddres
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.written())
 	args.Entries = args.Entries[:entriesPerRequest(args.Entries)]
+	t.commits.withhold(id, args)
 	return t.retry(id, at, args, resp)
 }
 

@@ -120,7 +120,8 @@ func (r *Replica) start(bootstrap bool) error {
 	}
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
 	log := quietLogger{r.log.Named("raft")}
-	sender := snapshotSender{memberTransport: newRaftTransport(r.conns, raftTimeout, log), ctx: r.ctx, stream: r.conns, log: log}
+	network := newAppendTransport(newRaftTransport(r.conns, raftTimeout, log), r.port.AppendLayer())
+	sender := snapshotSender{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
 	r.transport = &retryingTransport{memberTransport: sender, written: r.logs.written, hanging: r.logs.hanging}
 	config := r.raftConfig()
 	if bootstrap {

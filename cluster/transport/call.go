@@ -69,6 +69,7 @@ func (p *Port) CallUntil(ctx context.Context, enough <-chan struct{}, target str
 	if err != nil {
 		return nil, &CallError{Target: target, Err: err}
 	}
+	it.patient = req.Patient
 	c := p.calls.Get().(*call)
 	c.ofLeader = onlyLeaderAnswers(req)
 	if err := l.enqueue(it, c); err != nil {

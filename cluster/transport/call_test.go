@@ -289,7 +289,7 @@ func TestMessageContentIsReadWhenResponseIsWritten(t *testing.T) {
 	written := 0
 	for i, f := range stream.frames {
 		var got clusterpb.ResponseFrame
-		if err := proto.Unmarshal(f.bytes, &got); err != nil {
+		if err := proto.Unmarshal(f, &got); err != nil {
 			t.Fatal(err)
 		}
 		for _, resp := range got.Responses {
@@ -298,8 +298,8 @@ func TestMessageContentIsReadWhenResponseIsWritten(t *testing.T) {
 				t.Fatalf("response %d is number %d without its message", resp.Id, written)
 			}
 		}
-		if len(f.bytes) > maxFrame {
-			t.Errorf("frame %d has %d bytes", i, len(f.bytes))
+		if len(f) > maxFrame {
+			t.Errorf("frame %d has %d bytes", i, len(f))
 		}
 	}
 	if written != responses || len(stream.frames) > 5 {
@@ -309,13 +309,14 @@ func TestMessageContentIsReadWhenResponseIsWritten(t *testing.T) {
 
 // frameRecorder is a stream that records its frames.
 type frameRecorder struct {
-	clusterpb.Peer_ExchangeServer
-	frames []*frame
+	frameStream
+	frames [][]byte
 }
 
 func (r *frameRecorder) SendMsg(m any) error {
-	r.frames = append(r.frames, m.(*frame))
-	return nil
+	data, err := frameCodec{}.Marshal(m)
+	r.frames = append(r.frames, data.Materialize())
+	return err
 }
 
 func TestHandledBytesAreBounded(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 // dialMember opens a connection to the service s of a member. It returns when the member has
 // accepted it, within timeout.
-func (p *Port) dialMember(ctx context.Context, id string, s service, timeout time.Duration) (net.Conn, error) {
+func (p *Port) dialMember(ctx context.Context, id string, s service, timeout time.Duration) (*memberConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cluster := p.cluster.Load().(string)
@@ -57,6 +57,9 @@ func (p *Port) handshake(ctx context.Context, conn *tls.Conn, pre preamble) erro
 	return withDeadline(ctx, conn, func() error {
 		if err := conn.HandshakeContext(ctx); err != nil {
 			return fmt.Errorf("TLS handshake: %w", err)
+		}
+		if pre.service == serviceAppend && !speaksFrames(conn) {
+			return ErrNoAppends
 		}
 		return sendPreamble(conn, pre)
 	})

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -69,15 +70,30 @@ func (p *Port) raftAddr() net.Addr { return idAddr(p.opts.ID) }
 // raftLayer implements raft.StreamLayer on the port.
 type raftLayer struct {
 	*feed
-	port *Port
+	port    *Port
+	service service
 }
 
 // RaftLayer returns the stream layer for Raft's network transport. Server addresses must be member
 // IDs, which Dial resolves through Options.Addresses. Closing the layer ends Raft's use of the
 // port.
-func (p *Port) RaftLayer() raft.StreamLayer { return raftLayer{feed: p.raft, port: p} }
+func (p *Port) RaftLayer() raft.StreamLayer {
+	return raftLayer{feed: p.raft, port: p, service: serviceRaft}
+}
 
 // Dial opens a connection to the member whose id is address.
 func (l raftLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	return l.port.dialMember(l.port.ctx, string(address), serviceRaft, timeout)
+	c, err := l.port.dialMember(l.port.ctx, string(address), l.service, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// ErrNoAppends means that a member is older than version 0.4, and takes entries only through RaftLayer.
+var ErrNoAppends = errors.New("the member has no append service")
+
+// AppendLayer is RaftLayer for the connections that carry only AppendEntries. Its Dial can fail with ErrNoAppends.
+func (p *Port) AppendLayer() raft.StreamLayer {
+	return raftLayer{feed: p.appends, port: p, service: serviceAppend}
 }

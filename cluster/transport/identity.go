@@ -49,11 +49,20 @@ func selfSigned(key ed25519.PrivateKey) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
 
+// protocols returns the names that this node offers with ALPN.
+func (p *Port) protocols() []string {
+	if p.opts.withoutFrames {
+		return nil
+	}
+	return []string{framesProtocol}
+}
+
 // serverConfig accepts every key. The preamble decides.
 func (p *Port) serverConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{p.certificate},
+		NextProtos:             p.protocols(),
 		ClientAuth:             tls.RequireAnyClientCert,
 		SessionTicketsDisabled: true, // every connection must show its key
 	}
@@ -65,6 +74,7 @@ func (p *Port) clientConfig(id string) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		Certificates:       []tls.Certificate{p.certificate},
+		NextProtos:         p.protocols(),
 		InsecureSkipVerify: true, // there is no authority and no host name, so VerifyConnection replaces the default check
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if id == "" {

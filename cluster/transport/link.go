@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 )
@@ -144,16 +142,19 @@ func (l *link) exchange(ctx context.Context) error {
 		return err
 	}
 	defer closeQuietly(conn)
-	cc, err := newClient(l.target, conn)
-	if err != nil {
-		return err
-	}
-	defer closeQuietly(cc)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stream, err := clusterpb.NewPeerClient(cc).Exchange(ctx, grpc.ForceCodecV2(frameCodec{}))
-	if err != nil {
-		return fmt.Errorf("open stream: %w", err)
+	context.AfterFunc(ctx, func() { closeQuietly(conn) }) // ends a read or write
+	var stream frameStream = NewFrameConn(conn, maxMessage)
+	if !speaksFrames(conn.Conn) {
+		cc, err := newClient(l.target, conn)
+		if err != nil {
+			return err
+		}
+		defer closeQuietly(cc)
+		if stream, err = clusterpb.NewPeerClient(cc).Exchange(ctx, grpc.ForceCodecV2(frameCodec{})); err != nil {
+			return fmt.Errorf("open stream: %w", err)
+		}
 	}
 	var reader sync.WaitGroup
 	reader.Go(func() { cancel(l.read(stream)) })
@@ -163,36 +164,9 @@ func (l *link) exchange(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// newClient returns a gRPC client on conn. It never reconnects, because the link decides about
-// that.
-func newClient(target string, conn net.Conn) (*grpc.ClientConn, error) {
-	once := make(chan net.Conn, 1)
-	once <- conn
-	cc, err := grpc.NewClient("passthrough:///"+target,
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
-			select {
-			case c := <-once:
-				return c, nil
-			default:
-				return nil, net.ErrClosed
-			}
-		}),
-		grpc.WithDisableRetry(),
-		grpc.WithNoProxy(),
-		grpc.WithStaticStreamWindowSize(streamWindow),
-		grpc.WithStaticConnWindowSize(connWindow),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
-	)
-	if err != nil {
-		return nil, fmt.Errorf("new gRPC client: %w", err)
-	}
-	return cc, nil
-}
-
 // write sends queued requests until the stream ends. Gosched lets other callers queue their
 // requests first. Without it, most frames would contain one request.
-func (l *link) write(ctx context.Context, stream clusterpb.Peer_ExchangeClient) error {
+func (l *link) write(ctx context.Context, stream frameStream) error {
 	var batch []item
 	for {
 		select {
@@ -204,7 +178,7 @@ func (l *link) write(ctx context.Context, stream clusterpb.Peer_ExchangeClient) 
 		for batch = l.take(batch[:0]); len(batch) > 0; batch = l.take(batch[:0]) {
 			l.port.sentRequests.Add(uint64(len(batch)))
 			l.port.sentFrames.Add(1)
-			err := stream.SendMsg(newFrame(batch))
+			err := stream.SendMsg(frame(batch))
 			if errors.Is(err, io.EOF) { // the stream has ended, and the reader gets the reason
 				<-ctx.Done()
 				return ctx.Err()
@@ -238,11 +212,11 @@ func (l *link) take(batch []item) []item {
 }
 
 // read passes responses to their callers until the stream ends.
-func (l *link) read(stream clusterpb.Peer_ExchangeClient) error {
+func (l *link) read(stream frameStream) error {
 	var calls []*call
 	for {
-		f, err := stream.Recv()
-		if err != nil {
+		var f clusterpb.ResponseFrame
+		if err := stream.RecvMsg(&f); err != nil {
 			return fmt.Errorf("stream ended: %w", err)
 		}
 		calls = l.claim(f.Responses, calls[:0])

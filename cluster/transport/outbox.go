@@ -2,8 +2,8 @@ package transport
 
 import (
 	"fmt"
+	"time"
 
-	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
@@ -16,6 +16,8 @@ const (
 	maxMessage = 16 << 20
 	// maxQueued limits the queue of one member in bytes.
 	maxQueued = 64 << 20
+	// framePatience is how long a patient request waits for the frame of another one.
+	framePatience = 10 * time.Millisecond
 
 	// Field numbers in peer.proto.
 	frameField     = protowire.Number(1) // of RequestFrame and ResponseFrame
@@ -25,9 +27,10 @@ const (
 
 // item is an encoded message with its tag and length.
 type item struct {
-	id     uint64
-	bytes  []byte
-	oneWay bool // has no response
+	id      uint64
+	bytes   []byte
+	oneWay  bool // has no response
+	patient bool // starts no frame until its patience is over
 
 	incomplete *clusterpb.Response // instead of bytes: see Options.Complete
 }
@@ -72,6 +75,8 @@ type outbox struct {
 	items []item
 	bytes int
 	wake  chan struct{} // holds a token while the queue may not be empty
+
+	overdue *time.Timer // nil: no patient item waits
 }
 
 func newOutbox() outbox { return outbox{wake: make(chan struct{}, 1)} }
@@ -79,14 +84,26 @@ func newOutbox() outbox { return outbox{wake: make(chan struct{}, 1)} }
 func (o *outbox) push(it item) {
 	o.items = append(o.items, it)
 	o.bytes += len(it.bytes)
+	if wake := o.wake; !it.patient {
+		signal(wake)
+	} else if o.overdue == nil {
+		o.overdue = time.AfterFunc(framePatience, func() { signal(wake) })
+	}
+}
+
+func signal(wake chan<- struct{}) {
 	select {
-	case o.wake <- struct{}{}:
+	case wake <- struct{}{}:
 	default: // the writer has not taken the last token yet
 	}
 }
 
 // take appends the items of the next frame to batch.
 func (o *outbox) take(batch []item) []item {
+	if o.overdue != nil { // the writer goes on until the queue is empty
+		o.overdue.Stop()
+		o.overdue = nil
+	}
 	n, size := 0, 0
 	for n < len(o.items) && (n == 0 || size+len(o.items[n].bytes) <= maxFrame) {
 		size += len(o.items[n].bytes)
@@ -102,43 +119,4 @@ func (o *outbox) take(batch []item) []item {
 	clear(o.items[:n])
 	o.items = o.items[n:]
 	return batch
-}
-
-// frame is an encoded RequestFrame or ResponseFrame.
-type frame struct{ bytes []byte }
-
-func newFrame(items []item) *frame {
-	size := 0
-	for _, it := range items {
-		size += len(it.bytes)
-	}
-	f := &frame{bytes: make([]byte, 0, size)}
-	for _, it := range items {
-		f.bytes = append(f.bytes, it.bytes...)
-	}
-	return f
-}
-
-// frameCodec is gRPC's protobuf codec, but it writes frames that are encoded already.
-type frameCodec struct{}
-
-// Name returns the name of the standard codec, because the bytes are the same.
-func (frameCodec) Name() string { return "proto" }
-
-func (frameCodec) Marshal(v any) (mem.BufferSlice, error) {
-	f, ok := v.(*frame)
-	if !ok {
-		return nil, fmt.Errorf("encode frame: unexpected type %T", v)
-	}
-	return mem.BufferSlice{mem.SliceBuffer(f.bytes)}, nil
-}
-
-func (frameCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	m, ok := v.(interface{ UnmarshalVT([]byte) error })
-	if !ok {
-		return fmt.Errorf("decode frame: unexpected type %T", v)
-	}
-	b := data.MaterializeToBuffer(mem.DefaultBufferPool())
-	defer b.Free()
-	return m.UnmarshalVT(b.ReadOnlyData()) // copies what it keeps
 }

@@ -59,7 +59,8 @@ type Options struct {
 	// connection after 10 s.
 	Admit func(ctx context.Context, remote net.Addr, key *fsmpb.JoinKey, req *clusterpb.JoinRequest) *clusterpb.JoinResponse
 
-	joinTimeout time.Duration // tests shorten it
+	joinTimeout   time.Duration // tests shorten it
+	withoutFrames bool          // tests make the port speak like one before version 0.4
 }
 
 // Port is the cluster port of a node. Its methods are safe for concurrent use.
@@ -70,6 +71,7 @@ type Port struct {
 	cluster     atomic.Value // string, the cluster ID
 
 	raft         *feed
+	appends      *feed
 	rpc          *feed
 	grpc         *grpc.Server
 	joins        chan struct{} // one token per join request
@@ -125,7 +127,7 @@ func Listen(addr string, o Options) (*Port, error) {
 		links:        make(map[string]*link),
 		calls:        sync.Pool{New: func() any { return newCall() }},
 	}
-	p.raft = newFeed(p.raftAddr)
+	p.raft, p.appends = newFeed(p.raftAddr), newFeed(p.raftAddr)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.cluster.Store("")
 	p.grpc = newPeerServer(p)
@@ -156,6 +158,7 @@ func (p *Port) Close() error {
 	}
 	p.closeConns() // first, so that a stalled member cannot delay the following steps
 	p.raft.shut()
+	p.appends.shut()
 	p.grpc.Stop()
 	p.wg.Wait()
 	if err != nil {

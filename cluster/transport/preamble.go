@@ -27,9 +27,10 @@ const (
 type service uint8
 
 const (
-	serviceRaft service = 1
-	serviceRPC  service = 2
-	serviceJoin service = 3
+	serviceRaft   service = 1
+	serviceRPC    service = 2
+	serviceJoin   service = 3
+	serviceAppend service = 4 // only after both sides have agreed on framesProtocol
 )
 
 func (s service) String() string {
@@ -40,6 +41,8 @@ func (s service) String() string {
 		return "rpc"
 	case serviceJoin:
 		return "join"
+	case serviceAppend:
+		return "append"
 	default:
 		return fmt.Sprintf("service %d", uint8(s))
 	}

@@ -74,7 +74,7 @@ func (p *Port) check(conn *tls.Conn, pre preamble) *rejection {
 	switch pre.service {
 	case serviceJoin:
 		return p.checkJoin(pre)
-	case serviceRaft, serviceRPC:
+	case serviceRaft, serviceRPC, serviceAppend:
 	default:
 		return reject("%s is not known here", pre.service)
 	}
@@ -118,8 +118,14 @@ func (p *Port) dispatch(c *memberConn, s service) {
 	switch s {
 	case serviceRaft:
 		p.raft.deliver(c)
+	case serviceAppend:
+		p.appends.deliver(c)
 	case serviceRPC:
-		p.rpc.deliver(rpcConn{c})
+		if speaksFrames(c.Conn) {
+			p.serveFrames(c)
+		} else {
+			p.rpc.deliver(rpcConn{c})
+		}
 	case serviceJoin:
 		defer closeQuietly(c)
 		if err := p.serveJoin(c); err != nil {

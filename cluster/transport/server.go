@@ -2,24 +2,14 @@ package transport
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"runtime"
 	"sync"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 )
 
-const (
-	// streamWindow and connWindow allow a full frame in each direction.
-	streamWindow = 4 << 20
-	connWindow   = 8 << 20
-	// maxHandled limits the requests of one member without a response, in bytes.
-	maxHandled = 64 << 20
-)
+// maxHandled limits the requests of one member without a response, in bytes.
+const maxHandled = 64 << 20
 
 // Codes of Failures from the transport itself.
 const (
@@ -35,41 +25,24 @@ type Handler interface {
 	Handle(ctx context.Context, sender string, req *clusterpb.Request, respond func(*clusterpb.Response))
 }
 
-// newPeerServer returns the gRPC server of the rpc service. The port handles TLS and the preamble.
-func newPeerServer(p *Port) *grpc.Server {
-	s := grpc.NewServer(
-		grpc.ForceServerCodecV2(frameCodec{}),
-		grpc.MaxRecvMsgSize(maxMessage),
-		grpc.MaxSendMsgSize(maxMessage),
-		grpc.StaticStreamWindowSize(streamWindow),
-		grpc.StaticConnWindowSize(connWindow),
-		grpc.WaitForHandlers(true),
-	)
-	clusterpb.RegisterPeerServer(s, &peerServer{port: p})
-	return s
+// serveFrames serves the rpc service on a connection without gRPC.
+func (p *Port) serveFrames(c *memberConn) {
+	err := p.serveExchange(p.ctx, c.peer, NewFrameConn(c, maxMessage), func() { closeQuietly(c) })
+	p.opts.Logger.Debug("stream from member ended", "member", c.peer, "error", err)
 }
 
-// peerServer implements clusterpb.Peer.
-type peerServer struct {
-	clusterpb.UnimplementedPeerServer
-	port *Port
-}
-
-// Exchange serves the stream of one member.
-func (s *peerServer) Exchange(stream clusterpb.Peer_ExchangeServer) error {
-	info, ok := peer.FromContext(stream.Context())
-	if !ok {
-		return errors.New("the stream has no peer")
-	}
-	sender, ok := info.Addr.(idAddr)
-	if !ok {
-		return fmt.Errorf("the peer %s has no preamble", info.Addr)
-	}
-	e := &exchange{handler: s.port.opts.Handler, complete: s.port.opts.Complete, sender: string(sender), out: newOutbox(), shrunk: make(chan struct{}, 1)}
-	ctx, cancel := context.WithCancel(stream.Context())
+// serveExchange serves the stream of one member. hangUp ends the reads and writes of the stream, if ctx does not.
+func (p *Port) serveExchange(ctx context.Context, sender string, stream frameStream, hangUp func()) error {
+	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: sender, out: newOutbox(), shrunk: make(chan struct{}, 1)}
+	ctx, cancel := context.WithCancel(ctx)
 	var writer sync.WaitGroup
-	writer.Go(func() { e.write(ctx, stream) })
+	writer.Go(func() {
+		e.write(ctx, stream)
+		cancel()
+		hangUp()
+	})
 	defer writer.Wait()
+	defer hangUp()
 	defer cancel()
 	return e.read(ctx, stream)
 }
@@ -87,11 +60,11 @@ type exchange struct {
 	ended   bool // responses are dropped
 }
 
-func (e *exchange) read(ctx context.Context, stream clusterpb.Peer_ExchangeServer) error {
+func (e *exchange) read(ctx context.Context, stream frameStream) error {
 	defer e.end()
 	for {
-		f, err := stream.Recv()
-		if err != nil {
+		var f clusterpb.RequestFrame
+		if err := stream.RecvMsg(&f); err != nil {
 			return err
 		}
 		for _, req := range f.Requests {
@@ -189,9 +162,8 @@ func (e *exchange) end() {
 	e.out.items, e.out.bytes = nil, 0
 }
 
-// write sends responses until the stream ends. See link.write for the Gosched. The reader notices
-// failed sends.
-func (e *exchange) write(ctx context.Context, stream clusterpb.Peer_ExchangeServer) {
+// write sends responses until the stream ends. See link.write for the Gosched.
+func (e *exchange) write(ctx context.Context, stream frameStream) {
 	var batch []item
 	for {
 		select {
@@ -211,7 +183,7 @@ func (e *exchange) write(ctx context.Context, stream clusterpb.Peer_ExchangeServ
 
 // send writes a batch in frames of about maxFrame bytes. It completes each response only after the
 // previous frames were written.
-func (e *exchange) send(stream clusterpb.Peer_ExchangeServer, batch []item) error {
+func (e *exchange) send(stream frameStream, batch []item) error {
 	first, size := 0, 0
 	for i := range batch {
 		if resp := batch[i].incomplete; resp != nil {
@@ -219,7 +191,7 @@ func (e *exchange) send(stream clusterpb.Peer_ExchangeServer, batch []item) erro
 			batch[i] = encodeResponse(resp, batch[i].id)
 		}
 		if i > first && size+len(batch[i].bytes) > maxFrame {
-			if err := stream.SendMsg(newFrame(batch[first:i])); err != nil {
+			if err := stream.SendMsg(frame(batch[first:i])); err != nil {
 				return err
 			}
 			clear(batch[first:i])
@@ -227,7 +199,7 @@ func (e *exchange) send(stream clusterpb.Peer_ExchangeServer, batch []item) erro
 		}
 		size += len(batch[i].bytes)
 	}
-	return stream.SendMsg(newFrame(batch[first:]))
+	return stream.SendMsg(frame(batch[first:]))
 }
 
 func (e *exchange) take(batch []item) []item {

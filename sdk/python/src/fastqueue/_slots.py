@@ -53,6 +53,7 @@ class Slots:
     """Runners call take and finish. The thread of the stream calls the rest, so a job that blocks holds up no renewal."""
 
     runner: Runner
+    _is_patient = True  # nothing waits for the result of a plain delete
 
     def __init__(
         self,
@@ -93,7 +94,7 @@ class Slots:
         worker = f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}"
         self._name = f'"QueueName":"{queue}"'
         self.subscription = f'{self._name},"Worker":{json.dumps(worker)},"Slots":{concurrency},"VisibilityTimeout":{visibility}'
-        self.pool = share.fields if share else ""
+        self.level_3_fields = (share.fields if share else "") + (',"Patient":true' if self._is_patient else "")
         with gate.lock:
             gate.members.append(self)
             if share:

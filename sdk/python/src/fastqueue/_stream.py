@@ -36,8 +36,8 @@ class Subscriber(Protocol):
     wants_jobs: bool
     subscription: str
     """The JSON of the fields of Subscribe, without the credit."""
-    pool: str
-    """More fields for nodes of level 3, if it shares its slots."""
+    level_3_fields: str
+    """More fields, which older nodes reject."""
 
     def room(self) -> tuple[int, int]:
         """Returns for how many more jobs there are slots, which can be negative, and how many may come ahead."""
@@ -318,7 +318,7 @@ class Stream:
                 if id(subscriber) in link.rejected:
                     continue
                 own, action, fields = _Subscription(subscriber, self._number()), "Subscribe", "," + subscriber.subscription
-                fields += subscriber.pool + ',"Steps":true' if link.has_level_3 else ""
+                fields += subscriber.level_3_fields + ',"Steps":true' if link.has_level_3 else ""
                 link.subscriptions[own.number] = own
             free, ahead = subscriber.room()
             if fields or own.credit != (own.brought + free, ahead):

@@ -156,7 +156,7 @@ export class Consumer implements Member, Subscriber, Sharer {
     const sharing = link.maxLevel >= 3 ? this.#pool?.sharing : undefined;
     const slots = { Slots: concurrency, Pool: sharing && String(sharing.id), PoolSlots: sharing?.slots };
     const fields = { QueueName: queue, Worker: workerName, ...slots, VisibilityTimeout: leaseMs / 1000 };
-    this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true } : fields, this);
+    this.#subscription = link.subscribe(link.maxLevel >= 3 ? { ...fields, Steps: true, Patient: true } : fields, this);
     this.#pool?.changed();
   }
 

@@ -53,7 +53,7 @@ def take_unread(queue: Queue[str, str]) -> dict[str, Any] | None:
 class Listener:
     """A subscriber with a stream and a thread of its own. A message is deleted when Celery takes it."""
 
-    pool = ""
+    level_3_fields = ""
 
     def __init__(self, queue: Queue[str, str], create: Callable[[Api], Call[None]], wake_loop: Wake) -> None:
         self._name = f'"QueueName":"{queue.name}"'

@@ -24,6 +24,8 @@ class PrefetchSlots(Slots):
     A renewal would make a last attempt count, so such a job returns to its queue after half of its lease.
     """
 
+    _is_patient = False  # a task without acks_late begins after its delete
+
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies

@@ -1,0 +1,104 @@
+package cluster
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// leaseKnownJob sends a job to the queue q, leases it, and waits until node 1 knows that.
+func (c *virtualCluster) leaseKnownJob() *fsmpb.Receipt {
+	send := sendCommand("q", "job")
+	send.GetSendMessage().Messages[0].Group = "group"
+	c.propose(0, send)
+	ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
+	defer cancel()
+	received, err := c.nodes[0].Receive(ctx, receiveCommand("q", 1), 0)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	eventually(c.t, "n1 to apply the lease", func() bool { return c.nodes[1].FSM().Position().Index == c.lastEntry() })
+	d := received.GetReceive().Deliveries[0]
+	return &fsmpb.Receipt{Queue: received.GetReceive().Queue, Number: d.Number, Delivery: d.Delivery}
+}
+
+func (c *virtualCluster) lastEntry() uint64 { return c.nodes[0].FSM().Position().Index }
+
+// deletePatiently returns a function that waits for the result, and says how long it has taken.
+func (c *virtualCluster) deletePatiently(i int, receipt *fsmpb.Receipt) func() time.Duration {
+	took, began := make(chan time.Duration, 1), time.Now()
+	part := &fsmpb.Part{Session: "worker", Queue: "q", Operations: []*fsmpb.Operation{{Number: receipt.Number, TimeMs: c.nodes[i].FSM().Now(), Delete: receipt}}}
+	c.nodes[i].Merge(admin, part, true, began.Add(testDeadline), func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
+		if err != nil || results[0].Error != nil {
+			c.t.Errorf("the delete has the result %v, %v", results, err)
+		}
+		took <- time.Since(began)
+	})
+	synctest.Wait()
+	return func() time.Duration { return <-took }
+}
+
+func TestPatientDeleteJoinsTheNextEntryOrGetsItsOwn(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
+		c.createQueue(0, "q")
+		c.lead(0)
+		for node := range 2 {
+			if took := c.deletePatiently(node, c.leaseKnownJob())(); took == 0 || took > 25*time.Millisecond {
+				c.t.Errorf("at n%d, a delete without other traffic takes %s", node, took)
+			}
+		}
+		receipt := c.leaseKnownJob()
+		before, deleted := c.lastEntry(), c.deletePatiently(0, receipt)
+		c.send(1, "q", "urgent")
+		if took, entries := deleted(), c.lastEntry()-before; took != 0 || entries != 1 {
+			c.t.Errorf("a delete and a send take %s and %d entries", took, entries)
+		}
+		receipt = c.leaseKnownJob()
+		deleted = c.deletePatiently(1, receipt)
+		if c.send(1, "q", "urgent"); deleted() > 15*time.Millisecond {
+			c.t.Error("a send has not taken the delete along to the leader")
+		}
+	})
+}
+
+func TestDeleteThatMakesRoomIsNeverPatient(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*fsmpb.QueueSettings){
+		"FIFO":    func(s *fsmpb.QueueSettings) { s.Fifo = 1 },
+		"limited": func(s *fsmpb.QueueSettings) { s.MaxLeased = 5 },
+		"short":   func(s *fsmpb.QueueSettings) { s.MaxLength = 5 },
+	} {
+		virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
+			create := createQueueCommand("q")
+			change(create.GetCreateQueue().Settings)
+			c.propose(0, create)
+			c.lead(0)
+			if took := c.deletePatiently(1, c.leaseKnownJob())(); took != 0 {
+				c.t.Errorf("in a %s queue, a delete waits for %s", name, took)
+			}
+		})
+	}
+}
+
+func TestOnlyASecondPollOfAnEmptyQueueIsSpare(t *testing.T) {
+	var p ownPolls
+	for i, step := range []struct{ wasEmpty, isSpare bool }{{true, false}, {false, false}, {true, true}} {
+		if got := p.begin("q", step.wasEmpty); got != step.isSpare {
+			t.Errorf("poll %d is spare: %t", i+1, got)
+		}
+	}
+	p.end("q")
+	p.end("q")
+	if p.begin("q", true) {
+		t.Error("a poll is spare although the only other one may not have left the node")
+	}
+	p.end("q")
+	if p.end("q"); len(p.queues) > 0 {
+		t.Errorf("left over: %v", p.queues)
+	}
+}

@@ -1,0 +1,219 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/fastqueue/fastqueue/cluster/transport"
+)
+
+const (
+	// maxAppendFrame is the size of the largest entry that the log stores accept, and room for the rest of its request.
+	maxAppendFrame = 65 << 20
+	// maxIdleAppendConns is enough for the entries and the heartbeats of one follower.
+	maxIdleAppendConns = 3
+)
+
+// appendTransport carries AppendEntries as protobuf, on connections of their own. The transport of the library carries all other
+// requests, and those of members that are older than version 0.4.
+type appendTransport struct {
+	memberTransport
+	layer     raft.StreamLayer
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	requests  chan raft.RPC // of both transports
+	heartbeat atomic.Pointer[func(raft.RPC)]
+
+	mu    sync.Mutex
+	idle  map[raft.ServerAddress][]*transport.FrameConn
+	older map[raft.ServerAddress]bool // until a request fails, because the member may then have been upgraded
+}
+
+func newAppendTransport(library memberTransport, layer raft.StreamLayer) *appendTransport {
+	t := &appendTransport{
+		memberTransport: library, layer: layer, requests: make(chan raft.RPC),
+		idle: map[raft.ServerAddress][]*transport.FrameConn{}, older: map[raft.ServerAddress]bool{},
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	go t.accept()
+	go t.relay()
+	return t
+}
+
+// Consumer implements raft.Transport.
+func (t *appendTransport) Consumer() <-chan raft.RPC { return t.requests }
+
+// SetHeartbeatHandler implements raft.Transport.
+func (t *appendTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.heartbeat.Store(&handle)
+	t.memberTransport.SetHeartbeatHandler(handle)
+}
+
+// Close implements raft.WithClose.
+func (t *appendTransport) Close() error {
+	t.cancel()
+	t.mu.Lock()
+	idle := t.idle
+	t.idle = nil
+	t.mu.Unlock()
+	for _, conns := range idle {
+		for _, c := range conns {
+			_ = c.Close() // it has no request
+		}
+	}
+	return errors.Join(t.layer.Close(), t.memberTransport.Close())
+}
+
+// AppendEntries implements raft.Transport.
+func (t *appendTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	c, err := t.connection(at)
+	if errors.Is(err, transport.ErrNoAppends) {
+		err = t.memberTransport.AppendEntries(id, at, args, resp)
+		t.noteOlder(at, err == nil)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if err = exchangeAppend(c, args, resp); err != nil || !t.keep(at, c) {
+		_ = c.Close() // a late response must not reach another request
+	}
+	return err
+}
+
+func exchangeAppend(c *transport.FrameConn, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := c.SetDeadline(time.Now().Add(raftTimeout)); err != nil {
+		return err
+	}
+	if err := c.Send(encodeAppend(args)); err != nil {
+		return err
+	}
+	frame, err := c.Receive()
+	if err != nil {
+		return err
+	}
+	return decodeAppendResponse(frame, resp)
+}
+
+// connection returns an idle connection or a new one.
+func (t *appendTransport) connection(at raft.ServerAddress) (*transport.FrameConn, error) {
+	t.mu.Lock()
+	if idle := t.idle[at]; len(idle) > 0 {
+		defer t.mu.Unlock()
+		t.idle[at] = idle[:len(idle)-1]
+		return idle[len(idle)-1], nil
+	}
+	isOlder := t.older[at]
+	t.mu.Unlock()
+	if isOlder {
+		return nil, transport.ErrNoAppends
+	}
+	c, err := t.layer.Dial(at, raftTimeout)
+	if err != nil {
+		return nil, err
+	}
+	return transport.NewFrameConn(c, maxAppendFrame), nil
+}
+
+// keep reports whether it has kept a connection for the next request.
+func (t *appendTransport) keep(at raft.ServerAddress, c *transport.FrameConn) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.idle == nil || len(t.idle[at]) >= maxIdleAppendConns {
+		return false
+	}
+	t.idle[at] = append(t.idle[at], c)
+	return true
+}
+
+func (t *appendTransport) noteOlder(at raft.ServerAddress, isOlder bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if isOlder {
+		t.older[at] = true
+	} else {
+		delete(t.older, at)
+	}
+}
+
+// relay passes on the requests that the transport of the library has got.
+func (t *appendTransport) relay() {
+	for {
+		select {
+		case rpc := <-t.memberTransport.Consumer():
+			select {
+			case t.requests <- rpc:
+			case <-t.ctx.Done():
+			}
+		case <-t.ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *appendTransport) accept() {
+	for {
+		c, err := t.layer.Accept()
+		if err != nil { // the layer is closed
+			return
+		}
+		go t.serve(c)
+	}
+}
+
+// serve responds to the requests of a leader until one fails. The leader then opens another connection.
+func (t *appendTransport) serve(conn net.Conn) {
+	defer conn.Close()
+	defer context.AfterFunc(t.ctx, func() { _ = conn.Close() })()
+	c, responses := transport.NewFrameConn(conn, maxAppendFrame), make(chan raft.RPCResponse, 1)
+	patience := time.NewTimer(raftTimeout)
+	defer patience.Stop()
+	for {
+		frame, err := c.Receive()
+		if err != nil {
+			return
+		}
+		args, err := decodeAppend(frame)
+		if err != nil {
+			return
+		}
+		rpc := raft.RPC{Command: args, RespChan: responses}
+		if handle := t.heartbeat.Load(); handle != nil && *handle != nil && isHeartbeat(args) {
+			(*handle)(rpc)
+		} else if !t.submit(rpc, patience) {
+			return
+		}
+		select {
+		case r := <-responses:
+			if c.Send(encodeAppendResponse(r)) != nil {
+				return
+			}
+		case <-t.ctx.Done():
+			return
+		}
+	}
+}
+
+// submit reports whether Raft has taken a request before its leader has given up. So requests do not pile up while Raft is busy.
+func (t *appendTransport) submit(rpc raft.RPC, patience *time.Timer) bool {
+	select {
+	case t.requests <- rpc:
+		return true
+	default:
+	}
+	patience.Reset(raftTimeout)
+	defer patience.Stop()
+	select {
+	case t.requests <- rpc:
+		return true
+	case <-patience.C:
+	case <-t.ctx.Done():
+	}
+	return false
+}

@@ -1,0 +1,134 @@
+package transport
+
+import (
+	"bufio"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+)
+
+// framesProtocol is the ALPN name with which two nodes agree on a FrameConn. Nodes before version 0.4 do not offer it.
+const framesProtocol = "fastqueue.frames"
+
+// lengthBytes is the size of the big-endian length before each frame.
+const lengthBytes = 4
+
+// maxPooledFrame is the size of the largest buffer that is used again.
+const maxPooledFrame = 2 << 20
+
+var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func borrowBuffer(size int) *[]byte {
+	b := frameBuffers.Get().(*[]byte)
+	*b = slices.Grow((*b)[:0], size)[:size]
+	return b
+}
+
+func returnBuffer(b *[]byte) {
+	if cap(*b) <= maxPooledFrame {
+		frameBuffers.Put(b)
+	}
+}
+
+func speaksFrames(c *tls.Conn) bool { return c.ConnectionState().NegotiatedProtocol == framesProtocol }
+
+// FrameConn carries protobuf messages with only their length before them. One goroutine can send while another one receives.
+type FrameConn struct {
+	net.Conn
+	reader *bufio.Reader
+	limit  int // bytes of a frame
+}
+
+// NewFrameConn returns a connection that rejects frames of more than limit bytes.
+func NewFrameConn(c net.Conn, limit int) *FrameConn {
+	return &FrameConn{Conn: c, reader: bufio.NewReader(c), limit: limit}
+}
+
+// Send writes a message as one frame.
+func (c *FrameConn) Send(m message) error {
+	size := m.SizeVT()
+	if size > c.limit {
+		return fmt.Errorf("frame of %d bytes is longer than %d", size, c.limit)
+	}
+	b := borrowBuffer(lengthBytes + size)
+	defer returnBuffer(b)
+	binary.BigEndian.PutUint32(*b, uint32(size))
+	if _, err := m.MarshalToSizedBufferVT((*b)[lengthBytes:]); err != nil {
+		return fmt.Errorf("encode frame: %w", err)
+	}
+	_, err := c.Write(*b)
+	return err
+}
+
+// Receive returns the next frame in memory that the caller can keep.
+func (c *FrameConn) Receive() ([]byte, error) {
+	size, err := c.readLength()
+	if err != nil {
+		return nil, err
+	}
+	b := make([]byte, size)
+	_, err = io.ReadFull(c.reader, b)
+	return b, err
+}
+
+func (c *FrameConn) readLength() (int, error) {
+	head, err := c.reader.Peek(lengthBytes)
+	if err != nil {
+		return 0, err
+	}
+	size := binary.BigEndian.Uint32(head)
+	if uint64(size) > uint64(c.limit) {
+		return 0, fmt.Errorf("frame of %d bytes is longer than %d", size, c.limit)
+	}
+	_, err = c.reader.Discard(lengthBytes)
+	return int(size), err
+}
+
+// frameStream carries the frames of the rpc service. It is a FrameConn, or a stream of gRPC for an older member.
+type frameStream interface {
+	SendMsg(m any) error // m is a frame
+	RecvMsg(m any) error // m is a decodable
+}
+
+// decodable is a RequestFrame or ResponseFrame. It copies what it keeps.
+type decodable interface{ UnmarshalVT([]byte) error }
+
+// SendMsg implements frameStream.
+func (c *FrameConn) SendMsg(m any) error { return c.Send(m.(frame)) }
+
+// RecvMsg implements frameStream.
+func (c *FrameConn) RecvMsg(m any) error {
+	size, err := c.readLength()
+	if err != nil {
+		return err
+	}
+	b := borrowBuffer(size)
+	defer returnBuffer(b)
+	if _, err := io.ReadFull(c.reader, *b); err != nil {
+		return err
+	}
+	return m.(decodable).UnmarshalVT(*b)
+}
+
+// frame is a RequestFrame or ResponseFrame whose items are encoded already.
+type frame []item
+
+// SizeVT implements message.
+func (f frame) SizeVT() (size int) {
+	for _, it := range f {
+		size += len(it.bytes)
+	}
+	return size
+}
+
+// MarshalToSizedBufferVT implements message. b has the size of the frame.
+func (f frame) MarshalToSizedBufferVT(b []byte) (n int, err error) {
+	for _, it := range f {
+		n += copy(b[n:], it.bytes)
+	}
+	return n, nil
+}

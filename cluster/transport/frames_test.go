@@ -1,0 +1,62 @@
+package transport
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+)
+
+func TestMembersOfBothVersionsUnderstandEachOther(t *testing.T) {
+	for _, old := range [][2]bool{{false, false}, {true, false}, {false, true}} {
+		d := newDirectory()
+		b := memberPort(t, d, "b", Options{Handler: handlerFunc(echo), withoutFrames: old[1]})
+		a := memberPort(t, d, "a", Options{withoutFrames: old[0]})
+		long := strings.Repeat("x", 3*maxPooledFrame)
+		for _, text := range []string{"short", long} {
+			if resp, err := a.Call(contextFor(t), idOf("b"), propose(text)); err != nil || echoed(resp) != text {
+				t.Errorf("old caller and callee %v: a call of %d bytes fails: %v", old, len(text), err)
+			}
+		}
+		go func() { _, _ = b.AppendLayer().Accept() }()
+		_, err := a.AppendLayer().Dial(raft.ServerAddress(idOf("b")), patience)
+		if isOld := old[0] || old[1]; errors.Is(err, ErrNoAppends) != isOld || !isOld && err != nil {
+			t.Errorf("old caller and callee %v: the append service gives %v", old, err)
+		}
+	}
+}
+
+// recordedConn reads given bytes.
+type recordedConn struct {
+	net.Conn
+	bytes *bytes.Reader
+}
+
+func (c recordedConn) Read(b []byte) (int, error) { return c.bytes.Read(b) }
+
+func FuzzFrames(f *testing.F) {
+	const limit = 64
+	f.Add([]byte("\x00\x00\x00\x04\x0a\x02\x08\x01\x00\x00\x00\x00"))
+	f.Add([]byte("\xff\xff\xff\xff"))
+	f.Add(append([]byte{0, 0, 0, limit + 1}, make([]byte, limit+1)...))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		c := NewFrameConn(recordedConn{bytes: bytes.NewReader(data)}, limit)
+		for rest := data; ; {
+			frame, err := c.Receive()
+			if err != nil {
+				break
+			}
+			if rest = rest[lengthBytes:]; len(frame) > limit || !bytes.HasPrefix(rest, frame) {
+				t.Fatalf("the frame %x of %x", frame, data)
+			}
+			rest = rest[len(frame):]
+		}
+		for c = NewFrameConn(recordedConn{bytes: bytes.NewReader(data)}, limit); c.RecvMsg(new(clusterpb.RequestFrame)) == nil; {
+		}
+	})
+}
