@@ -36,6 +36,15 @@ final class Cancellation {
     threads.remove(Thread.currentThread());
   }
 
+  /**
+   * Code that catches an interrupt often sets the status again, and returns with its work undone.
+   */
+  void checkReturn() {
+    if (cause != null && Thread.currentThread().isInterrupted()) {
+      throw new JobCancelled(cause);
+    }
+  }
+
   boolean await(double seconds) throws InterruptedException {
     return told.await(Clock.nanos(seconds), TimeUnit.NANOSECONDS);
   }

@@ -17,8 +17,8 @@ public interface Codec {
 
   /**
    * Returns the built-in codec. It takes records, classes with a constructor without arguments,
-   * collections, arrays, enums, {@code Optional}, {@code UUID}, {@code BigDecimal} and the types of
-   * {@code java.time}.
+   * collections, arrays, enums, {@code Optional}, {@code UUID}, {@code BigDecimal}, {@code byte[]}
+   * as base64, and the dates, times and durations of {@code java.time}.
    *
    * <p>It ignores unknown fields. A record needs all its components, except those of the type
    * {@code Optional}. A value that would lose a field on its way is rejected. {@code Object} is

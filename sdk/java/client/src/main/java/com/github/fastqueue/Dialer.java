@@ -102,7 +102,7 @@ final class Dialer {
 
   @SuppressWarnings("FutureReturnValueIgnored") // the callback cannot fail
   private Socket attempt(int node, BlockingQueue<Socket> results) {
-    settings.http(); // its creation is slow, and must not count as the age of a lease
+
     var socket = new Socket(settings.addresses.get(node), settings.credential.authorization());
     socket.open(settings, session);
     socket.opened.whenComplete((first, error) -> results.add(socket));

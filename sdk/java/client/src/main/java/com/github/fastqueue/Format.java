@@ -23,6 +23,7 @@ record Format<T>(String what, Type type, Codec codec) {
     if (codec == null && value == null) {
       throw misfit("of a text queue must not be null.", null);
     }
+    checkPresent(value);
     String text;
     try {
       text = codec == null ? (String) value : codec.encode(value, type);
@@ -35,17 +36,27 @@ record Format<T>(String what, Type type, Codec codec) {
 
   @SuppressWarnings("unchecked")
   T decode(String text) {
+    T value;
     try {
-      return (T) (codec == null ? text : codec.decode(text, type));
+      value = (T) (codec == null ? text : codec.decode(text, type));
     } catch (Exception | StackOverflowError e) {
       String advice = text.equals(Json.untyped(text)) ? " For plain text, use textQueue." : "";
       throw misfit("does not fit " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
     }
+    checkPresent(value);
+    return value;
   }
 
   /** The cluster cannot tell no value from the empty text. */
   T decodeStored(String text) {
     return text.isEmpty() && codec != null ? null : decode(text);
+  }
+
+  /** A result or the value of a step can be missing, but the record of a handler cannot. */
+  private void checkPresent(Object value) {
+    if (value == null && what.equals("payload") && type instanceof Class<?> raw && raw.isRecord()) {
+      throw misfit("is a " + type.getTypeName() + ", and must not be null.", null);
+    }
   }
 
   private FastQueueException misfit(String problem, Throwable cause) {

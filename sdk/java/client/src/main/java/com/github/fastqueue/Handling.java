@@ -69,6 +69,7 @@ final class Handling<I, O> {
     Object value = null;
     try {
       value = handler.handle(data, job);
+      job.cancellation.checkReturn();
     } catch (Throwable error) {
       if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {
         throw error;

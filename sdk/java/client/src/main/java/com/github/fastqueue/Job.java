@@ -18,7 +18,8 @@ import java.util.function.Consumer;
  *
  * <p><b>The worker interrupts the handler's thread</b> when the job is cancelled, or when its
  * lease, time limit or drain time is over. A job that ignores this loses its slot after two
- * seconds.
+ * seconds. A handler or step that returns while this interrupt is still set has not finished, as if
+ * it had thrown. If its work is done, it can clear the interrupt with {@link Thread#interrupted}.
  *
  * <p>A job with steps saves its progress, and waits without a worker. <b>After a failure or a wait,
  * its handler runs again from the first line,</b> and only saved steps are skipped.
@@ -157,10 +158,7 @@ public final class Job {
     return cancellation.cause() != null;
   }
 
-  /**
-   * Throws {@link JobCancelled} if the job must end. Call it in long loops, because a handler that
-   * returns has succeeded.
-   */
+  /** Throws {@link JobCancelled} if the job must end. Call it in long loops. */
   public void check() {
     if (cancelled()) {
       throw new JobCancelled(cancellation.cause());

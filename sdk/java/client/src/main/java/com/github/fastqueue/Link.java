@@ -12,6 +12,9 @@ import java.util.function.Consumer;
 
 /** The part of a stream that ends with its connection. It belongs to the loop. */
 final class Link {
+  /** The fields of a heartbeat that needs neither a disk nor the leader. */
+  static final String PROBE = ",\"ReceiptHandles\":[]";
+
   private static final int FRAME_OPERATIONS = 900; // the node allows 1,000
   private static final int FRAME_CHARS = 48 << 10;
 
@@ -61,7 +64,7 @@ final class Link {
 
   private final Writes writes;
   private final List<Slots> subscribers;
-  private final LinkClock clock;
+
   private final boolean hasLevel3;
   private final Deque<Long> repeats;
   private final Deque<Heartbeat> heartbeats = new ArrayDeque<>();
@@ -70,6 +73,7 @@ final class Link {
   private final Map<Slots, Subscription> subscribed = new HashMap<>();
   private final Map<Slots, Double> rejected = new HashMap<>(); // when they can try again
   private long time;
+  private LinkClock clock; // null until the first result; no subscription begins before that
 
   Link(Socket socket, Writes writes, List<Slots> subscribers) {
     Fields first = socket.opened.join();
@@ -77,9 +81,12 @@ final class Link {
     this.writes = writes;
     this.subscribers = subscribers;
     time = first.number("Time");
-    clock = new LinkClock(socket.asked, time);
+
     hasLevel3 = first.number("MaxLevel") >= 3;
     repeats = new ArrayDeque<>(writes.open.keySet());
+    // A new JVM can need seconds to connect, by which all leases would seem to be older.
+    LinkClock.Moment asked = LinkClock.Moment.now();
+    heartbeat(PROBE, result -> clock = new LinkClock(asked, time));
   }
 
   boolean awaitsNode() {
@@ -158,7 +165,7 @@ final class Link {
       return;
     }
     if (own == null) {
-      if (rejected.containsKey(slots)) {
+      if (clock == null || rejected.containsKey(slots)) {
         return;
       }
       own = new Subscription(writes.number(), slots);

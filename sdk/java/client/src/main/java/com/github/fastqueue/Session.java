@@ -228,7 +228,7 @@ final class Session {
       current.socket.abort();
     } else if (silence >= step && current.probed < current.heard) {
       current.probed = now;
-      heartbeat(",\"ReceiptHandles\":[]", result -> {}); // it needs neither a disk nor the leader
+      heartbeat(Link.PROBE, result -> {});
     } else if (silence < limit) {
       endSearch();
     } else if (search == null) {

@@ -16,7 +16,6 @@ import java.util.function.Consumer;
 final class Socket implements WebSocket.Listener {
   final String url;
   final String authorization;
-  final LinkClock.Moment asked = LinkClock.Moment.now();
 
   /** Completes with the first frame, or with a FastQueueException. */
   final CompletableFuture<Fields> opened = new CompletableFuture<>();

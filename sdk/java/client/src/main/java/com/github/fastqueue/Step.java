@@ -98,7 +98,9 @@ final class Step<T> {
     Flow.INSIDE.set(this);
     job.cancellation.enter();
     try {
-      return function.call();
+      T value = function.call();
+      job.cancellation.checkReturn();
+      return value;
     } catch (Throwable error) {
       failure = error;
       throw error;

@@ -106,6 +106,8 @@ public final class Worker implements AutoCloseable {
     try {
       begin();
       await(shift.ended);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
     } finally {
       restore.run();
     }
@@ -121,7 +123,11 @@ public final class Worker implements AutoCloseable {
   public Worker start() {
     begin();
     shift.expectConfirmation();
-    await(CompletableFuture.anyOf(shift.confirmed, shift.ended));
+    try {
+      await(CompletableFuture.anyOf(shift.confirmed, shift.ended));
+    } catch (InterruptedException e) {
+      throw Errors.interrupted(e);
+    }
     return this;
   }
 
@@ -171,12 +177,13 @@ public final class Worker implements AutoCloseable {
     hasStarted = true;
   }
 
-  private void await(CompletableFuture<?> event) {
+  /** An interrupt closes the worker. */
+  private void await(CompletableFuture<?> event) throws InterruptedException {
     try {
       event.get();
     } catch (InterruptedException e) {
       close();
-      Thread.currentThread().interrupt();
+      throw e;
     } catch (ExecutionException e) {
       throw Errors.unchecked(e.getCause());
     }

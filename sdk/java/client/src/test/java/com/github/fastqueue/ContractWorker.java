@@ -109,10 +109,12 @@ final class ContractWorker {
           Thread.sleep(50);
         }
       }
-      case "block" ->
-          new CompletableFuture<Void>()
-              .completeOnTimeout(null, Long.parseLong(argument), TimeUnit.SECONDS)
-              .join();
+      case "block" -> {
+        new CompletableFuture<Void>()
+            .completeOnTimeout(null, Long.parseLong(argument), TimeUnit.SECONDS)
+            .join();
+        boolean unused = Thread.interrupted(); // the work is done, even if it was told to end
+      }
       case "follow" -> job.send(first, name + "-next ok");
       case "send" -> {
         String[] words = argument.split(" ", 2);

@@ -1,0 +1,142 @@
+package com.github.fastqueue;
+
+import static com.github.fastqueue.Support.PATIENCE;
+import static com.github.fastqueue.Support.assertFails;
+import static com.github.fastqueue.Support.drain;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.github.fastqueue.FastQueueException.Batch;
+import com.github.fastqueue.FastQueueException.Conflict;
+import com.github.fastqueue.FastQueueException.Invalid;
+import com.github.fastqueue.FastQueueException.JobFailed;
+import com.github.fastqueue.FastQueueException.QueueFull;
+import com.github.fastqueue.FastQueueException.WaitTimeout;
+import com.github.fastqueue.JobStatus.State;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/** The calls of a producer. The producer contract has its retries. */
+@ExtendWith(FastQueueExtension.class)
+class ProducerTest {
+  private FastQueue client;
+  private JobQueue<String, String> jobs;
+
+  @BeforeEach
+  void create(FastQueue given) {
+    client = given;
+    jobs = client.textQueue("jobs").create();
+  }
+
+  @Test
+  void onlyUpdateChangesAQueue() {
+    assertEquals(0L, jobs.create(s -> s.maxAttempts(3)).details().get("max_attempts"));
+    assertEquals(3L, jobs.update(s -> s.maxAttempts(3)).details().get("max_attempts"));
+    assertTrue(jobs.delete());
+    assertFalse(jobs.delete());
+  }
+
+  @Test
+  void manyJobsAreSentInBatches() {
+    List<String> texts = IntStream.range(0, 2500).mapToObj(String::valueOf).toList();
+    assertEquals(texts.size(), jobs.sendMany(texts).stream().map(JobHandle::id).distinct().count());
+    var ran = new ArrayList<String>();
+    drain(jobs, Handler.of((text, job) -> ran.add(text)));
+    assertEquals(texts.size(), ran.size());
+    assertEquals(Set.copyOf(texts), Set.copyOf(ran));
+  }
+
+  @Test
+  void batchSaysWhatIsStored() {
+    jobs.update(s -> s.maxLength(2));
+    var error = assertFails(Batch.class, () -> jobs.sendMany(List.of("a", "b", "c")), "2 of 3");
+    assertEquals(Set.of(0, 1), error.stored().keySet());
+    assertInstanceOf(QueueFull.class, error.failed().get(2));
+  }
+
+  @Test
+  void keyNamesAJob() {
+    var first = jobs.send("a", o -> o.key("k ä&").keep(PATIENCE));
+    assertTrue(jobs.send("b", o -> o.key("k ä&")).duplicate());
+    var second =
+        jobs.send("c", o -> o.key("k ä&").ifExists(SendOptions.IfExists.REPLACE).keep(PATIENCE));
+    assertFails(JobFailed.class, first::result, "replaced by the newer job " + second.id());
+    assertEquals(second.id(), jobs.jobByKey("k ä&").status().id());
+    assertTrue(client.find("k ä&").stream().anyMatch(found -> found.data().equals("c")));
+    assertTrue(jobs.jobByKey("k ä&").cancel());
+    assertEquals(State.CANCELLED, second.status().state());
+  }
+
+  @Test
+  void waitEndsWithItsTimeout() {
+    var job = jobs.send("a", Support::keep);
+    assertFails(
+        WaitTimeout.class, () -> job.result(Duration.ofMillis(50)), "Check that a worker runs");
+    assertFails(Invalid.class, () -> jobs.send("b").result(PATIENCE), "sent with keep");
+  }
+
+  @Test
+  void scheduleIsCreatedUpdatedAndDeleted() {
+    jobs.schedule("nightly", "15 2 * * *", ZoneOffset.UTC, "a");
+    jobs.schedule("nightly", "30 3 * * *", ZoneId.of("Europe/Berlin"), "b");
+    Fields shown = client.api.call(Request.get("/v1/schedules/nightly", "name"));
+    assertEquals("30 3 * * * Europe/Berlin", shown.text("cron") + " " + shown.text("time_zone"));
+    assertEquals("b", shown.part("message").orElseThrow().text("MessageBody"));
+    assertTrue(jobs.unschedule("nightly"));
+    assertFalse(jobs.unschedule("nightly"));
+  }
+
+  @Test
+  void setSendsItsJobOnceAlsoAfterARetry() {
+    var reports = client.textQueue("reports").create();
+    for (int attempt = 1; attempt <= 2; attempt++) {
+      JobSet set = reports.ensureSet("import", new Message<>("report"));
+      var members = jobs.sendMany(List.of("a", "b"), o -> o.set("import").keep(PATIENCE));
+      assertEquals(attempt == 2, members.get(0).duplicate());
+      set.seal();
+    }
+    assertThrows(Conflict.class, () -> reports.createSet("import", null));
+    drain(jobs, (text, job) -> text + "!");
+    var counts = new SetCounts("import", 2, 2, 0, 0, 0);
+    assertEquals(counts, client.set("import").await(PATIENCE).counts());
+    assertEquals(
+        List.of("a!", "b!"),
+        client.set("import").jobs(jobs).map(FoundJob::result).sorted().toList());
+    assertEquals(2, client.set("import").jobs().count());
+    var seen = new ArrayList<SetCounts>();
+    drain(reports, Handler.of((text, job) -> seen.add(job.setCounts().orElseThrow())));
+    assertEquals(List.of(counts), seen);
+  }
+
+  @Test
+  void topicGivesEachSubscriberACopy() {
+    var events = client.textQueue("events").create(s -> s.topic(true));
+    assertFails(Conflict.class, () -> jobs.create(s -> s.topics("events")), "queue.update");
+    jobs.update(s -> s.topics("events"));
+    events.send("a", o -> o.attribute("kind", "new").group("g"));
+    var seen = new ArrayList<Object>();
+    drain(
+        jobs,
+        Handler.of(
+            (text, job) ->
+                seen.addAll(
+                    List.of(
+                        text,
+                        job.topic().orElseThrow(),
+                        job.group().orElseThrow(),
+                        job.attributes()))));
+    assertEquals(List.of("a", "events", "g", Map.of("kind", "new")), seen);
+  }
+}
