@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:command licenses layout:name layout:package layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:command licenses layout:name layout:package layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -38,6 +38,9 @@ declare -A expected=(
   [typescript:lint]='mistake\.ts.*noDoubleEquals'
   [typescript:types]='mistake\.ts.*TS2322'
   [typescript:test]='FAIL .*mistake\.test'
+  [java:format]='format violations'
+  [java:lint]='Mistake\.java.*SelfAssignment'
+  [java:test]='MistakeTest.*mistake'
   [system]='FAIL: TestSystemQuickMistake'
   [system:hidden]='TestSystemQuickMistake did not run'
   [system:level]='Result\.mistake is newer than'
@@ -114,6 +117,24 @@ mistake_typescript:types() { echo 'export const mistake: number = "x";' >sdk/typ
 mistake_typescript:test() {
   rm -f sdk/typescript/test/*.test.*
   printf 'import { expect, test } from "vitest";\n\ntest("mistake", () => expect(1).toBe(2));\n' >sdk/typescript/test/mistake.test.mjs
+}
+java_package=java/com/github/fastqueue
+mistake_java:format() { echo 'class  Mistake {}' >"sdk/java/client/src/main/$java_package/Mistake.java"; }
+mistake_java:lint() {
+  printf 'package com.github.fastqueue;\n\nfinal class Mistake {\n  int n;\n\n  void set() {\n    n = n;\n  }\n}\n' >"sdk/java/client/src/main/$java_package/Mistake.java"
+}
+mistake_java:test() {
+  rm sdk/java/client/src/test/"$java_package"/*Test.java
+  cat >"sdk/java/client/src/test/$java_package/MistakeTest.java" <<'JAVA'
+package com.github.fastqueue;
+
+class MistakeTest {
+  @org.junit.jupiter.api.Test
+  void fails() {
+    throw new AssertionError("mistake");
+  }
+}
+JAVA
 }
 mistake_system() {
   delete_tests
