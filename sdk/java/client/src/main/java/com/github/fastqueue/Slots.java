@@ -87,7 +87,10 @@ final class Slots {
                     concurrency,
                     "VisibilityTimeout",
                     options.visibility));
-    return hasLevel3 ? fields + ",\"Steps\":true" + (share == null ? "" : share.fields) : fields;
+    // No slot waits for the result of a plain delete, so the node may hold it.
+    return hasLevel3
+        ? fields + ",\"Steps\":true,\"Patient\":true" + (share == null ? "" : share.fields)
+        : fields;
   }
 
   /** Nothing confirms a subscription, so a heartbeat asks for the queue and the right. */
