@@ -245,7 +245,9 @@ func (f *FSM) publishQueues(touched []*queue) {
 		}
 		q.publish(q.deliverable)
 		f.record(q)
-		names.Store(name, q.published)
+		if known, _ := names.Load(name); known != any(q.published) { // a store allocates
+			names.Store(name, q.published)
+		}
 		if q.deliverable > 0 {
 			woken = append(woken, name)
 		}

@@ -25,6 +25,9 @@ type group struct {
 	turn    store.Turn // its place in the order
 	listed  bool       // it has a place, because it can deliver
 	counted uint64     // ready messages that Queue.grouped includes
+
+	storedTurn   store.Turn // the place that the store has. A receive changes the order after each message, so it follows later
+	storedListed bool
 }
 
 // maxFirst is the number of ready messages in the record of a group.
@@ -60,7 +63,7 @@ func (s *state) group(q *queue, hash uint64) *group {
 	g := &group{hash: hash, rec: &fsmpb.Group{}}
 	key := store.GroupKey(q.rec.Id, hash)
 	value, ok := q.records[hash]
-	if !ok {
+	if !ok && !q.allRecords {
 		value, ok = s.batch.Get(key)
 	}
 	if ok {
@@ -69,6 +72,7 @@ func (s *state) group(q *queue, hash uint64) *group {
 		if g.turn, g.listed = q.turnOf(g); g.listed {
 			g.counted = g.rec.Ready
 		}
+		g.storedTurn, g.storedListed = g.turn, g.listed
 	}
 	if q.groups == nil {
 		q.groups = map[uint64]*group{}
@@ -77,13 +81,21 @@ func (s *state) group(q *queue, hash uint64) *group {
 	return g
 }
 
+// groupOf is group for a message.
+func (s *state) groupOf(q *queue, m *message) *group {
+	if m.left != nil && m.group != "" && m.left.rec.Name == m.group { // saves the hash
+		return s.group(q, m.left.hash)
+	}
+	return s.group(q, hashOfGroup(m.group))
+}
+
 // enterGroup counts a message that has entered its state.
 func (s *state) enterGroup(q *queue, m *message) {
 	holds := q.holds(m)
 	if m.state != ready && !holds {
 		return
 	}
-	g := s.group(q, hashOfGroup(m.group))
+	g := s.groupOf(q, m)
 	if g.rec.Ready == 0 && g.rec.Held == 0 && m.left != g {
 		g.rec.Name, g.rec.Limited = m.group, s.groupRate(q, g.hash).GetLimited()
 		q.takeTurn(g) // as if it had just been served
@@ -109,7 +121,7 @@ func (s *state) leaveGroup(q *queue, m *message) {
 	if m.state != ready && !holds {
 		return
 	}
-	g := s.group(q, hashOfGroup(m.group))
+	g := s.groupOf(q, m)
 	m.left = g
 	if holds {
 		g.hold(m, -1)
@@ -223,6 +235,7 @@ func (s *state) scanReady(q *queue, g *group, from readyMessage, max int) []read
 // flushGroups writes the records of the groups that the batch has changed.
 func (s *state) flushGroups(q *queue) {
 	s.sortGroups(q)
+	s.storeTurns(q)
 	for _, g := range q.dirtyGroups {
 		key := store.GroupKey(q.rec.Id, g.hash)
 		g.dirty = false
@@ -248,9 +261,11 @@ func (s *state) flushGroups(q *queue) {
 	if q.dirtyGroups = q.dirtyGroups[:0]; len(q.groups) > s.cache.groups {
 		clear(q.groups)
 	}
+	q.allRecords = q.allRecords || q.length() == 0
 }
 
 // forgetGroups drops all that is cached about groups.
 func (q *queue) forgetGroups() {
 	q.groups, q.dirtyGroups, q.changedGroups, q.records, q.turns = nil, nil, nil, nil, nil
+	q.allRecords = q.length() == 0
 }

@@ -113,12 +113,10 @@ func (s *state) sortGroups(q *queue) {
 		turn, can := q.turnOf(g)
 		if g.listed && (!can || turn != g.turn) {
 			s.turns(q, g.turn.Priority).remove(g.turn)
-			s.batch.Delete(store.TurnKey(q.rec.Id, g.turn))
 			q.rec.Turns[g.turn.Priority+MaxPriority]--
 		}
 		if can && (!g.listed || turn != g.turn) {
 			s.turns(q, turn.Priority).insert(turn)
-			s.batch.Add(store.TurnKey(q.rec.Id, turn), nil)
 			q.rec.Turns[turn.Priority+MaxPriority]++
 		}
 		q.rec.Grouped -= g.counted
@@ -129,6 +127,22 @@ func (s *state) sortGroups(q *queue) {
 		}
 	}
 	q.changedGroups = q.changedGroups[:0]
+}
+
+// storeTurns writes the places that sortGroups has changed.
+func (s *state) storeTurns(q *queue) {
+	for _, g := range q.dirtyGroups {
+		if g.listed == g.storedListed && g.turn == g.storedTurn {
+			continue
+		}
+		if g.storedListed {
+			s.batch.Delete(store.TurnKey(q.rec.Id, g.storedTurn))
+		}
+		if g.listed {
+			s.batch.Add(store.TurnKey(q.rec.Id, g.turn), nil)
+		}
+		g.storedTurn, g.storedListed = g.turn, g.listed
+	}
 }
 
 // turns returns the window over the groups with one priority.
@@ -150,6 +164,7 @@ func (s *state) turns(q *queue, priority int8) *window[store.Turn] {
 // firstTurn returns the first of the groups with one priority. There must be one.
 func (s *state) firstTurn(q *queue, priority int8) store.Turn {
 	t, ok := s.turns(q, priority).first(func(from store.Turn, max int) []store.Turn {
+		s.storeTurns(q)
 		var items []store.Turn
 		lower, upper := store.TurnsAfter(q.rec.Id, from)
 		s.batch.Scan(lower, upper, func(key, _ []byte) bool {

@@ -30,6 +30,7 @@ type queue struct {
 	groups        map[uint64]*group            // by hash. Those that were used recently
 	dirtyGroups   []*group                     // their records differ from the store
 	records       map[uint64][]byte            // encoded records, by hash. The store has all of them
+	allRecords    bool                         // the store has no others, so a new group needs no read
 	changedGroups []*group                     // they need a new place in turns
 	turns         map[int8]*window[store.Turn] // groups that can deliver, by priority
 

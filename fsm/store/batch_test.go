@@ -95,8 +95,7 @@ func TestBatchBehavesLikeMap(t *testing.T) {
 	})
 }
 
-// Clearing a map takes time in proportion to its largest size, so one large batch must not slow
-// down all later ones.
+// One large batch must not take memory forever.
 func TestEmptyLayerFreesMemory(t *testing.T) {
 	const kept = 100
 	l := newLayer(kept)
@@ -106,7 +105,7 @@ func TestEmptyLayerFreesMemory(t *testing.T) {
 	large := reflect.ValueOf(l.byKey).Pointer()
 	l.empty()
 	if reflect.ValueOf(l.byKey).Pointer() == large || cap(l.pages) > kept {
-		t.Errorf("after %d writes the map is used again", kept+1)
+		t.Errorf("after %d writes the table is used again", kept+1)
 	}
 }
 

@@ -30,7 +30,7 @@ const (
 
 // isPacked reports whether a key can be in a block: the content of a message, or a ready message without a group. The messages of a
 // group are rarely neighbours.
-func isPacked[K string | []byte](key K) bool {
+func isPacked(key []byte) bool {
 	return len(key) == 17 && key[0] == tableMessage || len(key) == 19 && key[0] == tableReady
 }
 

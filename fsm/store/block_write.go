@@ -41,8 +41,8 @@ func (k *packer) pass(l *layer) (err error) {
 }
 
 // isNeighbour reports whether two keys differ only in their numbers.
-func isNeighbour(a, b string) bool {
-	return len(a) == len(b) && len(a) > 8 && a[:len(a)-8] == b[:len(b)-8]
+func isNeighbour(a, b []byte) bool {
+	return len(a) == len(b) && len(a) > 8 && string(a[:len(a)-8]) == string(b[:len(b)-8])
 }
 
 func (k *packer) passPage(p *page) (err error) {

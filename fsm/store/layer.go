@@ -1,7 +1,7 @@
 package store
 
 import (
-	"cmp"
+	"bytes"
 	"iter"
 	"math/bits"
 	"slices"
@@ -30,17 +30,19 @@ func (s slots) all() iter.Seq[int] {
 // layer is a set of writes on top of another layer or of Pebble. Most keys end with the number of a message, and successive
 // messages change together. So the layer finds a page once, and then a write costs a few bit operations.
 type layer struct {
-	byKey  map[string]*page
+	byKey  pageTable
 	pages  []*page    // in no order
 	recent [128]*page // by table: the page of the latest write, or nil
 	counts [128]int   // by table: its pages
 	bytes  int        // approximate size of the writes, in which values count less (see weight)
-	kept   int        // number of pages for which an empty layer keeps its memory, because clearing a large map is slow
+	kept   int        // number of pages for which an empty layer keeps its memory
 }
 
 // page has the writes of up to pageKeys keys.
 type page struct {
-	key     string // of slot 0
+	hash    uint64 // of key
+	next    *page  // in its bucket
+	key     []byte // of slot 0
 	place   int    // in layer.pages
 	written slots  // with a new value or a deletion
 	deleted slots
@@ -49,9 +51,16 @@ type page struct {
 
 	at     [pageKeys]uint8 // 1 + the index in values; 0: the slot has none yet
 	values [][]byte
+
+	keyMemory   [40]byte // enough for most keys
+	valueMemory [2][]byte
 }
 
-var freePages = sync.Pool{New: func() any { return new(page) }}
+var freePages = sync.Pool{New: func() any {
+	p := new(page)
+	p.values = p.valueMemory[:0]
+	return p
+}}
 
 // write is a new value or a deletion.
 type write struct {
@@ -70,12 +79,12 @@ const (
 // bytes, and the jobs that are under way should fit into the write buffer even if their bodies are large.
 func weight(value []byte) int { return writeOverhead + len(value)/valueShare }
 
-func newLayer(kept int) layer { return layer{byKey: map[string]*page{}, kept: kept} }
+func newLayer(kept int) layer { return layer{byKey: make(pageTable, minBuckets), kept: kept} }
 
 // has reports whether a key belongs to the page.
 func (p *page) has(key []byte) bool {
 	last := len(key) - 1
-	return len(p.key) == len(key) && p.key[last] == key[last]&^(pageKeys-1) && p.key[:last] == string(key[:last])
+	return len(p.key) == len(key) && p.key[last] == key[last]&^(pageKeys-1) && string(p.key[:last]) == string(key[:last])
 }
 
 // appendPageKey appends the key of slot 0.
@@ -136,7 +145,8 @@ func (l *layer) find(key []byte) *page {
 		return p
 	}
 	var b [40]byte
-	return l.byKey[string(appendPageKey(b[:0], key))]
+	first := appendPageKey(b[:0], key)
+	return l.byKey.find(first, hashOfPage(first))
 }
 
 // get returns the write of a key, or false if there is none.
@@ -149,19 +159,26 @@ func (l *layer) get(key []byte) (write, bool) {
 
 // put stores w under key. It copies a new key and keeps the value.
 func (l *layer) put(key []byte, w write) {
-	p := l.find(key)
-	if p == nil {
+	p := l.recent[key[0]%128]
+	if p == nil || !p.has(key) {
 		var b [40]byte
-		p = freePages.Get().(*page)
-		p.key = string(appendPageKey(b[:0], key))
-		l.insert(p)
+		first := appendPageKey(b[:0], key)
+		hash := hashOfPage(first)
+		if p = l.byKey.find(first, hash); p == nil {
+			p = freePages.Get().(*page)
+			p.key, p.hash = append(p.keyMemory[:0], first...), hash
+			l.insert(p)
+		}
+		l.recent[key[0]%128] = p
 	}
-	l.recent[key[0]%128] = p
 	l.bytes += p.put(slotOf(key), w)
 }
 
 func (l *layer) insert(p *page) {
-	p.place, l.byKey[p.key] = len(l.pages), p
+	if p.place = len(l.pages); p.place == len(l.byKey)/2 {
+		l.byKey = l.byKey.grown(l.pages)
+	}
+	l.byKey.insert(p)
 	l.pages = append(l.pages, p)
 	l.counts[p.key[0]%128]++
 	l.bytes += pageOverhead + len(p.key) + p.bytes
@@ -172,7 +189,7 @@ func (l *layer) remove(p *page) {
 	last := len(l.pages) - 1
 	l.pages[p.place], l.pages[last].place = l.pages[last], p.place
 	l.pages[last], l.pages = nil, l.pages[:last]
-	delete(l.byKey, p.key)
+	l.byKey.remove(p)
 	l.recent[p.key[0]%128] = nil
 	l.counts[p.key[0]%128]--
 	l.bytes -= pageOverhead + len(p.key)
@@ -182,7 +199,8 @@ func (l *layer) remove(p *page) {
 // take moves the writes of a newer layer to this one.
 func (l *layer) take(above *layer) {
 	for _, newer := range above.pages {
-		switch p := l.byKey[newer.key]; {
+		above.byKey.drop(newer)
+		switch p := l.byKey.find(newer.key, newer.hash); {
 		case p != nil:
 			for slot := range newer.written.all() {
 				l.bytes += p.put(slot, newer.write(slot))
@@ -206,26 +224,26 @@ func (l *layer) sorted() []*page {
 }
 
 func sortPages(pages []*page) {
-	slices.SortFunc(pages, func(a, b *page) int { return cmp.Compare(a.key, b.key) })
+	slices.SortFunc(pages, func(a, b *page) int { return bytes.Compare(a.key, b.key) })
 }
 
 func (l *layer) empty() {
 	for _, p := range l.pages {
+		l.byKey.drop(p)
 		p.free()
 	}
 	l.forget()
 }
 
-// forget empties the layer after its pages were freed or have moved.
+// forget empties the layer after its pages were dropped from the table.
 func (l *layer) forget() {
 	if len(l.pages) == 0 && cap(l.pages) <= l.kept {
 		return
 	}
 	clear(l.pages)
 	if l.pages = l.pages[:0]; cap(l.pages) > l.kept {
-		l.byKey, l.pages = map[string]*page{}, nil
+		l.byKey, l.pages = make(pageTable, minBuckets), nil
 	}
-	clear(l.byKey)
 	clear(l.recent[:])
 	clear(l.counts[:])
 	l.bytes = 0

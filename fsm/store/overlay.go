@@ -39,7 +39,7 @@ func (o *overlay) add(l *layer) bool {
 	}
 	var pages []*page
 	for _, p := range l.pages {
-		if p.key[0] == t && p.key < string(o.upper) && p.key[:len(p.key)-1] >= string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
+		if p.key[0] == t && string(p.key) < string(o.upper) && string(p.key[:len(p.key)-1]) >= string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
 			pages = append(pages, p)
 		}
 	}
