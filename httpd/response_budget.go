@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/quickjson"
 )
 
 const (
@@ -129,17 +130,4 @@ func attributesOverhead(content []byte) (n int64) {
 }
 
 // escapedBytes returns the length of a text in a JSON string.
-func escapedBytes[T string | []byte](text T) int64 {
-	n := int64(len(text))
-	for i := range len(text) {
-		c := text[i]
-		switch {
-		case c >= ' ' && c != '"' && c != '\\':
-		case c == '"', c == '\\', c == '\n', c == '\t', c == '\r', c == '\b', c == '\f':
-			n++ // \n
-		default:
-			n += 5 // \u0001
-		}
-	}
-	return n
-}
+func escapedBytes[T string | []byte](text T) int64 { return int64(quickjson.Escaped(text)) }

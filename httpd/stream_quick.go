@@ -38,25 +38,51 @@ func (f *frame) decodeQuickly(text []byte) bool {
 	return r.Done()
 }
 
-// readFrequent reads a send or delete without options. It returns nil for all else. queue is the name in the last write.
-func readFrequent(r *quickjson.Reader, kind string, queue *string) operationFields {
+// readFrequent reads a send, a delete or a credit with the usual fields. It returns nil for all else. queue is the name in the last write.
+func readFrequent(r *quickjson.Reader, kind string, queue *string) (in operationFields) {
 	r.Expect(`{"Number":`)
 	common := writeFields{numbered: numbered{r.Uint()}}
 	if r.Skip(`,"QueueName":`) {
 		*queue = r.Text(*queue)
 		common.QueueName = *queue
+	} else if kind == "SetCredit" {
+		in = &setCredit{common.numbered, credit{Credit: readInteger(r, `,"Credit":`), Ahead: readInteger(r, `,"Ahead":`)}}
 	}
-	switch {
-	case kind == "SendMessage" && r.Skip(`,"MessageBody":`):
-		if body := r.Bytes(); r.Skip("}") {
-			in := &streamSend{writeFields: common}
-			in.Body = string(body)
-			return in
+	switch kind {
+	case "SendMessage":
+		send := &streamSend{writeFields: common}
+		send.Keep = readInteger(r, `,"KeepSeconds":`)
+		r.Expect(`,"MessageBody":`)
+		send.Body = string(r.Bytes())
+		send.Priority = readInteger(r, `,"Priority":`)
+		send.Group, send.Key = readText(r, `,"MessageGroupId":`), readText(r, `,"MessageDeduplicationId":`)
+		in = send
+	case "DeleteMessage":
+		r.Expect(`,"ReceiptHandle":`)
+		done := &streamDelete{writeFields: common, Handle: string(r.Bytes())}
+		if r.Skip(`,"Result":`) {
+			done.Result = string(r.Bytes())
 		}
-	case kind == "DeleteMessage" && r.Skip(`,"ReceiptHandle":`):
-		if handle := r.Bytes(); r.Skip("}") {
-			return &streamDelete{writeFields: common, Handle: string(handle)}
-		}
+		in = done
 	}
-	return nil
+	if !r.Skip("}") {
+		return nil
+	}
+	return in
+}
+
+// readInteger reads a field if it comes next.
+func readInteger(r *quickjson.Reader, field string) integer {
+	if !r.Skip(field) {
+		return integer{}
+	}
+	return integer{given: true, valid: true, value: int64(r.Uint())}
+}
+
+// readText reads a field if it comes next.
+func readText(r *quickjson.Reader, field string) *string {
+	if !r.Skip(field) {
+		return nil
+	}
+	return new(string(r.Bytes()))
 }

@@ -50,3 +50,21 @@ func AppendQuote(b []byte, text string) ([]byte, error) {
 		}
 	}
 }
+
+// Escaped returns the length of a text in a JSON string, without the quotes.
+func Escaped[T string | []byte](text T) int {
+	size := len(text)
+	for {
+		n, _ := plain(text)
+		if n == len(text) {
+			return size
+		}
+		switch text[n] {
+		case '"', '\\', '\n', '\t', '\r', '\b', '\f':
+			size++ // \n
+		default:
+			size += 5 // \u0001
+		}
+		text = text[n+1:]
+	}
+}
