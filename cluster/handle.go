@@ -6,8 +6,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -111,7 +109,7 @@ func canApply(r *replica.Replica, own bool, command []byte) bool {
 func (n *Node) handleReceive(stream context.Context, sender string, l *replica.Leadership, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	op := req.GetReceive()
 	c := &fsmpb.Command{}
-	if err := proto.Unmarshal(op.Command, c); err != nil || c.GetReceiveMessage() == nil || !canApply(n.replica.Load(), sender == n.directory.ID, op.Command) {
+	if err := c.UnmarshalVT(op.Command); err != nil || c.GetReceiveMessage() == nil || !canApply(n.replica.Load(), sender == n.directory.ID, op.Command) {
 		respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
 		return
 	}

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"os"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 const (
@@ -65,11 +63,11 @@ func (r *Replica) snapshot(keepFrom uint64) bool {
 func (r *Replica) trailingLogs(keepFrom uint64) uint64 {
 	last, entries, bytes := r.raft.LastIndex(), uint64(0), uint64(0)
 	for entries < min(last, r.config.TrailingLogs) && last-entries >= keepFrom {
-		var entry raft.Log
-		if err := r.logs.GetLog(last-entries, &entry); err != nil { // the entry was compacted
+		size, err := r.logs.sizeOf(last - entries)
+		if err != nil { // the entry was compacted
 			break
 		}
-		if bytes += uint64(len(entry.Data)); bytes > r.config.SnapshotBytes {
+		if bytes += size; bytes > r.config.SnapshotBytes {
 			break
 		}
 		entries++

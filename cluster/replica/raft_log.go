@@ -30,6 +30,7 @@ import (
 type leaderLog struct {
 	logstore.Store
 	leads func() bool // reports whether this node leads
+	sizes entrySizes
 
 	mu      sync.Mutex
 	changed *sync.Cond  // signals the end of a write; uses mu
@@ -55,6 +56,7 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 	if err := l.waitAll(); err != nil {
 		return err
 	}
+	l.sizes.note(logs)
 	if len(logs) == 0 || logs[0].Type == raft.LogNoop || !l.leads() {
 		return l.Store.StoreLogs(logs)
 	}
