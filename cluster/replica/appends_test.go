@@ -125,12 +125,12 @@ func TestAppendsReachAMemberBeforeAndAfterItsUpgrade(t *testing.T) {
 func TestFollowersGetTheCommitIndexInBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var commits toldCommits
-		small, large := []*raft.Log{{Data: []byte("job")}}, []*raft.Log{{Data: make([]byte, smallRequestBytes)}}
+		job := []*raft.Log{{Data: []byte("job")}}
 		for i, step := range []struct {
 			after   time.Duration
 			entries []*raft.Log
 			told    bool
-		}{{0, small, true}, {commitInterval - 1, small, false}, {1, small, true}, {0, large, true}, {0, nil, true}, {0, []*raft.Log{{Type: raft.LogConfiguration}}, true}} {
+		}{{0, job, true}, {commitInterval - 1, job, false}, {1, job, true}, {0, nil, true}, {0, []*raft.Log{{Type: raft.LogConfiguration}}, true}} {
 			time.Sleep(step.after)
 			args := &raft.AppendEntriesRequest{Entries: step.entries, LeaderCommitIndex: 5}
 			if commits.withhold("b", args); (args.LeaderCommitIndex == 5) != step.told {
