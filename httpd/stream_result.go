@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -98,7 +99,8 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 	b = append(b, `,"Messages":[`...)
 	for i, d := range received.GetDeliveries() {
 		var content fsmpb.Content
-		if err := content.UnmarshalVT(d.GetMessage().GetContent()); err != nil {
+		body, rest := splitBody(d.GetMessage().GetContent())
+		if err := content.UnmarshalVT(rest); err != nil {
 			return nil, fmt.Errorf("decode message %s: %w", fsm.MessageID(d.GetNumber()), err)
 		}
 		if i > 0 {
@@ -106,7 +108,11 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		}
 		b = fsm.AppendMessageID(append(b, `{"MessageId":"`...), d.GetNumber())
 		b = receipts.Append(append(b, `","ReceiptHandle":"`...), receiptOf(received, d))
-		b = appendText(append(b, `","Body":`...), content.GetBody())
+		if b = append(b, `","Body":`...); content.Body != "" {
+			b = appendText(b, content.Body)
+		} else {
+			b = appendText(b, body)
+		}
 		if b = append(b, `,"Attributes":`...); len(content.GetAttributes()) == 0 {
 			b = append(b, "{}"...)
 		} else {
@@ -139,8 +145,18 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 	return append(b, ']'), nil
 }
 
+// splitBody cuts the body off an encoded Content that begins with it. Decoding would copy it.
+func splitBody(content []byte) (body, rest []byte) {
+	if field, kind, n := protowire.ConsumeTag(content); field == 1 && kind == protowire.BytesType {
+		if body, size := protowire.ConsumeBytes(content[n:]); size > 0 {
+			return body, content[n+size:]
+		}
+	}
+	return nil, content
+}
+
 // appendText appends a JSON string. Nodes store only valid UTF-8.
-func appendText(b []byte, text string) []byte {
+func appendText[T string | []byte](b []byte, text T) []byte {
 	b, _ = quickjson.AppendQuote(b, text)
 	return b
 }

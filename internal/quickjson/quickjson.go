@@ -32,23 +32,30 @@ func plain[T string | []byte](s T) (n int, maybeWide bool) {
 }
 
 // AppendQuote is jsontext.AppendQuote.
-func AppendQuote(b []byte, text string) ([]byte, error) {
+func AppendQuote[T string | []byte](b []byte, text T) ([]byte, error) {
 	start, wide := len(b), false
 	b = append(b, '"')
 	for rest := text; ; {
 		n, maybeWide := plain(rest)
 		b, rest, wide = append(b, rest[:n]...), rest[n:], wide || maybeWide
 		switch {
-		case rest == "" && (!wide || utf8.ValidString(text)):
+		case len(rest) == 0 && (!wide || isUTF8(text)):
 			return append(b, '"'), nil
-		case rest != "" && rest[0] >= ' ':
+		case len(rest) > 0 && rest[0] >= ' ':
 			b, rest = append(b, '\\', rest[0]), rest[1:]
-		case rest != "" && rest[0] == '\n':
+		case len(rest) > 0 && rest[0] == '\n':
 			b, rest = append(b, `\n`...), rest[1:]
 		default:
 			return jsontext.AppendQuote(b[:start], text)
 		}
 	}
+}
+
+func isUTF8[T string | []byte](text T) bool {
+	if b, ok := any(text).([]byte); ok {
+		return utf8.Valid(b)
+	}
+	return utf8.ValidString(string(text))
 }
 
 // Escaped returns the length of a text in a JSON string, without the quotes.
