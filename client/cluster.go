@@ -24,6 +24,9 @@ type Cluster struct {
 	// TimeAheadMs is how far the time of the cluster is ahead of the clocks of its nodes. It is 0 below a minute.
 	TimeAheadMs int64 `json:"time_ahead_ms,omitzero"`
 
+	// Paused is true between "fastqueue restore --paused" and ResumeCluster. The cluster then delivers no messages.
+	Paused bool `json:"paused,omitzero"`
+
 	// StateHashes are the hashes of the node's state, at the latest multiples of 1,000 log entries
 	// and now.
 	StateHashes []StateHash `json:"state_hashes"`
@@ -44,6 +47,7 @@ type Member struct {
 	Name              string  `json:"name"`
 	ID                string  `json:"id"` // new for each data directory
 	Voter             bool    `json:"voter"`
+	Standby           bool    `json:"standby,omitzero"` // it never votes and serves no clients
 	Leader            bool    `json:"leader"`
 	HTTP              string  `json:"http"`    // URL of its API
 	Cluster           string  `json:"cluster"` // address of its cluster port
@@ -98,6 +102,16 @@ func (c *Client) TransferLeadership(ctx context.Context, name string) (leader st
 	}
 	err = c.do(ctx, call{method: http.MethodPost, path: "/cluster/leader", in: in, out: &out, wait: changeTime, repeatable: name != ""})
 	return out.Leader, err
+}
+
+// ResumeCluster ends the pause that "fastqueue restore --paused" has begun, and reports whether there was one. Queues and schedules
+// that are paused themselves stay so.
+func (c *Client) ResumeCluster(ctx context.Context) (wasPaused bool, err error) {
+	var out struct {
+		WasPaused bool `json:"was_paused"`
+	}
+	err = c.do(ctx, call{method: http.MethodPost, path: "/cluster/resume", out: &out, repeatable: true})
+	return out.WasPaused, explainUnknownPath(err, "resume a cluster")
 }
 
 // JoinToken is a secret with which nodes join the cluster. Several can be valid at the same time.

@@ -20,6 +20,7 @@ type BackupSchedule struct {
 	To    archive.Archive // nil: none
 	Every time.Duration
 	Keep  int // number of backups; older ones of this cluster are deleted
+	Daily int // number of days whose first backup is also kept
 
 	Recipients []age.Recipient // none: backups are not encrypted
 }
@@ -49,7 +50,7 @@ func (n *Node) keepSchedule(ctx context.Context) {
 		if n.replica.Load().Leads() {
 			wait = leaderDelay
 		}
-		if n.lastBackup.Load() < planned.UnixMilli() && n.config.Wall().Sub(planned) >= wait && len(n.Ready()) == 0 {
+		if n.lastBackup.Load() < planned.UnixMilli() && n.config.Wall().Sub(planned) >= wait && len(n.notFollowing()) == 0 {
 			err := n.storeBackup(ctx, planned)
 			if err != nil && ctx.Err() == nil && !reported.Equal(planned) {
 				n.log.Error("no scheduled backup; trying again every minute", "planned", planned.UTC(), "error", err)
@@ -88,7 +89,7 @@ func (n *Node) storeBackup(ctx context.Context, planned time.Time) error {
 		stored = append(stored, b)
 	}
 	n.lastBackup.Store(planned.UnixMilli())
-	for _, old := range surplus(stored, s.Keep) {
+	for _, old := range withoutDaily(surplus(stored, s.Keep), stored, s.Daily) {
 		if err := s.To.Remove(ctx, old.Name); err != nil {
 			return fmt.Errorf("delete old backup: %w", err)
 		}
@@ -104,6 +105,20 @@ func surplus(stored []archive.Backup, keep int) []archive.Backup {
 		stored = stored[:slices.IndexFunc(stored, func(b archive.Backup) bool { return b.Planned.Equal(newest) })]
 	}
 	return stored
+}
+
+// withoutDaily returns the old backups that are not the first of one of the last days in stored. Days are those of UTC, and count only
+// if they have a backup.
+func withoutDaily(old, stored []archive.Backup, days int) []archive.Backup {
+	const day = 24 * time.Hour
+	var firsts []time.Time
+	for i, b := range stored {
+		if i == 0 || !b.Planned.Truncate(day).Equal(stored[i-1].Planned.Truncate(day)) {
+			firsts = append(firsts, b.Planned)
+		}
+	}
+	kept := firsts[max(0, len(firsts)-days):]
+	return slices.DeleteFunc(slices.Clone(old), func(b archive.Backup) bool { return slices.ContainsFunc(kept, b.Planned.Equal) })
 }
 
 func (n *Node) writeBackup(ctx context.Context, planned time.Time) (b archive.Backup, err error) {

@@ -194,6 +194,25 @@ func TestRetentionCountsPlannedTimes(t *testing.T) {
 	}
 }
 
+func TestDailyBackupsOutlastFrequentOnes(t *testing.T) {
+	var stored []archive.Backup
+	for hour := 20; hour < 4*24; hour++ {
+		if hour/24 == 2 { // a day without backups
+			continue
+		}
+		stored = append(stored, archive.NewBackup("aa", time.Unix(int64(hour)*3600, 0), false, 1))
+		old := withoutDaily(surplus(stored, 2), stored, 2)
+		stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return slices.Contains(old, b) })
+	}
+	var hours []int64
+	for _, b := range stored {
+		hours = append(hours, b.Planned.Unix()/3600)
+	}
+	if want := []int64{24, 72, 94, 95}; !slices.Equal(hours, want) {
+		t.Errorf("the backups of the hours %v are left, want %v", hours, want)
+	}
+}
+
 // hangingArchive takes 90 seconds for a write that fails.
 type hangingArchive struct{ archive.Archive }
 

@@ -27,6 +27,9 @@ type BootstrapOptions struct {
 // Bootstrap makes this node the first of a new cluster. It first writes the initial command to the
 // data directory. So a crash can neither lose it nor create two clusters.
 func (n *Node) Bootstrap(f BootstrapOptions) error {
+	if n.config.Standby {
+		return ErrStandbyFirst
+	}
 	first, err := n.firstCommand(f)
 	if err != nil {
 		return err

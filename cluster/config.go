@@ -29,6 +29,7 @@ type Config struct {
 	PlainHTTP        bool     // the API serves other machines without HTTPS
 	Peers            []string // cluster addresses of nodes, see JoinOrBootstrap
 	JoinToken        string   // to find the members again if all that this node knows are gone
+	Standby          bool     // the node never votes, see standby.go
 	LogStore         string   // "bolt" or "wal"
 	Version          string
 	Logger           hclog.Logger

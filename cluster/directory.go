@@ -37,8 +37,9 @@ type directory struct {
 	Name      string `json:"name"`
 	Key       []byte `json:"key"` // seed of the private key (Ed25519)
 	ClusterID string `json:"cluster_id"`
-	Checksum  uint32 `json:"checksum"` // of both IDs
+	Checksum  uint32 `json:"checksum"` // of both IDs and the role
 	LogStore  string `json:"log_store"`
+	Standby   bool   `json:"standby,omitempty"`
 }
 
 const (
@@ -57,7 +58,13 @@ func newDirectory(name, logStore string) directory {
 	return d
 }
 
-func (d directory) checksum() uint32 { return crc32.ChecksumIEEE([]byte(d.ID + " " + d.ClusterID)) }
+func (d directory) checksum() uint32 {
+	text := d.ID + " " + d.ClusterID
+	if d.Standby { // so that versions without standbys reject the file
+		text += " standby"
+	}
+	return crc32.ChecksumIEEE([]byte(text))
+}
 
 func (d directory) privateKey() ed25519.PrivateKey { return ed25519.NewKeyFromSeed(d.Key) }
 

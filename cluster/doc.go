@@ -23,6 +23,8 @@
 //	  |                                                           |  within 250 entries: removes a former
 //	  |                                                           |  incarnation, then makes it a voter
 //
+// A standby joins in the same way, but never becomes a voter (standby.go).
+//
 // A node ID consists of the node name and the hash of the public key in its data directory. Members accept only connections of
 // members, whose keys they check (access.go). A node without its directory has forgotten its votes, so it returns with a new key
 // and ID. Members ask each other for their status every second (peers.go),

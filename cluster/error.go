@@ -14,6 +14,7 @@ const (
 	CodeNoLeader        = "no_leader"
 	CodeNoLeaderToRead  = "no_leader.read"
 	CodeNodeRemoved     = "no_leader.removed"
+	CodeStandby         = "no_leader.standby"
 	CodeOverloaded      = replica.CodeOverloaded
 	CodeTimeout         = replica.CodeTimeout
 	CodeOutcomeUnknown  = replica.CodeOutcomeUnknown
@@ -28,6 +29,7 @@ const (
 	CodeVotersDown      = "majority_at_risk.voters_down"
 	CodeNoOtherVoter    = "majority_at_risk.no_other_voter"
 	CodeTargetNotVoter  = "majority_at_risk.target_not_voter"
+	CodeTargetStandby   = "majority_at_risk.target_standby"
 	CodeTargetDown      = "majority_at_risk.target_down"
 	CodeTargetStopping  = "majority_at_risk.target_stopping"
 	CodeTargetDiskLow   = "majority_at_risk.target_disk_low" // in MiB

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -46,6 +47,11 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 }
 
 func (n *Node) askToJoin(ctx context.Context, target string, key *fsmpb.JoinKey) (*clusterpb.JoinResponse, error) {
+	if n.config.Standby {
+		if err := n.checkStandbyLevel(ctx, target, key); err != nil {
+			return nil, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, admitTimeout+askTimeout)
 	defer cancel()
 	resp, err := n.port.Join(ctx, target, key.Key, &clusterpb.JoinRequest{Member: n.self()})
@@ -81,11 +87,14 @@ func (n *Node) askCluster(ctx context.Context, target string, key *fsmpb.JoinKey
 // JoinOrBootstrap starts a node with an empty directory that knows the addresses of all nodes. If a
 // peer belongs to a cluster, the node joins it. If no peer does, the node whose address sorts first
 // bootstraps a cluster. Otherwise it waits, so that a node that lost its disk never creates a
-// second cluster.
+// second cluster. A standby only joins.
 func (n *Node) JoinOrBootstrap(ctx context.Context, token string, founding func() (BootstrapOptions, error)) error {
 	key, err := transport.JoinKey(token)
 	if err != nil {
 		return err
+	}
+	if n.config.Standby {
+		return n.joinAsStandby(ctx, token)
 	}
 	if !slices.Contains(n.config.Peers, n.config.AdvertiseCluster) {
 		return fmt.Errorf("--peers must name this node too, as others reach it: %s is not among %s", n.config.AdvertiseCluster, strings.Join(n.config.Peers, ","))
@@ -138,12 +147,12 @@ func (n *Node) askPeers(ctx context.Context, key *fsmpb.JoinKey) (member string,
 	return member, refusals
 }
 
-// WaitVoter returns when this node is a voter and has caught up.
+// WaitVoter returns when this node is a voter or a standby, and has caught up.
 func (n *Node) WaitVoter(ctx context.Context) error {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
 	for {
-		if r := n.replica.Load(); r != nil && slices.Contains(r.Voters(), n.directory.ID) && r.FSM().Keys() != nil {
+		if r := n.replica.Load(); r != nil && n.hasRole(r) && r.FSM().Keys() != nil {
 			return nil
 		}
 		select {
@@ -154,12 +163,20 @@ func (n *Node) WaitVoter(ctx context.Context) error {
 	}
 }
 
+// hasRole reports whether this node has become a voter, or a standby that has caught up once since its start.
+func (n *Node) hasRole(r *replica.Replica) bool {
+	if n.config.Standby {
+		return n.caughtUp.Load()
+	}
+	return slices.Contains(r.Voters(), n.directory.ID)
+}
+
 // admitRemote responds to a node that has proved that it knows a join token.
 func (n *Node) admitRemote(ctx context.Context, remote net.Addr, key *fsmpb.JoinKey, req *clusterpb.JoinRequest) *clusterpb.JoinResponse {
 	id := n.clusterID()
 	r := n.replica.Load()
 	if req.Member == nil {
-		resp := &clusterpb.JoinResponse{ClusterId: id}
+		resp := &clusterpb.JoinResponse{ClusterId: id, Level: n.Level()}
 		if r != nil {
 			resp.Membership = n.membership(r)
 		}

@@ -20,7 +20,7 @@ type upgrade struct {
 	newest   uint32        // highest level that a member supports
 	waitsFor string        // member that keeps the level low; empty: the level can rise now
 	why      obstacle      // what keeps the member from it
-	left     time.Duration // for tooYoung
+	left     time.Duration // for standbyDown and tooYoung
 }
 
 type obstacle int
@@ -28,6 +28,7 @@ type obstacle int
 const (
 	isDown obstacle = iota + 1
 	tooOld
+	standbyDown
 	tooYoung
 )
 
@@ -37,15 +38,22 @@ type levelMember struct {
 	up      bool
 	highest uint32 // level
 	uptime  time.Duration
+	standby bool
+	silence time.Duration // since its last response
 }
 
-// upgradeOf compares the members with the level of the cluster.
+// upgradeOf compares the members with the level of the cluster. A standby that has been down for delay does not count.
 func upgradeOf(level uint32, members []levelMember, delay time.Duration) upgrade {
 	u := upgrade{level: ^uint32(0), newest: level}
 	for _, m := range members {
+		if m.standby && !m.up && m.silence >= delay {
+			continue
+		}
 		u.newest, u.level = max(u.newest, m.highest), min(u.level, m.highest)
 		why, left := obstacle(0), time.Duration(0)
 		switch {
+		case m.standby && !m.up:
+			why, left = standbyDown, delay-m.silence
 		case !m.up:
 			why = isDown
 		case m.highest <= level:
@@ -67,7 +75,7 @@ func upgradeOf(level uint32, members []levelMember, delay time.Duration) upgrade
 func (n *Node) upgrade(r *replica.Replica, since time.Time) upgrade {
 	var members []levelMember
 	for _, member := range r.Members() {
-		m := levelMember{name: nameOf(member.ID)}
+		m := levelMember{name: nameOf(member.ID), standby: n.isStandby(member), silence: n.silence(member.ID)}
 		if member.ID == n.directory.ID {
 			m.up, m.highest, m.uptime = !n.Draining(), fsm.MaxLevel, time.Since(n.started)
 		} else {
@@ -91,6 +99,9 @@ func (u upgrade) describe(now time.Time, delay time.Duration) string {
 		return fmt.Sprintf("New features cannot start while %s is down.", u.waitsFor)
 	case tooOld:
 		return fmt.Sprintf("New features start %s after %s is upgraded.", period, u.waitsFor)
+	case standbyDown:
+		return fmt.Sprintf("New features wait for the standby %s until %s UTC. After that, it must be upgraded before it can start.",
+			u.waitsFor, now.Add(u.left).UTC().Format("15:04"))
 	case tooYoung:
 		return fmt.Sprintf("New features start at %s UTC, %s after the start of %s.", now.Add(u.left).UTC().Format("15:04"), period, u.waitsFor)
 	}

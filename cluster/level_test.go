@@ -12,6 +12,9 @@ func TestObstaclesOfAnUpgrade(t *testing.T) {
 	ready := levelMember{name: "ready", up: true, highest: 2, uptime: time.Hour}
 	newest := levelMember{name: "newest", up: true, highest: 3, uptime: time.Hour}
 	down := levelMember{name: "down", highest: 2, uptime: time.Hour}
+	away := levelMember{name: "away", standby: true, highest: 1, silence: 20 * time.Minute}
+	dead := levelMember{name: "dead", standby: true, highest: 1, silence: time.Hour}
+	oldStandby := levelMember{name: "far", standby: true, up: true, highest: 1, uptime: 9 * time.Hour}
 	now := time.Date(2026, 12, 23, 3, 57, 0, 0, time.UTC)
 	for _, test := range []struct {
 		members []levelMember
@@ -25,6 +28,9 @@ func TestObstaclesOfAnUpgrade(t *testing.T) {
 		{[]levelMember{old, down, young}, 0, "New features cannot start while down is down."},
 		{[]levelMember{ready, ready, newest}, 2, ""},
 		{[]levelMember{newest, newest}, 3, ""},
+		{[]levelMember{ready, oldStandby}, 0, "New features start one hour after far is upgraded."},
+		{[]levelMember{ready, away}, 0, "New features wait for the standby away until 04:37 UTC. After that, it must be upgraded before it can start."},
+		{[]levelMember{ready, dead}, 2, ""},
 	} {
 		u := upgradeOf(1, test.members, time.Hour)
 		level := u.level

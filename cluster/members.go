@@ -37,6 +37,11 @@ func (n *Node) admit(l *replica.Leadership, op *clusterpb.Admit) *clusterpb.Resp
 	if !slices.ContainsFunc(n.currentJoinKeys(), func(k *fsmpb.JoinKey) bool { return k.Id == op.JoinKey }) {
 		return failed(errRefused("the join token has expired or was revoked; create one with: fastqueue cluster join-token create")) // the sender did not know it yet
 	}
+	if m.Standby {
+		if err := n.removeFormerStandby(configuration, m); err != nil {
+			return failed(err)
+		}
+	}
 	n.updateAddress(m)
 	n.config.step("admit")
 	if _, member := configuration.Find(m.Id); !member { // otherwise it is a retry
@@ -59,6 +64,9 @@ func (n *Node) admissionError(r *replica.Replica, m *fsmpb.Member) string {
 	}
 	if err := fsm.CheckLevel(r.FSM().Level(), m.MinLevel, m.MaxLevel, n.config.Version); err != nil {
 		return err.Error()
+	}
+	if reason := n.roleError(r, m); reason != "" {
+		return reason
 	}
 	members := r.Members()
 	_, others := splitByName(members, m.Name)
@@ -88,7 +96,7 @@ func nameOf(id string) string {
 	return id[:max(i, 0)]
 }
 
-// reconcileMembers runs while this node leads. It makes non-voters that have caught up voters,
+// reconcileMembers runs while this node leads. It makes joining nodes that have caught up voters,
 // removes the former incarnations of returned nodes, and records the addresses of members.
 func (n *Node) reconcileMembers(ctx context.Context) {
 	defer n.ended.Done()
@@ -107,7 +115,7 @@ func (n *Node) reconcileMembers(ctx context.Context) {
 		}
 		members := r.Members()
 		for _, m := range members {
-			if !m.Voter {
+			if !m.Voter && !n.isStandby(m) {
 				n.promote(ctx, l, m.ID)
 			}
 		}
@@ -120,7 +128,7 @@ func (n *Node) reconcileMembers(ctx context.Context) {
 // the node, which would otherwise count towards the quorum.
 func (n *Node) promote(ctx context.Context, l *replica.Leadership, id string) {
 	applied := n.replica.Load().AppliedIndex()
-	if s := n.poll(ctx, id); s == nil || s.AppliedIndex+promoteLag < applied {
+	if s := n.poll(ctx, id); s == nil || s.Member.Standby || s.AppliedIndex+promoteLag < applied {
 		return
 	}
 	c := l.LockConfiguration()

@@ -51,6 +51,8 @@ type nodeCollector struct {
 	timeAhead                               *prometheus.Desc
 	sets, failingSets, waits                *prometheus.Desc
 	lastBackup, backupInterval              *prometheus.Desc
+	isStandby, standbyUp, standbyLag        *prometheus.Desc
+	paused                                  *prometheus.Desc
 }
 
 func newNodeCollector(n *Node) *nodeCollector {
@@ -78,6 +80,11 @@ func newNodeCollector(n *Node) *nodeCollector {
 		votersUp:     desc("voters_up", "Number of voters that responded to this node in the last three seconds."),
 		tolerance:    desc("failure_tolerance", "Number of voters that can still fail before writes stop."),
 
+		isStandby:  desc("node_standby", "1 if this node is a standby, otherwise 0."),
+		standbyUp:  desc("standby_up", "1 if the standby responded to this node in the last three seconds, otherwise 0.", "peer"),
+		standbyLag: desc("standby_lag_seconds", "Age of the newest log entry that the standby has applied, or 0 if it has applied all.", "peer"),
+		paused:     desc("cluster_paused", "1 between restore --paused and cluster resume, otherwise 0."),
+
 		lastBackup:     desc("backup_last_success_timestamp_seconds", "Planned time of the newest scheduled backup, or 0. Only with --backup-to."),
 		backupInterval: desc("backup_interval_seconds", "Time between two scheduled backups (--backup-every). Only with --backup-to."),
 	}
@@ -92,7 +99,7 @@ func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		c.ready, c.isLeader, c.hasLeader, c.term, c.commitIndex, c.appliedIndex, c.writtenIndex, c.pending, c.lagEntries, c.lagSeconds,
 		c.skew, c.timeAhead, c.diskFree, c.diskReserve, c.diskLow, c.voters, c.votersUp, c.tolerance,
-		c.lastBackup, c.backupInterval, c.sets, c.failingSets, c.waits,
+		c.lastBackup, c.backupInterval, c.sets, c.failingSets, c.waits, c.isStandby, c.standbyUp, c.standbyLag, c.paused,
 	} {
 		out <- d
 	}
@@ -114,6 +121,7 @@ func boolValue(yes bool) float64 {
 func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	n := c.n
 	gauge(out, c.ready, boolValue(len(n.Ready()) == 0))
+	gauge(out, c.isStandby, boolValue(n.config.Standby))
 	c.collectDisk(out)
 	if s := n.config.Backups; s.To != nil {
 		gauge(out, c.lastBackup, float64(n.lastBackup.Load()/1000))
@@ -132,6 +140,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, c.appliedIndex, float64(r.FSM().Applied()))
 	gauge(out, c.writtenIndex, float64(r.WrittenIndex()))
 	gauge(out, c.timeAhead, r.TimeAhead().Seconds())
+	gauge(out, c.paused, boolValue(r.FSM().Paused()))
 	pending := 0
 	if l := r.Leadership(); l != nil {
 		pending = l.Pending()
@@ -180,9 +189,14 @@ func (c *nodeCollector) collectMembers(out chan<- prometheus.Metric) {
 		}
 	}
 	for name, m := range peers {
+		lagSeconds := c.lagSeconds
+		if m.Standby {
+			lagSeconds = c.standbyLag
+			gauge(out, c.standbyUp, boolValue(m.Up), name)
+		}
 		gauge(out, c.lagEntries, float64(m.Lag), name)
 		if m.LastContactMs >= 0 {
-			gauge(out, c.lagSeconds, m.LagSeconds, name)
+			gauge(out, lagSeconds, m.LagSeconds, name)
 		}
 		if m.Up {
 			gauge(out, c.skew, (time.Duration(m.ClockDifferenceMs) * time.Millisecond).Seconds(), name)

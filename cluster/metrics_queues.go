@@ -92,7 +92,7 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int) {
 // Collect implements prometheus.Collector.
 func (c *queueCollector) Collect(out chan<- prometheus.Metric) {
 	r := c.n.replica.Load()
-	if r == nil {
+	if r == nil || c.n.config.Standby { // the old numbers of a standby that lags would cause alerts
 		return
 	}
 	var waiting map[string]int

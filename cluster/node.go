@@ -105,6 +105,10 @@ func (n *Node) Open() (member bool, err error) {
 			return false, err
 		}
 		d = newDirectory(n.config.NodeName, n.config.LogStore)
+		d.Standby = n.config.Standby
+	}
+	if err := n.checkRole(d); err != nil {
+		return false, err
 	}
 	n.mu.Lock() // requests may already read it
 	n.directory = d
@@ -235,7 +239,7 @@ func (n *Node) self() *fsmpb.Member {
 	return &fsmpb.Member{
 		Id: n.directory.ID, Name: n.directory.Name, Version: n.config.Version,
 		ClusterAddress: n.config.AdvertiseCluster, HttpAddress: n.config.AdvertiseHTTP,
-		MinLevel: fsm.MinLevel, MaxLevel: fsm.MaxLevel,
+		MinLevel: fsm.MinLevel, MaxLevel: fsm.MaxLevel, Standby: n.config.Standby,
 	}
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
@@ -23,6 +22,15 @@ const (
 
 // Ready returns the reasons why this node should not get requests. Without reasons, it is ready.
 func (n *Node) Ready() []string {
+	reasons := n.notFollowing()
+	if n.config.Standby {
+		return append([]string{StandbyText}, reasons...)
+	}
+	return reasons
+}
+
+// notFollowing returns the reasons why this node does not lead or follow a leader in its role.
+func (n *Node) notFollowing() []string {
 	if n.Draining() {
 		return []string{"the node is stopping"}
 	}
@@ -39,7 +47,7 @@ func (n *Node) Ready() []string {
 	if since := r.SinceLeader(); since > readyContact {
 		return []string{"the last contact with the leader was " + since.Round(time.Millisecond).String() + " ago"}
 	}
-	if behind := !n.caughtUp.Load() && r.Leadership() == nil; behind || r.FSM().Keys() == nil || !slices.Contains(r.Voters(), n.directory.ID) {
+	if behind := !n.caughtUp.Load() && r.Leadership() == nil; behind || r.FSM().Keys() == nil || !n.hasRole(r) {
 		return []string{"the node has not caught up with the cluster yet"}
 	}
 	return nil

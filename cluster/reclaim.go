@@ -38,11 +38,11 @@ func (n *Node) reclaimSpace(ctx context.Context) {
 }
 
 // firstNeededEntry returns the last entry that all members have applied, or 0 if one has never responded. Members that are down
-// count, because a snapshot would take as much space as their state.
+// count, because a snapshot would take as much space as their state. Standbys do not, because the voters' disks come first.
 func (n *Node) firstNeededEntry(r *replica.Replica) uint64 {
 	first := r.FSM().Applied()
 	for _, m := range r.Members() {
-		if m.ID != n.directory.ID {
+		if m.ID != n.directory.ID && !n.isStandby(m) {
 			s, _ := n.aliveStatus(m.ID)
 			first = min(first, s.GetAppliedIndex())
 		}

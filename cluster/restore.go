@@ -33,6 +33,7 @@ type RestoreOptions struct {
 	Version   string
 	Logger    hclog.Logger
 	ResetTime bool // sets the time of the state back to that of this machine
+	Paused    bool // the new cluster begins with a pause, see fsm/pause.go. This raises an older level
 }
 
 // Restored is what a backup contains.
@@ -206,6 +207,9 @@ func (o RestoreOptions) found(f *fsm.FSM, m *storepb.Manifest, fatal func(error)
 		return err
 	}
 	first.Cluster.Level = m.Backup.Level
+	if o.Paused {
+		first.Cluster.Level, first.Cluster.Paused = max(m.Backup.Level, fsm.StandbyLevel), true
+	}
 	if o.ResetTime {
 		resetTime(f, time.Now())
 	}

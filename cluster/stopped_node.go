@@ -6,10 +6,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
@@ -19,10 +21,17 @@ type StoppedNode struct {
 	Dir      string
 	Name     string
 	LogStore string
+	Standby  bool
 	Before   uint64 // Backup drops this entry of the log and all later ones; 0: none
 
-	replica.Replayed // after Backup
+	replica.Replayed      // after Backup
+	NeverCaughtUp    bool // after Backup: this standby has only entries from before it joined
+
+	id string
 }
+
+// errEmptyStandby means that nothing can be restored from a standby.
+var errEmptyStandby = errors.New("this standby never caught up, and has no data of the cluster: restore a backup or the data directory of a voter")
 
 // CutError means that a node has no entry StoppedNode.Before that can be dropped.
 type CutError = replica.CutError
@@ -36,7 +45,7 @@ func ReadStoppedNode(dir string) (*StoppedNode, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s is not the data directory of a node, because it has no %s: give the path of a backup or of a data directory", dir, directoryFile)
 	}
-	return &StoppedNode{Name: d.Name, LogStore: d.LogStore, Dir: dir}, nil
+	return &StoppedNode{Name: d.Name, LogStore: d.LogStore, Dir: dir, Standby: d.Standby, id: d.ID}, nil
 }
 
 // Owns reports whether a path is the directory of the node, or is in its log or state. The path need not exist.
@@ -69,6 +78,10 @@ func (s *StoppedNode) Backup(work, version string, log hclog.Logger) (backup io.
 		return nil, fmt.Errorf("read the stopped node in %s: %w", s.Dir, err)
 	}
 	s.Replayed = r.Replayed
+	if s.Standby && r.FSM.Keys() == nil {
+		return nil, errors.Join(errEmptyStandby, r.Close())
+	}
+	s.NeverCaughtUp = s.Standby && !slices.ContainsFunc(r.FSM.Members(), func(m *fsmpb.Member) bool { return m.Id == s.id })
 	b, err := r.FSM.Backup(version, r.FSM.Now())
 	if err != nil {
 		return nil, errors.Join(err, r.Close())

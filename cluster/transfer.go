@@ -59,6 +59,9 @@ func (n *Node) findTarget(ctx context.Context, r *replica.Replica, name string) 
 		return "", errNoMember(name, members)
 	}
 	i := slices.IndexFunc(named, func(m replica.Member) bool { return m.Voter })
+	if i < 0 && n.isStandby(named[0]) {
+		return "", &fsm.Error{Code: CodeTargetStandby, Names: []string{name}}
+	}
 	if i < 0 {
 		return "", &fsm.Error{Code: CodeTargetNotVoter, Names: []string{name}}
 	}

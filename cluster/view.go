@@ -23,6 +23,7 @@ type View struct {
 	Summary             string       `json:"summary"`                // health of the cluster in one or two sentences
 	Level               uint32       `json:"level"`                  // which features all members support; see fsm/level.go
 	TimeAheadMs         int64        `json:"time_ahead_ms,omitzero"` // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
+	Paused              bool         `json:"paused,omitzero"`        // after "restore --paused"; see fsm/pause.go
 	Members             []MemberView `json:"members"`
 
 	// StateHashes are hashes of the responding node's state, at the last multiples of 1,000 and at
@@ -41,6 +42,7 @@ type MemberView struct {
 	Name              string  `json:"name"`
 	ID                string  `json:"id"` // Raft server ID; each data directory has a new one
 	Voter             bool    `json:"voter"`
+	Standby           bool    `json:"standby,omitzero"` // it never votes and serves no clients
 	Leader            bool    `json:"leader"`
 	HTTP              string  `json:"http"` // URL of its API
 	Cluster           string  `json:"cluster"`
@@ -87,7 +89,7 @@ func (n *Node) viewSince(since time.Time) View {
 	v.LeaderLastContactMs = r.SinceLeader().Milliseconds()
 	names := map[string]MemberView{}
 	for _, m := range n.members() {
-		names[m.Id] = MemberView{Name: m.Name, HTTP: m.HttpAddress, Cluster: m.ClusterAddress, Version: m.Version}
+		names[m.Id] = MemberView{Name: m.Name, HTTP: m.HttpAddress, Cluster: m.ClusterAddress, Version: m.Version, Standby: m.Standby}
 	}
 	last := n.lastIndex(r)
 	for _, member := range r.Members() {
@@ -108,7 +110,7 @@ func (n *Node) viewSince(since time.Time) View {
 		v.Members = append(v.Members, m)
 	}
 	sort.Slice(v.Members, func(i, j int) bool { return v.Members[i].ID < v.Members[j].ID })
-	v.Level = r.FSM().Level()
+	v.Level, v.Paused = r.FSM().Level(), r.FSM().Paused()
 	v.TimeAheadMs = timeAhead(r).Milliseconds()
 	v.Summary = summary(v)
 	if text := n.upgrade(r, since).describe(n.config.Wall(), n.config.LevelDelay); text != "" {
@@ -201,15 +203,19 @@ func (n *Node) Now() time.Time {
 	return n.config.Wall()
 }
 
+// PausedText describes View.Paused for operators.
+const PausedText = `All queues, schedules and timers are paused since the restore, until you run "fastqueue cluster resume".`
+
 // summary describes the health of the cluster for operators: whether it works, which nodes are
 // down, and how many more may fail.
 func summary(v View) string {
 	var down, low []string
-	voters, up := 0, 0
+	voters, up, degraded := 0, 0, v.TimeAheadMs > 0
 	for _, m := range v.Members {
 		if m.DiskLow {
 			low = append(low, m.Name)
 		}
+		degraded = degraded || m.DiskLow && !m.Standby
 		switch {
 		case !m.Voter:
 		case m.Up:
@@ -235,7 +241,7 @@ func summary(v View) string {
 		}
 		spare := max(0, up-needed)
 		state := "Healthy."
-		if len(down) > 0 || len(low) > 0 || v.TimeAheadMs > 0 {
+		if len(down) > 0 || degraded {
 			state = "Degraded."
 		}
 		s = append(s, fmt.Sprintf("%s %s. You can lose %d node%s.", state, counted, spare, plural(spare)))
@@ -243,6 +249,10 @@ func summary(v View) string {
 	if voters == 1 {
 		s = append(s, "With two more nodes, the cluster would survive the loss of one.")
 	}
+	if v.Paused {
+		s = append(s, PausedText)
+	}
+	s = append(s, standbySummary(v)...)
 	s = append(s, lowDisks(v, low, voters)...)
 	if v.TimeAheadMs > 0 {
 		s = append(s, v.TimeProblem())

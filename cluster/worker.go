@@ -61,7 +61,7 @@ func (n *Node) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) 
 	defer cancel()
 	var members []replica.Member
 	if r := n.replica.Load(); r != nil {
-		members = r.Members()
+		members = slices.DeleteFunc(r.Members(), n.isStandby)
 	}
 	results, reasons := make([]*clusterpb.ListWorkersResult, len(members)), make([]string, len(members))
 	var asking sync.WaitGroup

@@ -162,6 +162,8 @@ func (s *state) applyOfAdmin(by *caller, c *fsmpb.Command) *fsmpb.Result {
 		return s.applyRemoveJoinKey(op.RemoveJoinKey)
 	case *fsmpb.Command_RotateKeys:
 		return s.applyRotateKeys(op.RotateKeys)
+	case *fsmpb.Command_PauseCluster:
+		return s.applyPauseCluster(op.PauseCluster)
 	case *fsmpb.Command_PutIssuer:
 		return s.applyPutIssuer(op.PutIssuer)
 	case *fsmpb.Command_DeleteIssuer:

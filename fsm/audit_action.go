@@ -114,6 +114,10 @@ func adminAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		return on("leave", op.RemoveMember.Id)
 	case *fsmpb.Command_RaiseLevel:
 		return on("raise_level", strconv.Itoa(int(op.RaiseLevel.Level)))
+	case *fsmpb.Command_PauseCluster:
+		if !op.PauseCluster.Paused {
+			return on("resume_cluster", "")
+		}
 	case *fsmpb.Command_PutJoinKey:
 		return on("create_join_token", op.PutJoinKey.JoinKey.GetId())
 	case *fsmpb.Command_RemoveJoinKey:

@@ -69,6 +69,7 @@ type FSM struct {
 	keys    atomic.Pointer[fsmpb.Keys]
 	issuers atomic.Pointer[fsmpb.IssuerList]
 	level   atomic.Uint32
+	paused  atomic.Bool
 	history atomic.Pointer[history.History]
 
 	kept        atomic.Uint64
@@ -261,9 +262,10 @@ func (f *FSM) publishQueues(touched []*queue) {
 // of that entry.
 func (f *FSM) publish(applied uint64) {
 	next := int64(math.MaxInt64)
-	if d, ok := f.state.firstDue(); ok {
+	if d, ok := f.state.firstDue(); ok && !f.state.isPaused() {
 		next = d.At
 	}
+	f.paused.Store(f.state.isPaused())
 	f.keys.Store(f.state.keys)
 	f.issuers.Store(f.state.issuers)
 	f.nextDue.Store(next)
@@ -319,7 +321,9 @@ func (f *FSM) ReadyMessages(queue string) (int64, bool) {
 }
 
 // DeliversAtOnce reports whether a new message of a queue can usually be received by the next command.
-func (f *FSM) DeliversAtOnce(queue string) bool { return f.published(queue).direct.Load() }
+func (f *FSM) DeliversAtOnce(queue string) bool {
+	return f.published(queue).direct.Load() && !f.Paused()
+}
 
 // HasRoom reports whether no message or producer waits for a delete in a queue: it is not FIFO, limited or nearly full.
 func (f *FSM) HasRoom(queue string) bool { return f.published(queue).room.Load() }

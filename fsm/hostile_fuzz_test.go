@@ -57,6 +57,7 @@ func hostileCommands() (commands [][]byte) {
 	admin := &fsmpb.Principal{User: 1, Version: 1}
 	for _, c := range []*fsmpb.Command{
 		{Principal: admin, Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: "q0", Changes: []*fsmpb.VisibilityChange{{}}}}},
+		pauseCluster(admin, true),
 		{Principal: admin, Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{}}},
 		{Principal: admin, Op: &fsmpb.Command_CreateQueue{CreateQueue: &fsmpb.CreateQueue{}}},
 		{Principal: admin, Op: &fsmpb.Command_CreateApiKey{CreateApiKey: &fsmpb.CreateAPIKey{ExpiresInDays: 1<<32 - 1}}},

@@ -147,7 +147,8 @@ func (s *state) applyRaiseLevel(c *fsmpb.RaiseLevel) *fsmpb.Result {
 	return &fsmpb.Result{}
 }
 
-// supporters returns the version of a member that supports a level, and whether all members do.
+// supporters returns the version of a member that supports a level, and whether all members do. Standbys do not count: the leader
+// decides how long it waits for them.
 func supporters(r scanner, level uint32) (version string, all bool, err error) {
 	version, all = "unknown", true
 	lower, upper := store.Members()
@@ -159,7 +160,7 @@ func supporters(r scanner, level uint32) (version string, all bool, err error) {
 		}
 		if m.MinLevel <= level && level <= m.MaxLevel {
 			version = m.Version
-		} else {
+		} else if !m.Standby {
 			all = false
 		}
 		return true

@@ -160,3 +160,20 @@ func TestRaiseLevel(t *testing.T) {
 	}()
 	raise(7) // this version was started after the leader had asked
 }
+
+func TestStandbysDoNotKeepTheLevelLow(t *testing.T) {
+	for _, standby := range []bool{false, true} {
+		s := newScenario(t)
+		put := func(m *fsmpb.Member) {
+			s.apply(&fsmpb.Command{Op: &fsmpb.Command_PutMember{PutMember: &fsmpb.PutMember{Member: m}}})
+		}
+		put(&fsmpb.Member{Id: "n1-1", MinLevel: MinLevel, MaxLevel: MaxLevel + 1, Version: "next"})
+		put(&fsmpb.Member{Id: "s-1", MinLevel: MinLevel, MaxLevel: MaxLevel, Standby: standby})
+		r := s.fsm.Store().NewReader()
+		version, all, err := supporters(r, MaxLevel+1)
+		r.Close()
+		if version != "next" || all != standby || err != nil {
+			t.Errorf("with an old member and standby=%t, the next level has version %q and all=%t, %v", standby, version, all, err)
+		}
+	}
+}

@@ -36,7 +36,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 		result.DeleteErrors = append(result.DeleteErrors, s.deleteMessage(q, r, ""))
 	}
 	var again []*fsmpb.Delivery
-	if result.Repeatable = c.AttemptId != ""; result.Repeatable {
+	if result.Repeatable = c.AttemptId != ""; result.Repeatable && !s.isPaused() {
 		again = s.receiveAgain(by, q, c.AttemptId, s.now+visibility*1000)
 	}
 	if again != nil {
@@ -59,7 +59,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, result *fsmpb.ReceiveResult) {
 	var unleased []message // received with a visibility timeout of 0. Their leases expire after this receive
 	var g *group
-	bytes, room := 0, q.room(s.now)
+	bytes, room := 0, s.room(q)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) {
 		from, m, ok := s.next(q, g)
 		size := m.weight()

@@ -153,6 +153,8 @@ func (m *model) auditAction(c *fsmpb.Command) (action, target string) {
 		return "update_task", "queue " + m.task(op.UpdateTask.Id).GetCreate().GetQueue()
 	case *fsmpb.Command_CancelTask:
 		return "cancel_task", "queue " + m.task(op.CancelTask.Id).GetCreate().GetQueue()
+	case *fsmpb.Command_PauseCluster:
+		return map[bool]string{true: "pause_cluster", false: "resume_cluster"}[op.PauseCluster.Paused], ""
 	case *fsmpb.Command_TrimFinished:
 		return "trim_finished", ""
 	case *fsmpb.Command_DeleteSet:

@@ -23,7 +23,10 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	result := &fsmpb.ReceiveResult{Queue: q.id, DeleteErrors: m.deleteAll(q, c.Delete, nil)}
 	whole, attempt := &fsmpb.Result{Value: &fsmpb.Result_Receive{Receive: result}}, encodeID(q.id)+"\x00"+c.AttemptId
 	result.Repeatable = c.AttemptId != ""
-	if result.Deliveries = m.receiveAgain(m.list(by), q, attempt, visibility); result.Deliveries != nil {
+	if !m.paused {
+		result.Deliveries = m.receiveAgain(m.list(by), q, attempt, visibility)
+	}
+	if result.Deliveries != nil {
 		q.addMaxAttempts(c, result)
 		return whole
 	}

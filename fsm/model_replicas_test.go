@@ -68,6 +68,7 @@ func modelRound(t *rapid.T) {
 		"limit rates":  c.limitRates,
 		"crowd sets":   c.crowdSets,
 		"crowd timers": c.crowdTimers,
+		"pause":        c.pause,
 		"stream":       c.stream,
 		"tick":         c.catchUp,
 		"apply":        c.apply,

@@ -103,7 +103,7 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 // fireSchedule sends a message once for each planned time.
 func (m *model) fireSchedule(c *fsmpb.FireSchedule) *fsmpb.Result {
 	r := m.schedules[c.Name]
-	if r == nil || r.Paused || r.NextMs != c.PlannedMs {
+	if r == nil || r.Paused || m.paused || r.NextMs != c.PlannedMs {
 		return &fsmpb.Result{}
 	}
 	result := m.sendScheduled(&modelCaller{}, r)
@@ -150,7 +150,7 @@ func (m *model) wantPlan(t *rapid.T, f *FSM) {
 		if r.Error != "" {
 			failing[r.Queue]++
 		}
-		if r.Paused || r.NextMs == 0 {
+		if r.Paused || m.paused || r.NextMs == 0 {
 			continue
 		}
 		next = min(next, r.NextMs)

@@ -30,7 +30,10 @@ func (m *model) wantState(t *rapid.T, f *FSM) {
 	if f.Now() != m.now {
 		t.Fatalf("the clock is %d, the model's %d", f.Now(), m.now)
 	}
-	if d, ok := m.firstDue(); ok && f.NextDue() != d.At {
+	if f.Paused() != m.paused || m.paused && f.NextDue() <= m.now {
+		t.Fatalf("paused is %t with a timer at %d, and %t in the model", f.Paused(), f.NextDue(), m.paused)
+	}
+	if d, ok := m.firstDue(); ok && !m.paused && f.NextDue() != d.At {
 		t.Fatalf("the next due time is %d, the model's %d", f.NextDue(), d.At)
 	}
 }

@@ -78,7 +78,7 @@ func (m *model) unsendable(q *modelQueue, n *fsmpb.NewMessage) string {
 
 // room returns how many messages the next receive can get if they are ready.
 func (m *model) room(q *modelQueue) int {
-	if q.settings.Paused != 0 {
+	if q.settings.Paused != 0 || m.paused {
 		return 0
 	}
 	room := MaxLeasesPerQueue

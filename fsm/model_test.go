@@ -16,6 +16,7 @@ type model struct {
 	budget budgets
 	now    int64
 	level  uint32 // of the cluster
+	paused bool   // the whole cluster
 	nextID uint64
 	sent   uint64                 // messages of all queues
 	moved  int                    // bytes that the current entry has moved, see moveCost
@@ -148,7 +149,7 @@ func (m *model) advance(now int64) {
 	m.now, m.moved, m.copied, m.ended = max(m.now, now), 0, 0, 0
 	var again []store.Due
 	left := m.budget.duePerEntry
-	for left > 0 {
+	for left > 0 && !m.paused {
 		d, ok := m.firstDue()
 		if ok && d.At <= m.now {
 			delete(m.due, d)

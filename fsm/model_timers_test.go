@@ -89,7 +89,7 @@ func (s *speaker) crowdCommands(t *rapid.T, queue string, sets []string) (comman
 func (c *comparison) catchUp(t *rapid.T) {
 	most := 10 * (int(c.model.sent) + len(c.logs)) // each message and entry causes a few timers
 	for range most {
-		if d, ok := c.model.firstDue(); !ok || d.At > c.model.now {
+		if d, ok := c.model.firstDue(); !ok || d.At > c.model.now || c.model.paused {
 			return
 		}
 		c.add(c.model.now, []*fsmpb.Command{tick()})

@@ -75,6 +75,8 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_Merged, *fsmpb.Command_MergedSends:
 		return m.merged(c.Principal, by, mergedOf(c))
+	case *fsmpb.Command_PauseCluster:
+		return m.pauseCluster(by, op.PauseCluster.Paused)
 	case *fsmpb.Command_PutIssuer:
 		return m.putIssuer(by, op.PutIssuer)
 	case *fsmpb.Command_DeleteIssuer:

@@ -196,7 +196,7 @@ func (q *queue) room(now int64) uint64 {
 // deliverable returns how many ready messages can be leased. It is 0 exactly if a receive would return
 // nothing, and can be too high if groups have limits.
 func (s *state) deliverable(q *queue) int64 {
-	room := q.room(s.now)
+	room := s.room(q)
 	if room > 0 && q.plain.rec.Ready == 0 && q.rec.Settings.GetMaxLeasedPerGroup() > 0 {
 		if _, ok := s.nextTurn(q); !ok {
 			return 0

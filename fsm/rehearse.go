@@ -25,6 +25,9 @@ func (f *FSM) Rehearse(ctx context.Context, fromMS, untilMS int64) (nowMS int64,
 			_, err = f.TryBatch([]*raft.Log{{Index: p.Index + 1, Term: p.Term, Data: f.state.encode(entry)}})
 		}
 	}
+	if f.Paused() { // the timers run when the pause ends
+		f.state.cluster.Paused, f.state.schedulesChanged = false, true
+	}
 	tick := &fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}}
 	apply(tick)
 	for _, t := range f.RunningTasks() {

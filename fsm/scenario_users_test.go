@@ -93,6 +93,8 @@ func (s *scenario) userCommand(verb string, args []string, a arguments) string {
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_PutJoinKey{PutJoinKey: &fsmpb.PutJoinKey{
 			JoinKey: &fsmpb.JoinKey{Id: args[0], Key: []byte("key of " + args[0])}, ExpiresInS: uint32(s.number(a, "expires", 0)),
 		}}})
+	case "pause-cluster", "resume-cluster":
+		return s.outcome(pauseCluster(nil, verb == "pause-cluster"))
 	case "rotate-keys":
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_RotateKeys{RotateKeys: &fsmpb.RotateKeys{
 			SigningKey: &fsmpb.SigningKey{Id: args[0], Secret: []byte("secret")}, JoinKey: &fsmpb.JoinKey{Id: args[0], Key: []byte("key")},

@@ -94,7 +94,7 @@ func (s *state) applyFireSchedule(p *fsmpb.Principal, c *fsmpb.FireSchedule) *fs
 		return s.runSchedule(p, c.Name)
 	}
 	r := s.storedSchedule(c.Name)
-	if r == nil || r.Paused || r.NextMs != c.PlannedMs {
+	if r == nil || r.Paused || s.isPaused() || r.NextMs != c.PlannedMs {
 		return &fsmpb.Result{}
 	}
 	result := s.sendScheduled(&caller{}, r)
@@ -238,7 +238,7 @@ func (f *FSM) publishSchedules() {
 	f.state.schedulesChanged = false
 	p := &plan{slices.Clone(f.state.schedules), math.MaxInt64}
 	for _, r := range p.schedules {
-		if isPlanned(r) {
+		if isPlanned(r) && !f.state.isPaused() {
 			p.next = min(p.next, r.NextMs)
 		}
 	}
@@ -252,6 +252,9 @@ func (f *FSM) NextPlanned() int64 { return f.plan.Load().next }
 
 // PlannedUntil returns the schedules that are due at a time, without their messages. Callers must not change them.
 func (f *FSM) PlannedUntil(now int64) []*fsmpb.Schedule {
+	if f.Paused() {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(f.plan.Load().schedules), func(r *fsmpb.Schedule) bool { return !isPlanned(r) || r.NextMs > now })
 }
 

@@ -13,6 +13,9 @@ import (
 // leases or delays take turns, so that they do not block each other.
 func (s *state) advance(now int64) {
 	s.now = max(s.now, now)
+	if s.isPaused() {
+		return
+	}
 	var again []store.Due // of queues that need another turn
 	for left := s.budget.duePerEntry; left > 0; {
 		d, ok := s.firstDue()

@@ -85,6 +85,20 @@ func (s *Server) transferLeadership(ctx context.Context, r *request) (any, error
 	return currentLeader{leader}, err
 }
 
+// resumedCluster is the response to POST /v1/cluster/resume.
+type resumedCluster struct {
+	WasPaused bool `json:"was_paused"`
+}
+
+// resumeCluster ends the pause with which a restored cluster has begun.
+func (s *Server) resumeCluster(ctx context.Context, r *request) (any, error) {
+	if err := decodeOptional(r.body, &struct{}{}); err != nil {
+		return nil, err
+	}
+	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_PauseCluster{PauseCluster: &fsmpb.PauseCluster{}}})
+	return resumedCluster{result.GetWasPaused()}, err
+}
+
 // newJoinToken is the JSON of POST /v1/cluster/join-tokens. The body can also be empty.
 type newJoinToken struct {
 	Seconds integer `json:"expires_in_seconds"` // 0: never

@@ -1841,6 +1841,30 @@ paths:
         '409': {$ref: '#/components/responses/QuorumAtRisk'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/cluster/resume:
+    post:
+      operationId: resumeCluster
+      tags: [Cluster]
+      summary: End the pause of a restored cluster (admins only)
+      description: |
+        It ends the pause that `fastqueue restore --paused` has begun. Queues and schedules that are paused themselves stay so.
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NoFields'}
+            example: {}
+      responses:
+        '200':
+          description: The cluster is not paused.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResumedCluster'}
+              example: {was_paused: true}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/cluster/rotate-keys:
     post:
       operationId: rotateKeys
@@ -2213,7 +2237,7 @@ components:
         - `unsupported_encoding` (415): The body is compressed. Send it without `Content-Encoding`.
         - `internal` (500): The node has a problem. Its log has the reason under the `request_id`.
         - `issuer_unavailable` (503): The node cannot fetch the key of a token from its issuer.
-        - `no_leader` (503): The cluster has no leader at the moment. Retry later.
+        - `no_leader` (503): The cluster has no leader at the moment, or the node is a standby. Retry later or at another node.
         - `overloaded` (503): The node or the leader has too many requests. Retry later.
         - `timeout` (503): The cluster did not respond in time. Check `outcome` before you retry a write.
       headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
@@ -3685,6 +3709,7 @@ components:
           description: |
             How far the time of the cluster is ahead of the clocks of its nodes. It is absent below a minute. The cause is a
             clock that was wrong, because the time of the cluster never runs backwards.
+        paused: {type: boolean, description: 'Whether all queues, schedules and timers are paused since a restore. It is absent if not.'}
         members: {type: array, items: {$ref: '#/components/schemas/Member'}}
         state_hashes:
           type: array
@@ -3700,6 +3725,7 @@ components:
         name: {type: string}
         id: {type: string, description: 'The node ID, which is new for each data directory.'}
         voter: {type: boolean, description: Whether the node counts towards the majority.}
+        standby: {type: boolean, description: 'Whether the node only keeps a copy. It never votes and serves no clients. It is absent for other nodes.'}
         leader: {type: boolean}
         http: {type: string, description: 'The address for clients, such as https://n1:9080.'}
         cluster: {type: string, description: The address for other nodes.}
@@ -3736,6 +3762,11 @@ components:
       required: [leader]
       properties:
         leader: {type: string}
+    ResumedCluster:
+      type: object
+      required: [was_paused]
+      properties:
+        was_paused: {type: boolean, description: Whether this request has ended a pause.}
     NewJoinToken:
       type: object
       additionalProperties: false

@@ -31,7 +31,7 @@ var responseTypes = map[string]any{
 	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": sentMessage{}, "ReceivedMessages": receivedMessages{},
 	"Message": receivedMessage{}, "DeleteResult": deleteOutcome{}, "BatchResult": batchResponse{}, "BatchSuccess": batchSuccess{},
 	"BatchFailure": batchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
-	"Leader": currentLeader{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
+	"Leader": currentLeader{}, "ResumedCluster": resumedCluster{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
 	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},

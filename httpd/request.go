@@ -109,6 +109,9 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 	if err := s.checkConnection(rt, r); err != nil {
 		return nil, err
 	}
+	if s.standby && !worksOnStandby(rt) {
+		return nil, &fsm.Error{Code: cluster.CodeStandby}
+	}
 	if rt.kind == write {
 		checked := r.http
 		if rt.access == signed { // SQS clients can also write with GET

@@ -115,6 +115,7 @@ func routes() []route {
 		{http.MethodGet, "/v1/cluster", userHere, read, http.StatusOK, (*Server).viewCluster},
 		{http.MethodDelete, "/v1/cluster/members/:name", admin, write, http.StatusNoContent, (*Server).removeMember},
 		{http.MethodPost, "/v1/cluster/leader", admin, write, http.StatusOK, (*Server).transferLeadership},
+		{http.MethodPost, "/v1/cluster/resume", admin, write, http.StatusOK, (*Server).resumeCluster},
 		{http.MethodPost, "/v1/cluster/rotate-keys", admin, write, http.StatusOK, (*Server).rotateKeys},
 		{http.MethodPost, "/v1/cluster/join-tokens", admin, write, http.StatusCreated, (*Server).createJoinToken},
 		{http.MethodGet, "/v1/cluster/join-tokens", admin, read, http.StatusOK, (*Server).listJoinTokens},
@@ -133,6 +134,11 @@ func routes() []route {
 // healthRoutes returns the routes that also work if all connections are busy.
 func healthRoutes(table []route) []route {
 	return slices.DeleteFunc(slices.Clone(table), func(rt route) bool { return rt.path != "/livez" && rt.path != "/readyz" })
+}
+
+// worksOnStandby reports whether a route only shows the node or the cluster to operators.
+func worksOnStandby(rt *route) bool {
+	return rt.path == "/livez" || rt.path == "/readyz" || rt.path == "/metrics" || rt.path == "/v1/cluster"
 }
 
 // engine returns gin's router for a route table. other handles all other paths. Paths stay escaped,

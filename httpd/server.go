@@ -27,6 +27,8 @@ type Config struct {
 
 	Registration Registration // who can create users without being an admin
 
+	Standby bool // the node rejects clients
+
 	Certificate *Certificate // for HTTPS; nil: only HTTP
 	PlainHTTP   bool         // other machines need no HTTPS
 
@@ -52,6 +54,7 @@ type Server struct {
 	consolePages *quota // that are being rendered
 	actions      map[string]handler
 
+	standby      bool
 	registration Registration
 	crossOrigin  http.CrossOriginProtection // rejects writes by web pages of other origins
 
@@ -82,7 +85,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	s := &Server{node: node, logger: cfg.Logger, auth: cfg.Auth, addr: cfg.Addr,
 		actions: handlersOf(actions()), failed: make(chan error, 1)}
 	s.metrics, s.queueMetrics, s.metricsOpen = cfg.Metrics, cfg.QueueMetrics, cfg.MetricsOpen
-	s.registration, s.limits = cfg.Registration, cfg.Limits.orDefaults()
+	s.registration, s.limits, s.standby = cfg.Registration, cfg.Limits.orDefaults(), cfg.Standby
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
 	s.bodies, s.polls = newQuota(s.limits.BodyBytes), newQuota(int64(s.limits.Connections))
 	s.streams.places, s.streams.open = newQuota(int64(s.limits.Connections-s.limits.Connections/4)), map[*stream]bool{}

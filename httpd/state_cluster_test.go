@@ -78,3 +78,23 @@ func TestJoinTokens(t *testing.T) {
 	}
 	a.expectError(a.do("POST", "/v1/cluster/join-tokens", ""), 409, fsm.CodeLimitReached)
 }
+
+func TestClusterIsResumed(t *testing.T) {
+	a := newStateAPI(t)
+	a.expect("POST", "/v1/cluster/resume", "", 200, `{"was_paused":false}`)
+	a.expectError(a.do("POST", "/v1/cluster/resume", `{"queue":"q"}`), 400, fsm.CodeInvalid)
+}
+
+func TestStandbyRejectsClients(t *testing.T) {
+	a := newStateAPI(t)
+	a.server.standby = true
+	for _, path := range []string{"/v1/queues", "/v1/queues?consistency=stale", "/v1/stream", "/v1/backup"} {
+		a.expectError(a.do("GET", path, ""), 503, cluster.CodeNoLeader)
+	}
+	r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"x"}`), 503, cluster.CodeNoLeader)
+	if !strings.Contains(r.body, "is a standby") || r.text("outcome") != "not_applied" {
+		t.Errorf("a send: %s", r.body)
+	}
+	a.must("GET", "/v1/cluster", "")
+	a.must("GET", "/livez", "")
+}

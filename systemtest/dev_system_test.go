@@ -32,6 +32,21 @@ func TestSystemDevNodesStopWithTheirParent(t *testing.T) {
 	waitStopped(t, port, dir)
 }
 
+func TestSystemDevRunsAStandby(t *testing.T) {
+	port, dir := fixture.FreeDevPort(t), t.TempDir()
+	dev := startProcess(t, "dev", plainBinary(t), devEnv(t), []string{"dev", "--nodes=2", "--standby", "--data-dir", dir, "--port", strconv.Itoa(port)})
+	dev.says("TOKEN=")
+	status := paste(t, exportOf(t, dev), plainBinary(t)+" send jobs kept --create >/dev/null\n"+plainBinary(t)+" cluster status --wait")
+	if !strings.Contains(status, "2 of 2 voters up") || !strings.Contains(line(status, "standby"), " standby ") {
+		t.Errorf("the status is\n%s", status)
+	}
+	stopDev(t, dev)
+	waitStopped(t, port, dir)
+	if out, _, code := runProgram(t, plainBinary(t), nil, "", "restore", dir+"/standby", "--check"); code != 0 || !strings.Contains(out, "(1 ready") {
+		t.Errorf("the check of the standby ends with code %d:\n%s", code, out)
+	}
+}
+
 func TestSystemDevChaosLosesNoJob(t *testing.T) {
 	dev := startProcess(t, "dev", plainBinary(t), devEnv(t), []string{"dev", "--chaos", "--duration", "9s", "--port", strconv.Itoa(fixture.FreeDevPort(t))})
 	dev.says("the leader is killed")

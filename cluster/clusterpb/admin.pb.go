@@ -656,6 +656,7 @@ type JoinResponse struct {
 	Proof         []byte                 `protobuf:"bytes,2,opt,name=proof,proto3" json:"proof,omitempty"`                          // HMAC(join key, "member" || TLS exporter || SHA-256 of the message without the proof)
 	ClusterId     string                 `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"` // empty: this node is not in a cluster yet
 	Membership    *Membership            `protobuf:"bytes,4,opt,name=membership,proto3" json:"membership,omitempty"`
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // of the cluster, for a request without a member. Members before version 0.4 send none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -716,6 +717,13 @@ func (x *JoinResponse) GetMembership() *Membership {
 		return x.Membership
 	}
 	return nil
+}
+
+func (x *JoinResponse) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
 }
 
 // ListWorkers asks any member for its own workers of a queue, in the order of their IDs.
@@ -1007,7 +1015,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"membership\"X\n" +
 	"\vJoinRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x123\n" +
-	"\x06member\x18\x02 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\"\xa2\x01\n" +
+	"\x06member\x18\x02 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\"\xb8\x01\n" +
 	"\fJoinResponse\x12\x18\n" +
 	"\arefusal\x18\x01 \x01(\tR\arefusal\x12\x14\n" +
 	"\x05proof\x18\x02 \x01(\fR\x05proof\x12\x1d\n" +
@@ -1015,7 +1023,8 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12C\n" +
 	"\n" +
 	"membership\x18\x04 \x01(\v2#.fastqueue.cluster.admin.MembershipR\n" +
-	"membership\"w\n" +
+	"membership\x12\x14\n" +
+	"\x05level\x18\x05 \x01(\rR\x05level\"w\n" +
 	"\vListWorkers\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +

@@ -82,9 +82,9 @@ func (l *Leadership) deleteIdleQueues() {
 	}
 }
 
-// isUsed reports whether this leader sees a consumer.
+// isUsed reports whether this leader sees a consumer. A paused cluster needs none.
 func (l *Leadership) isUsed(name string, q *idleQueue) bool {
-	return q.received.Swap(false) || l.polls.count(name) > 0 || l.r.fsm.HasLeases(name)
+	return q.received.Swap(false) || l.polls.count(name) > 0 || l.r.fsm.HasLeases(name) || l.r.fsm.Paused()
 }
 
 // countIdle counts one look, and reports whether it is time to ask for workers.

@@ -26,6 +26,7 @@ type retryingTransport struct {
 	raft    atomic.Pointer[raft.Raft] // set after Raft has started
 	written func() uint64             // leaderLog.written
 	hanging func() uint64             // leaderLog.hanging
+	getLog  func(uint64, *raft.Log) error
 
 	confirmed confirmedEntries
 	commits   toldCommits
@@ -61,6 +62,7 @@ func (t *retryingTransport) AppendEntries(id raft.ServerID, at raft.ServerAddres
 		return t.memberTransport.AppendEntries(id, at, args, resp)
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.written())
+	t.fillForNonvoter(id, args)
 	args.Entries = args.Entries[:entriesPerRequest(args.Entries)]
 	t.commits.withhold(id, args)
 	return t.retry(id, at, args, resp)

@@ -119,10 +119,10 @@ func (r *Replica) start(bootstrap bool) error {
 		return fmt.Errorf("check log against state: %w", err)
 	}
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
-	log := quietLogger{r.log.Named("raft")}
+	log := newQuietLogger(r.log.Named("raft"))
 	network := newAppendTransport(newRaftTransport(r.conns, raftTimeout, log), r.port.AppendLayer())
 	sender := snapshotSender{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
-	r.transport = &retryingTransport{memberTransport: sender, written: r.logs.written, hanging: r.logs.hanging}
+	r.transport = &retryingTransport{memberTransport: sender, written: r.logs.written, hanging: r.logs.hanging, getLog: r.logs.GetLog}
 	config := r.raftConfig()
 	if bootstrap {
 		if err := r.bootstrap(config); err != nil {
@@ -163,7 +163,7 @@ func (r *Replica) raftConfig() *raft.Config {
 	c.SnapshotInterval = 24 * time.Hour
 	c.NoSnapshotRestoreOnStart = true
 	c.NotifyCh = r.notify
-	c.Logger = quietLogger{r.log.Named("raft")}
+	c.Logger = newQuietLogger(r.log.Named("raft"))
 	return c
 }
 
@@ -365,22 +365,3 @@ func (b *broadcast) all() {
 	close(b.ch)
 	b.ch = make(chan struct{})
 }
-
-// quietLogger lowers the level of Raft's log messages by one. Raft logs an error when a member is
-// unreachable for a moment, but operators need not act on that.
-type quietLogger struct{ hclog.Logger }
-
-// Error implements hclog.Logger.
-func (q quietLogger) Error(msg string, args ...any) { q.Logger.Warn(msg, args...) }
-
-// Warn implements hclog.Logger.
-func (q quietLogger) Warn(msg string, args ...any) { q.Logger.Info(msg, args...) }
-
-// Info implements hclog.Logger.
-func (q quietLogger) Info(msg string, args ...any) { q.Logger.Debug(msg, args...) }
-
-// Named implements hclog.Logger.
-func (q quietLogger) Named(name string) hclog.Logger { return quietLogger{q.Logger.Named(name)} }
-
-// With implements hclog.Logger.
-func (q quietLogger) With(args ...any) hclog.Logger { return quietLogger{q.Logger.With(args...)} }

@@ -13,7 +13,7 @@ groups:
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenodedown
 
       - alert: FastQueueNodeNotReady
-        expr: fastqueue_node_ready == 0
+        expr: fastqueue_node_ready == 0 unless on (job, instance) fastqueue_node_standby == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -66,6 +66,36 @@ groups:
           summary: "{{ $labels.peer }} lags the leader by {{ $value | humanizeDuration }}"
           description: If another node fails, writes must wait for this one.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuefollowerlag
+
+      # The leader reports both, so Prometheus need not reach the other site.
+      - alert: FastQueueStandbyDown
+        expr: max by (job, peer) (fastqueue_standby_up and on (job, instance) fastqueue_raft_is_leader == 1) == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.peer }} does not respond to the leader
+          description: The cluster works, but the loss of its site would lose all that has happened since.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuestandbydown
+
+      - alert: FastQueueStandbyLag
+        expr: |
+          max by (job, peer) (fastqueue_standby_lag_seconds and fastqueue_standby_up == 1
+            and on (job, instance) fastqueue_raft_is_leader == 1) > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.peer }} lags the leader by {{ $value | humanizeDuration }}
+          description: The loss of the first site would lose the sends of this time.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuestandbylag
+
+      - alert: FastQueueClusterPaused
+        expr: max by (job) (fastqueue_cluster_paused and on (job, instance) fastqueue_raft_is_leader == 1) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has been paused since its restore
+          description: No job runs until an admin runs "fastqueue cluster resume".
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueclusterpaused
 
       - alert: FastQueueCommitSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(fastqueue_raft_commit_seconds_bucket[5m]))) > 0.25

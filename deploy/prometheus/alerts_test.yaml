@@ -38,6 +38,40 @@ tests:
     promql_expr_test:
       - {expr: ALERTS, eval_time: 60m, exp_samples: []}
 
+  - name: standbys that follow, lag and are down
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_raft_is_leader{job="fastqueue",instance="n1"}', values: '1x20'}
+      - {series: 'fastqueue_raft_is_leader{job="fastqueue",instance="n2"}', values: '0x20'}
+      - {series: 'fastqueue_node_ready{job="fastqueue",instance="near"}', values: '0x20'}
+      - {series: 'fastqueue_node_standby{job="fastqueue",instance="near"}', values: '1x20'}
+      - {series: 'fastqueue_standby_up{job="fastqueue",instance="n1",peer="near"}', values: '1x20'}
+      - {series: 'fastqueue_standby_up{job="fastqueue",instance="n2",peer="near"}', values: '0x20'}
+      - {series: 'fastqueue_standby_lag_seconds{job="fastqueue",instance="n1",peer="near"}', values: '0.2x20'}
+      - {series: 'fastqueue_standby_up{job="fastqueue",instance="n1",peer="slow"}', values: '1x20'}
+      - {series: 'fastqueue_standby_lag_seconds{job="fastqueue",instance="n1",peer="slow"}', values: '30x20'}
+      - {series: 'fastqueue_standby_up{job="fastqueue",instance="n1",peer="gone"}', values: '0x20'}
+      - {series: 'fastqueue_standby_lag_seconds{job="fastqueue",instance="n1",peer="gone"}', values: '60+60x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: []}
+      - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FastQueueStandbyDown",peer="gone"}', value: 1}
+          - {labels: '{alertname="FastQueueStandbyLag",peer="slow"}', value: 1}
+
+  - name: a restored cluster that nobody resumes
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_raft_is_leader{job="fastqueue",instance="n1"}', values: '1x40'}
+      - {series: 'fastqueue_cluster_paused{job="fastqueue",instance="n1"}', values: '1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="FastQueueClusterPaused"}', value: 1}
+
   - name: a node that is down, and one that is not ready
     interval: 1m
     input_series:

@@ -394,6 +394,51 @@ func (x *RaiseLevel) GetLevel() uint32 {
 	return 0
 }
 
+// PauseCluster begins or ends the pause of the whole cluster. The principal must be an admin.
+type PauseCluster struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Paused        bool                   `protobuf:"varint,1,opt,name=paused,proto3" json:"paused,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PauseCluster) Reset() {
+	*x = PauseCluster{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PauseCluster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PauseCluster) ProtoMessage() {}
+
+func (x *PauseCluster) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PauseCluster.ProtoReflect.Descriptor instead.
+func (*PauseCluster) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PauseCluster) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 // Authorize checks a right of the principal and records a request that is not a command itself, such as the removal of a
 // member.
 type Authorize struct {
@@ -407,7 +452,7 @@ type Authorize struct {
 
 func (x *Authorize) Reset() {
 	*x = Authorize{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +464,7 @@ func (x *Authorize) String() string {
 func (*Authorize) ProtoMessage() {}
 
 func (x *Authorize) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +477,7 @@ func (x *Authorize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Authorize.ProtoReflect.Descriptor instead.
 func (*Authorize) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{6}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Authorize) GetRight() *Right {
@@ -467,7 +512,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -479,7 +524,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -492,7 +537,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{7}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Origin) GetAddress() string {
@@ -520,7 +565,7 @@ type PutJoinKey struct {
 
 func (x *PutJoinKey) Reset() {
 	*x = PutJoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +577,7 @@ func (x *PutJoinKey) String() string {
 func (*PutJoinKey) ProtoMessage() {}
 
 func (x *PutJoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +590,7 @@ func (x *PutJoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutJoinKey.ProtoReflect.Descriptor instead.
 func (*PutJoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{8}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PutJoinKey) GetJoinKey() *JoinKey {
@@ -571,7 +616,7 @@ type RemoveJoinKey struct {
 
 func (x *RemoveJoinKey) Reset() {
 	*x = RemoveJoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -583,7 +628,7 @@ func (x *RemoveJoinKey) String() string {
 func (*RemoveJoinKey) ProtoMessage() {}
 
 func (x *RemoveJoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -596,7 +641,7 @@ func (x *RemoveJoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveJoinKey.ProtoReflect.Descriptor instead.
 func (*RemoveJoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveJoinKey) GetId() string {
@@ -618,7 +663,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +675,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +688,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RotateKeys) GetSigningKey() *SigningKey {
@@ -672,7 +717,7 @@ type RegisterUser struct {
 
 func (x *RegisterUser) Reset() {
 	*x = RegisterUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -684,7 +729,7 @@ func (x *RegisterUser) String() string {
 func (*RegisterUser) ProtoMessage() {}
 
 func (x *RegisterUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -697,7 +742,7 @@ func (x *RegisterUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterUser.ProtoReflect.Descriptor instead.
 func (*RegisterUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RegisterUser) GetName() string {
@@ -738,7 +783,7 @@ type Login struct {
 
 func (x *Login) Reset() {
 	*x = Login{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +795,7 @@ func (x *Login) String() string {
 func (*Login) ProtoMessage() {}
 
 func (x *Login) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +808,7 @@ func (x *Login) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Login.ProtoReflect.Descriptor instead.
 func (*Login) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Login) GetUser() *Principal {
@@ -785,7 +830,7 @@ type RefreshToken struct {
 
 func (x *RefreshToken) Reset() {
 	*x = RefreshToken{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +842,7 @@ func (x *RefreshToken) String() string {
 func (*RefreshToken) ProtoMessage() {}
 
 func (x *RefreshToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +855,7 @@ func (x *RefreshToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RefreshToken.ProtoReflect.Descriptor instead.
 func (*RefreshToken) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RefreshToken) GetUser() uint64 {
@@ -844,7 +889,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -856,7 +901,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -869,7 +914,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ChangePassword) GetUser() *Principal {
@@ -897,7 +942,7 @@ type DeleteUser struct {
 
 func (x *DeleteUser) Reset() {
 	*x = DeleteUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +954,7 @@ func (x *DeleteUser) String() string {
 func (*DeleteUser) ProtoMessage() {}
 
 func (x *DeleteUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +967,7 @@ func (x *DeleteUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteUser.ProtoReflect.Descriptor instead.
 func (*DeleteUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DeleteUser) GetUser() *Principal {
@@ -950,7 +995,7 @@ type Logout struct {
 
 func (x *Logout) Reset() {
 	*x = Logout{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1007,7 @@ func (x *Logout) String() string {
 func (*Logout) ProtoMessage() {}
 
 func (x *Logout) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1020,7 @@ func (x *Logout) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logout.ProtoReflect.Descriptor instead.
 func (*Logout) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Logout) GetUser() uint64 {
@@ -1003,7 +1048,7 @@ type SetRights struct {
 
 func (x *SetRights) Reset() {
 	*x = SetRights{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1015,7 +1060,7 @@ func (x *SetRights) String() string {
 func (*SetRights) ProtoMessage() {}
 
 func (x *SetRights) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1028,7 +1073,7 @@ func (x *SetRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRights.ProtoReflect.Descriptor instead.
 func (*SetRights) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetRights) GetName() string {
@@ -1057,7 +1102,7 @@ type ResetPassword struct {
 
 func (x *ResetPassword) Reset() {
 	*x = ResetPassword{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1114,7 @@ func (x *ResetPassword) String() string {
 func (*ResetPassword) ProtoMessage() {}
 
 func (x *ResetPassword) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1127,7 @@ func (x *ResetPassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetPassword.ProtoReflect.Descriptor instead.
 func (*ResetPassword) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResetPassword) GetName() string {
@@ -1121,7 +1166,7 @@ type CreateAPIKey struct {
 
 func (x *CreateAPIKey) Reset() {
 	*x = CreateAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1133,7 +1178,7 @@ func (x *CreateAPIKey) String() string {
 func (*CreateAPIKey) ProtoMessage() {}
 
 func (x *CreateAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1146,7 +1191,7 @@ func (x *CreateAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAPIKey.ProtoReflect.Descriptor instead.
 func (*CreateAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CreateAPIKey) GetName() string {
@@ -1204,7 +1249,7 @@ type UpdateAPIKey struct {
 
 func (x *UpdateAPIKey) Reset() {
 	*x = UpdateAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1216,7 +1261,7 @@ func (x *UpdateAPIKey) String() string {
 func (*UpdateAPIKey) ProtoMessage() {}
 
 func (x *UpdateAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1229,7 +1274,7 @@ func (x *UpdateAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAPIKey.ProtoReflect.Descriptor instead.
 func (*UpdateAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateAPIKey) GetId() uint64 {
@@ -1270,7 +1315,7 @@ type DeleteAPIKey struct {
 
 func (x *DeleteAPIKey) Reset() {
 	*x = DeleteAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1327,7 @@ func (x *DeleteAPIKey) String() string {
 func (*DeleteAPIKey) ProtoMessage() {}
 
 func (x *DeleteAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1340,7 @@ func (x *DeleteAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAPIKey.ProtoReflect.Descriptor instead.
 func (*DeleteAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteAPIKey) GetId() uint64 {
@@ -1315,7 +1360,7 @@ type RecordKeyUse struct {
 
 func (x *RecordKeyUse) Reset() {
 	*x = RecordKeyUse{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1327,7 +1372,7 @@ func (x *RecordKeyUse) String() string {
 func (*RecordKeyUse) ProtoMessage() {}
 
 func (x *RecordKeyUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1340,7 +1385,7 @@ func (x *RecordKeyUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordKeyUse.ProtoReflect.Descriptor instead.
 func (*RecordKeyUse) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RecordKeyUse) GetId() uint64 {
@@ -1360,7 +1405,7 @@ type CreateQueue struct {
 
 func (x *CreateQueue) Reset() {
 	*x = CreateQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1372,7 +1417,7 @@ func (x *CreateQueue) String() string {
 func (*CreateQueue) ProtoMessage() {}
 
 func (x *CreateQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1385,7 +1430,7 @@ func (x *CreateQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateQueue.ProtoReflect.Descriptor instead.
 func (*CreateQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CreateQueue) GetName() string {
@@ -1440,7 +1485,7 @@ type UpdateQueue struct {
 
 func (x *UpdateQueue) Reset() {
 	*x = UpdateQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1497,7 @@ func (x *UpdateQueue) String() string {
 func (*UpdateQueue) ProtoMessage() {}
 
 func (x *UpdateQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1510,7 @@ func (x *UpdateQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateQueue.ProtoReflect.Descriptor instead.
 func (*UpdateQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UpdateQueue) GetName() string {
@@ -1680,7 +1725,7 @@ type TopicList struct {
 
 func (x *TopicList) Reset() {
 	*x = TopicList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1737,7 @@ func (x *TopicList) String() string {
 func (*TopicList) ProtoMessage() {}
 
 func (x *TopicList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1750,7 @@ func (x *TopicList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicList.ProtoReflect.Descriptor instead.
 func (*TopicList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TopicList) GetNames() []string {
@@ -1725,7 +1770,7 @@ type DeleteIdleQueue struct {
 
 func (x *DeleteIdleQueue) Reset() {
 	*x = DeleteIdleQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1737,7 +1782,7 @@ func (x *DeleteIdleQueue) String() string {
 func (*DeleteIdleQueue) ProtoMessage() {}
 
 func (x *DeleteIdleQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1750,7 +1795,7 @@ func (x *DeleteIdleQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIdleQueue.ProtoReflect.Descriptor instead.
 func (*DeleteIdleQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteIdleQueue) GetId() uint64 {
@@ -1771,7 +1816,7 @@ type DeleteQueue struct {
 
 func (x *DeleteQueue) Reset() {
 	*x = DeleteQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1828,7 @@ func (x *DeleteQueue) String() string {
 func (*DeleteQueue) ProtoMessage() {}
 
 func (x *DeleteQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1841,7 @@ func (x *DeleteQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQueue.ProtoReflect.Descriptor instead.
 func (*DeleteQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteQueue) GetName() string {
@@ -1830,7 +1875,7 @@ type PurgeQueue struct {
 
 func (x *PurgeQueue) Reset() {
 	*x = PurgeQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +1887,7 @@ func (x *PurgeQueue) String() string {
 func (*PurgeQueue) ProtoMessage() {}
 
 func (x *PurgeQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +1900,7 @@ func (x *PurgeQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeQueue.ProtoReflect.Descriptor instead.
 func (*PurgeQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PurgeQueue) GetName() string {
@@ -1875,7 +1920,7 @@ type TrimFinished struct {
 
 func (x *TrimFinished) Reset() {
 	*x = TrimFinished{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +1932,7 @@ func (x *TrimFinished) String() string {
 func (*TrimFinished) ProtoMessage() {}
 
 func (x *TrimFinished) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +1945,7 @@ func (x *TrimFinished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimFinished.ProtoReflect.Descriptor instead.
 func (*TrimFinished) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TrimFinished) GetPercent() uint32 {
@@ -1925,7 +1970,7 @@ type CreateTask struct {
 
 func (x *CreateTask) Reset() {
 	*x = CreateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +1982,7 @@ func (x *CreateTask) String() string {
 func (*CreateTask) ProtoMessage() {}
 
 func (x *CreateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +1995,7 @@ func (x *CreateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTask.ProtoReflect.Descriptor instead.
 func (*CreateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CreateTask) GetQueue() string {
@@ -2009,7 +2054,7 @@ type StepTask struct {
 
 func (x *StepTask) Reset() {
 	*x = StepTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2021,7 +2066,7 @@ func (x *StepTask) String() string {
 func (*StepTask) ProtoMessage() {}
 
 func (x *StepTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2034,7 +2079,7 @@ func (x *StepTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepTask.ProtoReflect.Descriptor instead.
 func (*StepTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StepTask) GetId() uint64 {
@@ -2084,7 +2129,7 @@ type UpdateTask struct {
 
 func (x *UpdateTask) Reset() {
 	*x = UpdateTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2141,7 @@ func (x *UpdateTask) String() string {
 func (*UpdateTask) ProtoMessage() {}
 
 func (x *UpdateTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2154,7 @@ func (x *UpdateTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTask.ProtoReflect.Descriptor instead.
 func (*UpdateTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UpdateTask) GetId() uint64 {
@@ -2143,7 +2188,7 @@ type CancelTask struct {
 
 func (x *CancelTask) Reset() {
 	*x = CancelTask{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2200,7 @@ func (x *CancelTask) String() string {
 func (*CancelTask) ProtoMessage() {}
 
 func (x *CancelTask) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2213,7 @@ func (x *CancelTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelTask.ProtoReflect.Descriptor instead.
 func (*CancelTask) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CancelTask) GetId() uint64 {
@@ -2190,7 +2235,7 @@ type CreateSchedule struct {
 
 func (x *CreateSchedule) Reset() {
 	*x = CreateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2247,7 @@ func (x *CreateSchedule) String() string {
 func (*CreateSchedule) ProtoMessage() {}
 
 func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2260,7 @@ func (x *CreateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSchedule.ProtoReflect.Descriptor instead.
 func (*CreateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateSchedule) GetSchedule() *Schedule {
@@ -2244,7 +2289,7 @@ type UpdateSchedule struct {
 
 func (x *UpdateSchedule) Reset() {
 	*x = UpdateSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2301,7 @@ func (x *UpdateSchedule) String() string {
 func (*UpdateSchedule) ProtoMessage() {}
 
 func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2314,7 @@ func (x *UpdateSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSchedule.ProtoReflect.Descriptor instead.
 func (*UpdateSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateSchedule) GetSchedule() *Schedule {
@@ -2295,7 +2340,7 @@ type DeleteSchedule struct {
 
 func (x *DeleteSchedule) Reset() {
 	*x = DeleteSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2307,7 +2352,7 @@ func (x *DeleteSchedule) String() string {
 func (*DeleteSchedule) ProtoMessage() {}
 
 func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2320,7 +2365,7 @@ func (x *DeleteSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSchedule.ProtoReflect.Descriptor instead.
 func (*DeleteSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DeleteSchedule) GetName() string {
@@ -2342,7 +2387,7 @@ type FireSchedule struct {
 
 func (x *FireSchedule) Reset() {
 	*x = FireSchedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2399,7 @@ func (x *FireSchedule) String() string {
 func (*FireSchedule) ProtoMessage() {}
 
 func (x *FireSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2412,7 @@ func (x *FireSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireSchedule.ProtoReflect.Descriptor instead.
 func (*FireSchedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FireSchedule) GetName() string {
@@ -2400,7 +2445,7 @@ type RegisteredSession struct {
 
 func (x *RegisteredSession) Reset() {
 	*x = RegisteredSession{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2412,7 +2457,7 @@ func (x *RegisteredSession) String() string {
 func (*RegisteredSession) ProtoMessage() {}
 
 func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2425,7 +2470,7 @@ func (x *RegisteredSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisteredSession.ProtoReflect.Descriptor instead.
 func (*RegisteredSession) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RegisteredSession) GetEpoch() uint64 {
@@ -2470,7 +2515,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2527,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2540,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Query) GetPrincipal() *Principal {
@@ -2847,7 +2892,7 @@ type GetUser struct {
 
 func (x *GetUser) Reset() {
 	*x = GetUser{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +2904,7 @@ func (x *GetUser) String() string {
 func (*GetUser) ProtoMessage() {}
 
 func (x *GetUser) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +2917,7 @@ func (x *GetUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUser.ProtoReflect.Descriptor instead.
 func (*GetUser) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *GetUser) GetName() string {
@@ -2893,7 +2938,7 @@ type CheckLeases struct {
 
 func (x *CheckLeases) Reset() {
 	*x = CheckLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2905,7 +2950,7 @@ func (x *CheckLeases) String() string {
 func (*CheckLeases) ProtoMessage() {}
 
 func (x *CheckLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2918,7 +2963,7 @@ func (x *CheckLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckLeases.ProtoReflect.Descriptor instead.
 func (*CheckLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *CheckLeases) GetQueue() string {
@@ -2944,7 +2989,7 @@ type LostLeases struct {
 
 func (x *LostLeases) Reset() {
 	*x = LostLeases{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2956,7 +3001,7 @@ func (x *LostLeases) String() string {
 func (*LostLeases) ProtoMessage() {}
 
 func (x *LostLeases) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2969,7 +3014,7 @@ func (x *LostLeases) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostLeases.ProtoReflect.Descriptor instead.
 func (*LostLeases) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LostLeases) GetPositions() []uint32 {
@@ -2994,7 +3039,7 @@ type ListQueues struct {
 
 func (x *ListQueues) Reset() {
 	*x = ListQueues{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3051,7 @@ func (x *ListQueues) String() string {
 func (*ListQueues) ProtoMessage() {}
 
 func (x *ListQueues) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3064,7 @@ func (x *ListQueues) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueues.ProtoReflect.Descriptor instead.
 func (*ListQueues) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListQueues) GetAfter() string {
@@ -3084,7 +3129,7 @@ type ListGroups struct {
 
 func (x *ListGroups) Reset() {
 	*x = ListGroups{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3141,7 @@ func (x *ListGroups) String() string {
 func (*ListGroups) ProtoMessage() {}
 
 func (x *ListGroups) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3154,7 @@ func (x *ListGroups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroups.ProtoReflect.Descriptor instead.
 func (*ListGroups) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListGroups) GetQueue() string {
@@ -3145,7 +3190,7 @@ type ListSchedules struct {
 
 func (x *ListSchedules) Reset() {
 	*x = ListSchedules{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3157,7 +3202,7 @@ func (x *ListSchedules) String() string {
 func (*ListSchedules) ProtoMessage() {}
 
 func (x *ListSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[45]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3170,7 +3215,7 @@ func (x *ListSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSchedules.ProtoReflect.Descriptor instead.
 func (*ListSchedules) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{45}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListSchedules) GetAfter() string {
@@ -3204,7 +3249,7 @@ type CheckScheduleName struct {
 
 func (x *CheckScheduleName) Reset() {
 	*x = CheckScheduleName{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3216,7 +3261,7 @@ func (x *CheckScheduleName) String() string {
 func (*CheckScheduleName) ProtoMessage() {}
 
 func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[46]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3229,7 +3274,7 @@ func (x *CheckScheduleName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckScheduleName.ProtoReflect.Descriptor instead.
 func (*CheckScheduleName) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{46}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CheckScheduleName) GetName() string {
@@ -3248,7 +3293,7 @@ type GetQueue struct {
 
 func (x *GetQueue) Reset() {
 	*x = GetQueue{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3260,7 +3305,7 @@ func (x *GetQueue) String() string {
 func (*GetQueue) ProtoMessage() {}
 
 func (x *GetQueue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[47]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3273,7 +3318,7 @@ func (x *GetQueue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueue.ProtoReflect.Descriptor instead.
 func (*GetQueue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{47}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GetQueue) GetName() string {
@@ -3291,7 +3336,7 @@ type GetKeys struct {
 
 func (x *GetKeys) Reset() {
 	*x = GetKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3303,7 +3348,7 @@ func (x *GetKeys) String() string {
 func (*GetKeys) ProtoMessage() {}
 
 func (x *GetKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[48]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3316,7 +3361,7 @@ func (x *GetKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetKeys.ProtoReflect.Descriptor instead.
 func (*GetKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{48}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
 }
 
 // CheckBackup returns the last applied entry if the principal may download a backup.
@@ -3328,7 +3373,7 @@ type CheckBackup struct {
 
 func (x *CheckBackup) Reset() {
 	*x = CheckBackup{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3385,7 @@ func (x *CheckBackup) String() string {
 func (*CheckBackup) ProtoMessage() {}
 
 func (x *CheckBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[49]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3398,7 @@ func (x *CheckBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckBackup.ProtoReflect.Descriptor instead.
 func (*CheckBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{49}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
 }
 
 // CheckPrincipal returns who the principal is, or an error if the right is missing.
@@ -3367,7 +3412,7 @@ type CheckPrincipal struct {
 
 func (x *CheckPrincipal) Reset() {
 	*x = CheckPrincipal{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3379,7 +3424,7 @@ func (x *CheckPrincipal) String() string {
 func (*CheckPrincipal) ProtoMessage() {}
 
 func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[50]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3392,7 +3437,7 @@ func (x *CheckPrincipal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckPrincipal.ProtoReflect.Descriptor instead.
 func (*CheckPrincipal) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{50}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *CheckPrincipal) GetRight() *Right {
@@ -3424,7 +3469,7 @@ type Caller struct {
 
 func (x *Caller) Reset() {
 	*x = Caller{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3436,7 +3481,7 @@ func (x *Caller) String() string {
 func (*Caller) ProtoMessage() {}
 
 func (x *Caller) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[51]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3449,7 +3494,7 @@ func (x *Caller) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Caller.ProtoReflect.Descriptor instead.
 func (*Caller) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{51}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Caller) GetId() uint64 {
@@ -3505,7 +3550,7 @@ type ListUsers struct {
 
 func (x *ListUsers) Reset() {
 	*x = ListUsers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3562,7 @@ func (x *ListUsers) String() string {
 func (*ListUsers) ProtoMessage() {}
 
 func (x *ListUsers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[52]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3575,7 @@ func (x *ListUsers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsers.ProtoReflect.Descriptor instead.
 func (*ListUsers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{52}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ListUsers) GetAfter() string {
@@ -3559,7 +3604,7 @@ type ListAPIKeys struct {
 
 func (x *ListAPIKeys) Reset() {
 	*x = ListAPIKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3571,7 +3616,7 @@ func (x *ListAPIKeys) String() string {
 func (*ListAPIKeys) ProtoMessage() {}
 
 func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[53]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3584,7 +3629,7 @@ func (x *ListAPIKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAPIKeys.ProtoReflect.Descriptor instead.
 func (*ListAPIKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{53}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ListAPIKeys) GetAfter() uint64 {
@@ -3617,7 +3662,7 @@ type ListJoinKeys struct {
 
 func (x *ListJoinKeys) Reset() {
 	*x = ListJoinKeys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3629,7 +3674,7 @@ func (x *ListJoinKeys) String() string {
 func (*ListJoinKeys) ProtoMessage() {}
 
 func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[54]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3642,7 +3687,7 @@ func (x *ListJoinKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJoinKeys.ProtoReflect.Descriptor instead.
 func (*ListJoinKeys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{54}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
 }
 
 // ListTasks lists tasks by ID.
@@ -3657,7 +3702,7 @@ type ListTasks struct {
 
 func (x *ListTasks) Reset() {
 	*x = ListTasks{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3669,7 +3714,7 @@ func (x *ListTasks) String() string {
 func (*ListTasks) ProtoMessage() {}
 
 func (x *ListTasks) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[55]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3682,7 +3727,7 @@ func (x *ListTasks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTasks.ProtoReflect.Descriptor instead.
 func (*ListTasks) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{55}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListTasks) GetAfter() uint64 {
@@ -3717,7 +3762,7 @@ type FindAPIKey struct {
 
 func (x *FindAPIKey) Reset() {
 	*x = FindAPIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3729,7 +3774,7 @@ func (x *FindAPIKey) String() string {
 func (*FindAPIKey) ProtoMessage() {}
 
 func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[56]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3742,7 +3787,7 @@ func (x *FindAPIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindAPIKey.ProtoReflect.Descriptor instead.
 func (*FindAPIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{56}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *FindAPIKey) GetId() uint64 {
@@ -3766,7 +3811,7 @@ type ListAudit struct {
 
 func (x *ListAudit) Reset() {
 	*x = ListAudit{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3778,7 +3823,7 @@ func (x *ListAudit) String() string {
 func (*ListAudit) ProtoMessage() {}
 
 func (x *ListAudit) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[57]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3791,7 +3836,7 @@ func (x *ListAudit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAudit.ProtoReflect.Descriptor instead.
 func (*ListAudit) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{57}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListAudit) GetAfter() uint64 {
@@ -3847,7 +3892,7 @@ type PeekMessages struct {
 
 func (x *PeekMessages) Reset() {
 	*x = PeekMessages{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +3904,7 @@ func (x *PeekMessages) String() string {
 func (*PeekMessages) ProtoMessage() {}
 
 func (x *PeekMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[58]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +3917,7 @@ func (x *PeekMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekMessages.ProtoReflect.Descriptor instead.
 func (*PeekMessages) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{58}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *PeekMessages) GetQueue() string {
@@ -3952,7 +3997,7 @@ type FindJobs struct {
 
 func (x *FindJobs) Reset() {
 	*x = FindJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3964,7 +4009,7 @@ func (x *FindJobs) String() string {
 func (*FindJobs) ProtoMessage() {}
 
 func (x *FindJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[59]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3977,7 +4022,7 @@ func (x *FindJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindJobs.ProtoReflect.Descriptor instead.
 func (*FindJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{59}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *FindJobs) GetNumber() uint64 {
@@ -4018,7 +4063,7 @@ type FoundJobs struct {
 
 func (x *FoundJobs) Reset() {
 	*x = FoundJobs{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4030,7 +4075,7 @@ func (x *FoundJobs) String() string {
 func (*FoundJobs) ProtoMessage() {}
 
 func (x *FoundJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[60]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4043,7 +4088,7 @@ func (x *FoundJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundJobs.ProtoReflect.Descriptor instead.
 func (*FoundJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{60}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *FoundJobs) GetJobs() []*PeekedMessage {
@@ -4081,7 +4126,7 @@ type MessageFilter struct {
 
 func (x *MessageFilter) Reset() {
 	*x = MessageFilter{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4093,7 +4138,7 @@ func (x *MessageFilter) String() string {
 func (*MessageFilter) ProtoMessage() {}
 
 func (x *MessageFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[61]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4106,7 +4151,7 @@ func (x *MessageFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageFilter.ProtoReflect.Descriptor instead.
 func (*MessageFilter) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{61}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MessageFilter) GetState() MessageState {
@@ -4208,7 +4253,7 @@ type PeekPosition struct {
 
 func (x *PeekPosition) Reset() {
 	*x = PeekPosition{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4220,7 +4265,7 @@ func (x *PeekPosition) String() string {
 func (*PeekPosition) ProtoMessage() {}
 
 func (x *PeekPosition) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[62]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4233,7 +4278,7 @@ func (x *PeekPosition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekPosition.ProtoReflect.Descriptor instead.
 func (*PeekPosition) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{62}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *PeekPosition) GetState() MessageState {
@@ -4310,7 +4355,7 @@ type QueryResult struct {
 
 func (x *QueryResult) Reset() {
 	*x = QueryResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4367,7 @@ func (x *QueryResult) String() string {
 func (*QueryResult) ProtoMessage() {}
 
 func (x *QueryResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[63]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4380,7 @@ func (x *QueryResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueryResult.ProtoReflect.Descriptor instead.
 func (*QueryResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{63}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *QueryResult) GetError() *Error {
@@ -4666,7 +4711,7 @@ type UserList struct {
 
 func (x *UserList) Reset() {
 	*x = UserList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4678,7 +4723,7 @@ func (x *UserList) String() string {
 func (*UserList) ProtoMessage() {}
 
 func (x *UserList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[64]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4691,7 +4736,7 @@ func (x *UserList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UserList.ProtoReflect.Descriptor instead.
 func (*UserList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{64}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *UserList) GetUsers() []*User {
@@ -4718,7 +4763,7 @@ type APIKeyList struct {
 
 func (x *APIKeyList) Reset() {
 	*x = APIKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4730,7 +4775,7 @@ func (x *APIKeyList) String() string {
 func (*APIKeyList) ProtoMessage() {}
 
 func (x *APIKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[65]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4743,7 +4788,7 @@ func (x *APIKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKeyList.ProtoReflect.Descriptor instead.
 func (*APIKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{65}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *APIKeyList) GetApiKeys() []*APIKey {
@@ -4769,7 +4814,7 @@ type JoinKeyList struct {
 
 func (x *JoinKeyList) Reset() {
 	*x = JoinKeyList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +4826,7 @@ func (x *JoinKeyList) String() string {
 func (*JoinKeyList) ProtoMessage() {}
 
 func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[66]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +4839,7 @@ func (x *JoinKeyList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKeyList.ProtoReflect.Descriptor instead.
 func (*JoinKeyList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{66}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *JoinKeyList) GetJoinKeys() []*JoinKey {
@@ -4814,7 +4859,7 @@ type TaskList struct {
 
 func (x *TaskList) Reset() {
 	*x = TaskList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4826,7 +4871,7 @@ func (x *TaskList) String() string {
 func (*TaskList) ProtoMessage() {}
 
 func (x *TaskList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[67]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4839,7 +4884,7 @@ func (x *TaskList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskList.ProtoReflect.Descriptor instead.
 func (*TaskList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{67}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TaskList) GetTasks() []*Task {
@@ -4866,7 +4911,7 @@ type GroupList struct {
 
 func (x *GroupList) Reset() {
 	*x = GroupList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4878,7 +4923,7 @@ func (x *GroupList) String() string {
 func (*GroupList) ProtoMessage() {}
 
 func (x *GroupList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[68]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4891,7 +4936,7 @@ func (x *GroupList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupList.ProtoReflect.Descriptor instead.
 func (*GroupList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{68}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *GroupList) GetGroups() []*GroupInfo {
@@ -4922,7 +4967,7 @@ type GroupInfo struct {
 
 func (x *GroupInfo) Reset() {
 	*x = GroupInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4934,7 +4979,7 @@ func (x *GroupInfo) String() string {
 func (*GroupInfo) ProtoMessage() {}
 
 func (x *GroupInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[69]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4947,7 +4992,7 @@ func (x *GroupInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupInfo.ProtoReflect.Descriptor instead.
 func (*GroupInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{69}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *GroupInfo) GetName() string {
@@ -4995,7 +5040,7 @@ type ScheduleList struct {
 
 func (x *ScheduleList) Reset() {
 	*x = ScheduleList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5007,7 +5052,7 @@ func (x *ScheduleList) String() string {
 func (*ScheduleList) ProtoMessage() {}
 
 func (x *ScheduleList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[70]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5020,7 +5065,7 @@ func (x *ScheduleList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduleList.ProtoReflect.Descriptor instead.
 func (*ScheduleList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{70}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ScheduleList) GetSchedules() []*Schedule {
@@ -5060,7 +5105,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5072,7 +5117,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[71]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5085,7 +5130,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{71}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Schedule) GetName() string {
@@ -5189,7 +5234,7 @@ type AuditList struct {
 
 func (x *AuditList) Reset() {
 	*x = AuditList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5201,7 +5246,7 @@ func (x *AuditList) String() string {
 func (*AuditList) ProtoMessage() {}
 
 func (x *AuditList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[72]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5214,7 +5259,7 @@ func (x *AuditList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditList.ProtoReflect.Descriptor instead.
 func (*AuditList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{72}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AuditList) GetRecords() []*AuditRecord {
@@ -5241,7 +5286,7 @@ type PeekResult struct {
 
 func (x *PeekResult) Reset() {
 	*x = PeekResult{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5253,7 +5298,7 @@ func (x *PeekResult) String() string {
 func (*PeekResult) ProtoMessage() {}
 
 func (x *PeekResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[73]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5266,7 +5311,7 @@ func (x *PeekResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekResult.ProtoReflect.Descriptor instead.
 func (*PeekResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{73}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PeekResult) GetMessages() []*PeekedMessage {
@@ -5312,7 +5357,7 @@ type PeekedMessage struct {
 
 func (x *PeekedMessage) Reset() {
 	*x = PeekedMessage{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5324,7 +5369,7 @@ func (x *PeekedMessage) String() string {
 func (*PeekedMessage) ProtoMessage() {}
 
 func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[74]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5337,7 +5382,7 @@ func (x *PeekedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeekedMessage.ProtoReflect.Descriptor instead.
 func (*PeekedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{74}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PeekedMessage) GetNumber() uint64 {
@@ -5490,7 +5535,7 @@ type QueueList struct {
 
 func (x *QueueList) Reset() {
 	*x = QueueList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5502,7 +5547,7 @@ func (x *QueueList) String() string {
 func (*QueueList) ProtoMessage() {}
 
 func (x *QueueList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[75]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5515,7 +5560,7 @@ func (x *QueueList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueList.ProtoReflect.Descriptor instead.
 func (*QueueList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{75}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *QueueList) GetQueues() []*QueueInfo {
@@ -5544,7 +5589,7 @@ type Keys struct {
 
 func (x *Keys) Reset() {
 	*x = Keys{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5601,7 @@ func (x *Keys) String() string {
 func (*Keys) ProtoMessage() {}
 
 func (x *Keys) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[76]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5614,7 @@ func (x *Keys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Keys.ProtoReflect.Descriptor instead.
 func (*Keys) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{76}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Keys) GetSigningKeys() []*SigningKey {
@@ -5619,7 +5664,7 @@ type QueueInfo struct {
 
 func (x *QueueInfo) Reset() {
 	*x = QueueInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5631,7 +5676,7 @@ func (x *QueueInfo) String() string {
 func (*QueueInfo) ProtoMessage() {}
 
 func (x *QueueInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[77]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5644,7 +5689,7 @@ func (x *QueueInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueInfo.ProtoReflect.Descriptor instead.
 func (*QueueInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{77}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *QueueInfo) GetName() string {
@@ -5777,7 +5822,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5789,7 +5834,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[78]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5802,7 +5847,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{78}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -5840,7 +5885,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5852,7 +5897,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5865,7 +5910,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -5929,7 +5974,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5941,7 +5986,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5954,7 +5999,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Task) GetId() uint64 {
@@ -6080,14 +6125,15 @@ func (x *Task) GetSet() uint64 {
 type Cluster struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"` // see fsm/level.go
+	Level         uint32                 `protobuf:"varint,2,opt,name=level,proto3" json:"level,omitempty"`   // see fsm/level.go
+	Paused        bool                   `protobuf:"varint,3,opt,name=paused,proto3" json:"paused,omitempty"` // see fsm/pause.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6099,7 +6145,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6112,7 +6158,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Cluster) GetId() string {
@@ -6129,6 +6175,13 @@ func (x *Cluster) GetLevel() uint32 {
 	return 0
 }
 
+func (x *Cluster) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 // JoinKey verifies a join token.
 type JoinKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6142,7 +6195,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6154,7 +6207,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6167,7 +6220,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *JoinKey) GetId() string {
@@ -6208,7 +6261,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6220,7 +6273,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6233,7 +6286,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SigningKey) GetId() string {
@@ -6259,13 +6312,14 @@ type Member struct {
 	Version        string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	MinLevel       uint32                 `protobuf:"varint,6,opt,name=min_level,json=minLevel,proto3" json:"min_level,omitempty"` // lowest cluster level that the member supports
 	MaxLevel       uint32                 `protobuf:"varint,7,opt,name=max_level,json=maxLevel,proto3" json:"max_level,omitempty"`
+	Standby        bool                   `protobuf:"varint,8,opt,name=standby,proto3" json:"standby,omitempty"` // it never becomes a voter
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6277,7 +6331,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6290,7 +6344,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Member) GetId() string {
@@ -6342,6 +6396,13 @@ func (x *Member) GetMaxLevel() uint32 {
 	return 0
 }
 
+func (x *Member) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
+}
+
 type User struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -6358,7 +6419,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6370,7 +6431,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6383,7 +6444,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *User) GetId() uint64 {
@@ -6466,7 +6527,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6478,7 +6539,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6491,7 +6552,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -6598,7 +6659,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6610,7 +6671,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6623,7 +6684,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -6715,7 +6776,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6727,7 +6788,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6740,7 +6801,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -6773,7 +6834,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6785,7 +6846,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6798,7 +6859,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -6817,7 +6878,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6829,7 +6890,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6842,7 +6903,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 type IssuerList struct {
@@ -6854,7 +6915,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +6927,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +6940,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -6905,7 +6966,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6917,7 +6978,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6930,7 +6991,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -6993,7 +7054,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7066,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7079,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -7056,7 +7117,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7068,7 +7129,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7081,7 +7142,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -7192,7 +7253,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\"\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\rR\x05level\"g\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"&\n" +
+	"\fPauseCluster\x12\x16\n" +
+	"\x06paused\x18\x01 \x01(\bR\x06paused\"g\n" +
 	"\tAuthorize\x12*\n" +
 	"\x05right\x18\x01 \x01(\v2\x14.fastqueue.fsm.RightR\x05right\x12\x16\n" +
 	"\x06action\x18\x02 \x01(\tR\x06action\x12\x16\n" +
@@ -7678,10 +7741,11 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tin_second\x18\x0e \x01(\rR\binSecond\x122\n" +
 	"\x06recent\x18\x0f \x03(\v2\x14.fastqueue.fsm.BurstB\x04\x88\xb5\x18\x02R\x06recent\x120\n" +
 	"\x05error\x18\x10 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x02R\x05error\x12\x16\n" +
-	"\x03set\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\x03set\"/\n" +
+	"\x03set\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\x03set\"M\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
-	"\x05level\x18\x02 \x01(\rR\x05level\"i\n" +
+	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1c\n" +
+	"\x06paused\x18\x03 \x01(\bB\x04\x88\xb5\x18\x03R\x06paused\"i\n" +
 	"\aJoinKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x1d\n" +
@@ -7692,7 +7756,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"SigningKey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06secret\x18\x02 \x01(\fR\x06secret\"\xcc\x01\n" +
+	"\x06secret\x18\x02 \x01(\fR\x06secret\"\xec\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12'\n" +
@@ -7700,7 +7764,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fhttp_address\x18\x04 \x01(\tR\vhttpAddress\x12\x18\n" +
 	"\aversion\x18\x05 \x01(\tR\aversion\x12\x1b\n" +
 	"\tmin_level\x18\x06 \x01(\rR\bminLevel\x12\x1b\n" +
-	"\tmax_level\x18\a \x01(\rR\bmaxLevel\"\x8b\x02\n" +
+	"\tmax_level\x18\a \x01(\rR\bmaxLevel\x12\x1e\n" +
+	"\astandby\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\astandby\"\x8b\x02\n" +
 	"\x04User\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
@@ -7810,7 +7875,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 96)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -7819,226 +7884,227 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*PutMember)(nil),         // 4: fastqueue.fsm.admin.PutMember
 	(*RemoveMember)(nil),      // 5: fastqueue.fsm.admin.RemoveMember
 	(*RaiseLevel)(nil),        // 6: fastqueue.fsm.admin.RaiseLevel
-	(*Authorize)(nil),         // 7: fastqueue.fsm.admin.Authorize
-	(*Origin)(nil),            // 8: fastqueue.fsm.admin.Origin
-	(*PutJoinKey)(nil),        // 9: fastqueue.fsm.admin.PutJoinKey
-	(*RemoveJoinKey)(nil),     // 10: fastqueue.fsm.admin.RemoveJoinKey
-	(*RotateKeys)(nil),        // 11: fastqueue.fsm.admin.RotateKeys
-	(*RegisterUser)(nil),      // 12: fastqueue.fsm.admin.RegisterUser
-	(*Login)(nil),             // 13: fastqueue.fsm.admin.Login
-	(*RefreshToken)(nil),      // 14: fastqueue.fsm.admin.RefreshToken
-	(*ChangePassword)(nil),    // 15: fastqueue.fsm.admin.ChangePassword
-	(*DeleteUser)(nil),        // 16: fastqueue.fsm.admin.DeleteUser
-	(*Logout)(nil),            // 17: fastqueue.fsm.admin.Logout
-	(*SetRights)(nil),         // 18: fastqueue.fsm.admin.SetRights
-	(*ResetPassword)(nil),     // 19: fastqueue.fsm.admin.ResetPassword
-	(*CreateAPIKey)(nil),      // 20: fastqueue.fsm.admin.CreateAPIKey
-	(*UpdateAPIKey)(nil),      // 21: fastqueue.fsm.admin.UpdateAPIKey
-	(*DeleteAPIKey)(nil),      // 22: fastqueue.fsm.admin.DeleteAPIKey
-	(*RecordKeyUse)(nil),      // 23: fastqueue.fsm.admin.RecordKeyUse
-	(*CreateQueue)(nil),       // 24: fastqueue.fsm.admin.CreateQueue
-	(*UpdateQueue)(nil),       // 25: fastqueue.fsm.admin.UpdateQueue
-	(*TopicList)(nil),         // 26: fastqueue.fsm.admin.TopicList
-	(*DeleteIdleQueue)(nil),   // 27: fastqueue.fsm.admin.DeleteIdleQueue
-	(*DeleteQueue)(nil),       // 28: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),        // 29: fastqueue.fsm.admin.PurgeQueue
-	(*TrimFinished)(nil),      // 30: fastqueue.fsm.admin.TrimFinished
-	(*CreateTask)(nil),        // 31: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 32: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 33: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 34: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 35: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 36: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 37: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 38: fastqueue.fsm.admin.FireSchedule
-	(*RegisteredSession)(nil), // 39: fastqueue.fsm.admin.RegisteredSession
-	(*Query)(nil),             // 40: fastqueue.fsm.admin.Query
-	(*GetUser)(nil),           // 41: fastqueue.fsm.admin.GetUser
-	(*CheckLeases)(nil),       // 42: fastqueue.fsm.admin.CheckLeases
-	(*LostLeases)(nil),        // 43: fastqueue.fsm.admin.LostLeases
-	(*ListQueues)(nil),        // 44: fastqueue.fsm.admin.ListQueues
-	(*ListGroups)(nil),        // 45: fastqueue.fsm.admin.ListGroups
-	(*ListSchedules)(nil),     // 46: fastqueue.fsm.admin.ListSchedules
-	(*CheckScheduleName)(nil), // 47: fastqueue.fsm.admin.CheckScheduleName
-	(*GetQueue)(nil),          // 48: fastqueue.fsm.admin.GetQueue
-	(*GetKeys)(nil),           // 49: fastqueue.fsm.admin.GetKeys
-	(*CheckBackup)(nil),       // 50: fastqueue.fsm.admin.CheckBackup
-	(*CheckPrincipal)(nil),    // 51: fastqueue.fsm.admin.CheckPrincipal
-	(*Caller)(nil),            // 52: fastqueue.fsm.admin.Caller
-	(*ListUsers)(nil),         // 53: fastqueue.fsm.admin.ListUsers
-	(*ListAPIKeys)(nil),       // 54: fastqueue.fsm.admin.ListAPIKeys
-	(*ListJoinKeys)(nil),      // 55: fastqueue.fsm.admin.ListJoinKeys
-	(*ListTasks)(nil),         // 56: fastqueue.fsm.admin.ListTasks
-	(*FindAPIKey)(nil),        // 57: fastqueue.fsm.admin.FindAPIKey
-	(*ListAudit)(nil),         // 58: fastqueue.fsm.admin.ListAudit
-	(*PeekMessages)(nil),      // 59: fastqueue.fsm.admin.PeekMessages
-	(*FindJobs)(nil),          // 60: fastqueue.fsm.admin.FindJobs
-	(*FoundJobs)(nil),         // 61: fastqueue.fsm.admin.FoundJobs
-	(*MessageFilter)(nil),     // 62: fastqueue.fsm.admin.MessageFilter
-	(*PeekPosition)(nil),      // 63: fastqueue.fsm.admin.PeekPosition
-	(*QueryResult)(nil),       // 64: fastqueue.fsm.admin.QueryResult
-	(*UserList)(nil),          // 65: fastqueue.fsm.admin.UserList
-	(*APIKeyList)(nil),        // 66: fastqueue.fsm.admin.APIKeyList
-	(*JoinKeyList)(nil),       // 67: fastqueue.fsm.admin.JoinKeyList
-	(*TaskList)(nil),          // 68: fastqueue.fsm.admin.TaskList
-	(*GroupList)(nil),         // 69: fastqueue.fsm.admin.GroupList
-	(*GroupInfo)(nil),         // 70: fastqueue.fsm.admin.GroupInfo
-	(*ScheduleList)(nil),      // 71: fastqueue.fsm.admin.ScheduleList
-	(*Schedule)(nil),          // 72: fastqueue.fsm.admin.Schedule
-	(*AuditList)(nil),         // 73: fastqueue.fsm.admin.AuditList
-	(*PeekResult)(nil),        // 74: fastqueue.fsm.admin.PeekResult
-	(*PeekedMessage)(nil),     // 75: fastqueue.fsm.admin.PeekedMessage
-	(*QueueList)(nil),         // 76: fastqueue.fsm.admin.QueueList
-	(*Keys)(nil),              // 77: fastqueue.fsm.admin.Keys
-	(*QueueInfo)(nil),         // 78: fastqueue.fsm.admin.QueueInfo
-	(*Subscriber)(nil),        // 79: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),        // 80: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 81: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 82: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 83: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 84: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 85: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 86: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 87: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 88: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 89: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 90: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 91: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 92: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 93: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 94: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 95: fastqueue.fsm.admin.AuditRecord
-	(*Right)(nil),             // 96: fastqueue.fsm.Right
-	(*Principal)(nil),         // 97: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 98: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 99: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 100: fastqueue.fsm.MessageReturn
-	(*ListSets)(nil),          // 101: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 102: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 103: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 104: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 105: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 106: fastqueue.fsm.Error
-	(*SetList)(nil),           // 107: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 108: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 109: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 110: fastqueue.fsm.Message
-	(*Failure)(nil),           // 111: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 112: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 113: fastqueue.fsm.Step
-	(*QueueTopics)(nil),       // 114: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 115: fastqueue.fsm.Burst
+	(*PauseCluster)(nil),      // 7: fastqueue.fsm.admin.PauseCluster
+	(*Authorize)(nil),         // 8: fastqueue.fsm.admin.Authorize
+	(*Origin)(nil),            // 9: fastqueue.fsm.admin.Origin
+	(*PutJoinKey)(nil),        // 10: fastqueue.fsm.admin.PutJoinKey
+	(*RemoveJoinKey)(nil),     // 11: fastqueue.fsm.admin.RemoveJoinKey
+	(*RotateKeys)(nil),        // 12: fastqueue.fsm.admin.RotateKeys
+	(*RegisterUser)(nil),      // 13: fastqueue.fsm.admin.RegisterUser
+	(*Login)(nil),             // 14: fastqueue.fsm.admin.Login
+	(*RefreshToken)(nil),      // 15: fastqueue.fsm.admin.RefreshToken
+	(*ChangePassword)(nil),    // 16: fastqueue.fsm.admin.ChangePassword
+	(*DeleteUser)(nil),        // 17: fastqueue.fsm.admin.DeleteUser
+	(*Logout)(nil),            // 18: fastqueue.fsm.admin.Logout
+	(*SetRights)(nil),         // 19: fastqueue.fsm.admin.SetRights
+	(*ResetPassword)(nil),     // 20: fastqueue.fsm.admin.ResetPassword
+	(*CreateAPIKey)(nil),      // 21: fastqueue.fsm.admin.CreateAPIKey
+	(*UpdateAPIKey)(nil),      // 22: fastqueue.fsm.admin.UpdateAPIKey
+	(*DeleteAPIKey)(nil),      // 23: fastqueue.fsm.admin.DeleteAPIKey
+	(*RecordKeyUse)(nil),      // 24: fastqueue.fsm.admin.RecordKeyUse
+	(*CreateQueue)(nil),       // 25: fastqueue.fsm.admin.CreateQueue
+	(*UpdateQueue)(nil),       // 26: fastqueue.fsm.admin.UpdateQueue
+	(*TopicList)(nil),         // 27: fastqueue.fsm.admin.TopicList
+	(*DeleteIdleQueue)(nil),   // 28: fastqueue.fsm.admin.DeleteIdleQueue
+	(*DeleteQueue)(nil),       // 29: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),        // 30: fastqueue.fsm.admin.PurgeQueue
+	(*TrimFinished)(nil),      // 31: fastqueue.fsm.admin.TrimFinished
+	(*CreateTask)(nil),        // 32: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 33: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 34: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 35: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 36: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 37: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 38: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 39: fastqueue.fsm.admin.FireSchedule
+	(*RegisteredSession)(nil), // 40: fastqueue.fsm.admin.RegisteredSession
+	(*Query)(nil),             // 41: fastqueue.fsm.admin.Query
+	(*GetUser)(nil),           // 42: fastqueue.fsm.admin.GetUser
+	(*CheckLeases)(nil),       // 43: fastqueue.fsm.admin.CheckLeases
+	(*LostLeases)(nil),        // 44: fastqueue.fsm.admin.LostLeases
+	(*ListQueues)(nil),        // 45: fastqueue.fsm.admin.ListQueues
+	(*ListGroups)(nil),        // 46: fastqueue.fsm.admin.ListGroups
+	(*ListSchedules)(nil),     // 47: fastqueue.fsm.admin.ListSchedules
+	(*CheckScheduleName)(nil), // 48: fastqueue.fsm.admin.CheckScheduleName
+	(*GetQueue)(nil),          // 49: fastqueue.fsm.admin.GetQueue
+	(*GetKeys)(nil),           // 50: fastqueue.fsm.admin.GetKeys
+	(*CheckBackup)(nil),       // 51: fastqueue.fsm.admin.CheckBackup
+	(*CheckPrincipal)(nil),    // 52: fastqueue.fsm.admin.CheckPrincipal
+	(*Caller)(nil),            // 53: fastqueue.fsm.admin.Caller
+	(*ListUsers)(nil),         // 54: fastqueue.fsm.admin.ListUsers
+	(*ListAPIKeys)(nil),       // 55: fastqueue.fsm.admin.ListAPIKeys
+	(*ListJoinKeys)(nil),      // 56: fastqueue.fsm.admin.ListJoinKeys
+	(*ListTasks)(nil),         // 57: fastqueue.fsm.admin.ListTasks
+	(*FindAPIKey)(nil),        // 58: fastqueue.fsm.admin.FindAPIKey
+	(*ListAudit)(nil),         // 59: fastqueue.fsm.admin.ListAudit
+	(*PeekMessages)(nil),      // 60: fastqueue.fsm.admin.PeekMessages
+	(*FindJobs)(nil),          // 61: fastqueue.fsm.admin.FindJobs
+	(*FoundJobs)(nil),         // 62: fastqueue.fsm.admin.FoundJobs
+	(*MessageFilter)(nil),     // 63: fastqueue.fsm.admin.MessageFilter
+	(*PeekPosition)(nil),      // 64: fastqueue.fsm.admin.PeekPosition
+	(*QueryResult)(nil),       // 65: fastqueue.fsm.admin.QueryResult
+	(*UserList)(nil),          // 66: fastqueue.fsm.admin.UserList
+	(*APIKeyList)(nil),        // 67: fastqueue.fsm.admin.APIKeyList
+	(*JoinKeyList)(nil),       // 68: fastqueue.fsm.admin.JoinKeyList
+	(*TaskList)(nil),          // 69: fastqueue.fsm.admin.TaskList
+	(*GroupList)(nil),         // 70: fastqueue.fsm.admin.GroupList
+	(*GroupInfo)(nil),         // 71: fastqueue.fsm.admin.GroupInfo
+	(*ScheduleList)(nil),      // 72: fastqueue.fsm.admin.ScheduleList
+	(*Schedule)(nil),          // 73: fastqueue.fsm.admin.Schedule
+	(*AuditList)(nil),         // 74: fastqueue.fsm.admin.AuditList
+	(*PeekResult)(nil),        // 75: fastqueue.fsm.admin.PeekResult
+	(*PeekedMessage)(nil),     // 76: fastqueue.fsm.admin.PeekedMessage
+	(*QueueList)(nil),         // 77: fastqueue.fsm.admin.QueueList
+	(*Keys)(nil),              // 78: fastqueue.fsm.admin.Keys
+	(*QueueInfo)(nil),         // 79: fastqueue.fsm.admin.QueueInfo
+	(*Subscriber)(nil),        // 80: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),        // 81: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),              // 82: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 83: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 84: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 85: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 86: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 87: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 88: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),            // 89: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 90: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 91: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 92: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 93: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 94: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 95: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 96: fastqueue.fsm.admin.AuditRecord
+	(*Right)(nil),             // 97: fastqueue.fsm.Right
+	(*Principal)(nil),         // 98: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 99: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 100: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 101: fastqueue.fsm.MessageReturn
+	(*ListSets)(nil),          // 102: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 103: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 104: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 105: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 106: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 107: fastqueue.fsm.Error
+	(*SetList)(nil),           // 108: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 109: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 110: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 111: fastqueue.fsm.Message
+	(*Failure)(nil),           // 112: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 113: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 114: fastqueue.fsm.Step
+	(*QueueTopics)(nil),       // 115: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 116: fastqueue.fsm.Burst
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	82,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
-	77,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	85,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	85,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	96,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	83,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	84,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	83,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	96,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	97,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	97,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	97,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	96,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	96,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	96,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	98,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	99,  // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	99,  // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	26,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
-	62,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	100, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	72,  // 21: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	72,  // 22: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	97,  // 23: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	41,  // 24: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	44,  // 25: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	49,  // 26: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	51,  // 27: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	48,  // 28: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	53,  // 29: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	54,  // 30: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	55,  // 31: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	59,  // 32: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	56,  // 33: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	50,  // 34: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	58,  // 35: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	45,  // 36: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	46,  // 37: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	57,  // 38: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	42,  // 39: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	101, // 40: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	102, // 41: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	91,  // 42: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	47,  // 43: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	60,  // 44: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	103, // 45: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	99,  // 46: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	96,  // 47: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	96,  // 48: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	62,  // 49: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	63,  // 50: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	75,  // 51: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	104, // 52: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	105, // 53: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	104, // 54: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	106, // 55: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	86,  // 56: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	76,  // 57: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	77,  // 58: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	78,  // 59: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	65,  // 60: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	66,  // 61: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	67,  // 62: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	74,  // 63: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	68,  // 64: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	52,  // 65: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	73,  // 66: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	69,  // 67: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	71,  // 68: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	87,  // 69: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	43,  // 70: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	107, // 71: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	108, // 72: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	92,  // 73: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	61,  // 74: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	86,  // 75: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	87,  // 76: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	83,  // 77: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	81,  // 78: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	70,  // 79: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	72,  // 80: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	109, // 81: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	95,  // 82: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	75,  // 83: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	63,  // 84: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	110, // 85: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	104, // 86: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	111, // 87: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	112, // 88: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	113, // 89: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	78,  // 90: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	84,  // 91: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	83,  // 92: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	98,  // 93: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	80,  // 94: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	114, // 95: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	79,  // 96: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	83,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	78,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
+	86,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	86,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	97,  // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	84,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	85,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	84,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	97,  // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	98,  // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	98,  // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	98,  // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	97,  // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	97,  // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	97,  // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	99,  // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	100, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	100, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
+	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	101, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	73,  // 21: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	73,  // 22: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	98,  // 23: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	42,  // 24: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	45,  // 25: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	50,  // 26: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	52,  // 27: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	49,  // 28: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	54,  // 29: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	55,  // 30: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	56,  // 31: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	60,  // 32: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	57,  // 33: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	51,  // 34: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	59,  // 35: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	46,  // 36: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	47,  // 37: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	58,  // 38: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	43,  // 39: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	102, // 40: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	103, // 41: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	92,  // 42: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	48,  // 43: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	61,  // 44: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	104, // 45: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	100, // 46: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	97,  // 47: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	97,  // 48: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	63,  // 49: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	64,  // 50: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	76,  // 51: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	105, // 52: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	106, // 53: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	105, // 54: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	107, // 55: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	87,  // 56: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	77,  // 57: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	78,  // 58: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	79,  // 59: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	66,  // 60: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	67,  // 61: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	68,  // 62: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	75,  // 63: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	69,  // 64: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	53,  // 65: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	74,  // 66: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	70,  // 67: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	72,  // 68: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	88,  // 69: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	44,  // 70: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	108, // 71: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	109, // 72: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	93,  // 73: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	62,  // 74: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	87,  // 75: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	88,  // 76: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	84,  // 77: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	82,  // 78: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	71,  // 79: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	73,  // 80: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	110, // 81: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	96,  // 82: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	76,  // 83: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	64,  // 84: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	111, // 85: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	105, // 86: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	112, // 87: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	113, // 88: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	114, // 89: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	79,  // 90: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	85,  // 91: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	84,  // 92: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	99,  // 93: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	81,  // 94: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	115, // 95: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	80,  // 96: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
 	0,   // 97: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	31,  // 98: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	115, // 99: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	106, // 100: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	96,  // 101: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	93,  // 102: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	96,  // 103: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	89,  // 104: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	99,  // 105: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	96,  // 106: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	88,  // 107: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	94,  // 108: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	32,  // 98: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	116, // 99: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	107, // 100: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	97,  // 101: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	94,  // 102: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	97,  // 103: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	90,  // 104: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	100, // 105: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	97,  // 106: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	89,  // 107: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	95,  // 108: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
 	109, // [109:109] is the sub-list for method output_type
 	109, // [109:109] is the sub-list for method input_type
 	109, // [109:109] is the sub-list for extension type_name
@@ -8055,10 +8121,10 @@ func file_fsm_fsmpb_admin_proto_init() {
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_set_proto_init()
-	file_fsm_fsmpb_admin_proto_msgTypes[20].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[24].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[32].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[39].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[21].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[25].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[33].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[40].OneofWrappers = []any{
 		(*Query_GetUser)(nil),
 		(*Query_ListQueues)(nil),
 		(*Query_GetKeys)(nil),
@@ -8081,8 +8147,8 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*Query_CheckScheduleName)(nil),
 		(*Query_FindJobs)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[61].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[63].OneofWrappers = []any{
+	file_fsm_fsmpb_admin_proto_msgTypes[62].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[64].OneofWrappers = []any{
 		(*QueryResult_User)(nil),
 		(*QueryResult_Queues)(nil),
 		(*QueryResult_Keys)(nil),
@@ -8104,15 +8170,15 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Issuers)(nil),
 		(*QueryResult_Found)(nil),
 	}
-	file_fsm_fsmpb_admin_proto_msgTypes[77].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[87].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[78].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[88].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   95,
+			NumMessages:   96,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

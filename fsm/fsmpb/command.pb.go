@@ -90,6 +90,7 @@ type Command struct {
 	//	*Command_RaiseLevel
 	//	*Command_RotateKeys
 	//	*Command_Authorize
+	//	*Command_PauseCluster
 	//	*Command_RegisterUser
 	//	*Command_Login
 	//	*Command_RefreshToken
@@ -277,6 +278,15 @@ func (x *Command) GetAuthorize() *Authorize {
 	if x != nil {
 		if x, ok := x.Op.(*Command_Authorize); ok {
 			return x.Authorize
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPauseCluster() *PauseCluster {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PauseCluster); ok {
+			return x.PauseCluster
 		}
 	}
 	return nil
@@ -677,6 +687,10 @@ type Command_Authorize struct {
 	Authorize *Authorize `protobuf:"bytes,19,opt,name=authorize,proto3,oneof"`
 }
 
+type Command_PauseCluster struct {
+	PauseCluster *PauseCluster `protobuf:"bytes,62,opt,name=pause_cluster,json=pauseCluster,proto3,oneof"`
+}
+
 type Command_RegisterUser struct {
 	RegisterUser *RegisterUser `protobuf:"bytes,20,opt,name=register_user,json=registerUser,proto3,oneof"`
 }
@@ -853,6 +867,8 @@ func (*Command_RotateKeys) isCommand_Op() {}
 
 func (*Command_Authorize) isCommand_Op() {}
 
+func (*Command_PauseCluster) isCommand_Op() {}
+
 func (*Command_RegisterUser) isCommand_Op() {}
 
 func (*Command_Login) isCommand_Op() {}
@@ -1016,6 +1032,7 @@ type Result struct {
 	//	*Result_Set
 	//	*Result_Issuer
 	//	*Result_Signalled
+	//	*Result_WasPaused
 	Value         isResult_Value `protobuf_oneof:"value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1232,6 +1249,15 @@ func (x *Result) GetSignalled() uint64 {
 	return 0
 }
 
+func (x *Result) GetWasPaused() bool {
+	if x != nil {
+		if x, ok := x.Value.(*Result_WasPaused); ok {
+			return x.WasPaused
+		}
+	}
+	return false
+}
+
 type isResult_Value interface {
 	isResult_Value()
 }
@@ -1304,6 +1330,10 @@ type Result_Signalled struct {
 	Signalled uint64 `protobuf:"varint,26,opt,name=signalled,proto3,oneof"` // number of the job
 }
 
+type Result_WasPaused struct {
+	WasPaused bool `protobuf:"varint,27,opt,name=was_paused,json=wasPaused,proto3,oneof"` // of PauseCluster
+}
+
 func (*Result_User) isResult_Value() {}
 
 func (*Result_Family) isResult_Value() {}
@@ -1338,11 +1368,13 @@ func (*Result_Issuer) isResult_Value() {}
 
 func (*Result_Signalled) isResult_Value() {}
 
+func (*Result_WasPaused) isResult_Value() {}
+
 var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\xc5\x1c\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\x95\x1d\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1361,7 +1393,8 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"raiseLevel\x12B\n" +
 	"\vrotate_keys\x18\x12 \x01(\v2\x1f.fastqueue.fsm.admin.RotateKeysH\x00R\n" +
 	"rotateKeys\x12>\n" +
-	"\tauthorize\x18\x13 \x01(\v2\x1e.fastqueue.fsm.admin.AuthorizeH\x00R\tauthorize\x12H\n" +
+	"\tauthorize\x18\x13 \x01(\v2\x1e.fastqueue.fsm.admin.AuthorizeH\x00R\tauthorize\x12N\n" +
+	"\rpause_cluster\x18> \x01(\v2!.fastqueue.fsm.admin.PauseClusterB\x04\x88\xb5\x18\x03H\x00R\fpauseCluster\x12H\n" +
 	"\rregister_user\x18\x14 \x01(\v2!.fastqueue.fsm.admin.RegisterUserH\x00R\fregisterUser\x122\n" +
 	"\x05login\x18\x15 \x01(\v2\x1a.fastqueue.fsm.admin.LoginH\x00R\x05login\x12H\n" +
 	"\rrefresh_token\x18\x16 \x01(\v2!.fastqueue.fsm.admin.RefreshTokenH\x00R\frefreshToken\x12N\n" +
@@ -1415,7 +1448,7 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\xed\b\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\x94\t\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
@@ -1437,7 +1470,9 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x06merged\x18\x17 \x01(\v2\x1b.fastqueue.fsm.MergedResultB\x04\x88\xb5\x18\x02H\x00R\x06merged\x122\n" +
 	"\x03set\x18\x18 \x01(\v2\x18.fastqueue.fsm.admin.SetB\x04\x88\xb5\x18\x02H\x00R\x03set\x12;\n" +
 	"\x06issuer\x18\x19 \x01(\v2\x1b.fastqueue.fsm.admin.IssuerB\x04\x88\xb5\x18\x02H\x00R\x06issuer\x12$\n" +
-	"\tsignalled\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x03H\x00R\tsignalledB\a\n" +
+	"\tsignalled\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x03H\x00R\tsignalled\x12%\n" +
+	"\n" +
+	"was_paused\x18\x1b \x01(\bB\x04\x88\xb5\x18\x03H\x00R\twasPausedB\a\n" +
 	"\x05value*D\n" +
 	"\bReplayed\x12\x10\n" +
 	"\fNOT_REPLAYED\x10\x00\x12\x0e\n" +
@@ -1476,60 +1511,61 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*RaiseLevel)(nil),        // 13: fastqueue.fsm.admin.RaiseLevel
 	(*RotateKeys)(nil),        // 14: fastqueue.fsm.admin.RotateKeys
 	(*Authorize)(nil),         // 15: fastqueue.fsm.admin.Authorize
-	(*RegisterUser)(nil),      // 16: fastqueue.fsm.admin.RegisterUser
-	(*Login)(nil),             // 17: fastqueue.fsm.admin.Login
-	(*RefreshToken)(nil),      // 18: fastqueue.fsm.admin.RefreshToken
-	(*ChangePassword)(nil),    // 19: fastqueue.fsm.admin.ChangePassword
-	(*DeleteUser)(nil),        // 20: fastqueue.fsm.admin.DeleteUser
-	(*Logout)(nil),            // 21: fastqueue.fsm.admin.Logout
-	(*SetRights)(nil),         // 22: fastqueue.fsm.admin.SetRights
-	(*ResetPassword)(nil),     // 23: fastqueue.fsm.admin.ResetPassword
-	(*CreateAPIKey)(nil),      // 24: fastqueue.fsm.admin.CreateAPIKey
-	(*DeleteAPIKey)(nil),      // 25: fastqueue.fsm.admin.DeleteAPIKey
-	(*UpdateAPIKey)(nil),      // 26: fastqueue.fsm.admin.UpdateAPIKey
-	(*RecordKeyUse)(nil),      // 27: fastqueue.fsm.admin.RecordKeyUse
-	(*Issuer)(nil),            // 28: fastqueue.fsm.admin.Issuer
-	(*DeleteIssuer)(nil),      // 29: fastqueue.fsm.admin.DeleteIssuer
-	(*CreateQueue)(nil),       // 30: fastqueue.fsm.admin.CreateQueue
-	(*UpdateQueue)(nil),       // 31: fastqueue.fsm.admin.UpdateQueue
-	(*DeleteQueue)(nil),       // 32: fastqueue.fsm.admin.DeleteQueue
-	(*PurgeQueue)(nil),        // 33: fastqueue.fsm.admin.PurgeQueue
-	(*DeleteIdleQueue)(nil),   // 34: fastqueue.fsm.admin.DeleteIdleQueue
-	(*CreateTask)(nil),        // 35: fastqueue.fsm.admin.CreateTask
-	(*StepTask)(nil),          // 36: fastqueue.fsm.admin.StepTask
-	(*UpdateTask)(nil),        // 37: fastqueue.fsm.admin.UpdateTask
-	(*CancelTask)(nil),        // 38: fastqueue.fsm.admin.CancelTask
-	(*CreateSchedule)(nil),    // 39: fastqueue.fsm.admin.CreateSchedule
-	(*UpdateSchedule)(nil),    // 40: fastqueue.fsm.admin.UpdateSchedule
-	(*DeleteSchedule)(nil),    // 41: fastqueue.fsm.admin.DeleteSchedule
-	(*FireSchedule)(nil),      // 42: fastqueue.fsm.admin.FireSchedule
-	(*CreateSet)(nil),         // 43: fastqueue.fsm.admin.CreateSet
-	(*SealSet)(nil),           // 44: fastqueue.fsm.admin.SealSet
-	(*DeleteSet)(nil),         // 45: fastqueue.fsm.admin.DeleteSet
-	(*TrimFinished)(nil),      // 46: fastqueue.fsm.admin.TrimFinished
-	(*SendMessage)(nil),       // 47: fastqueue.fsm.SendMessage
-	(*ReceiveMessage)(nil),    // 48: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),     // 49: fastqueue.fsm.DeleteMessage
-	(*ReturnMessage)(nil),     // 50: fastqueue.fsm.ReturnMessage
-	(*ChangeVisibility)(nil),  // 51: fastqueue.fsm.ChangeVisibility
-	(*Merged)(nil),            // 52: fastqueue.fsm.Merged
-	(*SignalMessage)(nil),     // 53: fastqueue.fsm.SignalMessage
-	(*Error)(nil),             // 54: fastqueue.fsm.Error
-	(*AuditRecord)(nil),       // 55: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 56: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 57: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 58: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 59: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 60: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 61: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 62: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 63: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 64: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 65: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 66: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 67: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 68: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 69: fastqueue.fsm.admin.Set
+	(*PauseCluster)(nil),      // 16: fastqueue.fsm.admin.PauseCluster
+	(*RegisterUser)(nil),      // 17: fastqueue.fsm.admin.RegisterUser
+	(*Login)(nil),             // 18: fastqueue.fsm.admin.Login
+	(*RefreshToken)(nil),      // 19: fastqueue.fsm.admin.RefreshToken
+	(*ChangePassword)(nil),    // 20: fastqueue.fsm.admin.ChangePassword
+	(*DeleteUser)(nil),        // 21: fastqueue.fsm.admin.DeleteUser
+	(*Logout)(nil),            // 22: fastqueue.fsm.admin.Logout
+	(*SetRights)(nil),         // 23: fastqueue.fsm.admin.SetRights
+	(*ResetPassword)(nil),     // 24: fastqueue.fsm.admin.ResetPassword
+	(*CreateAPIKey)(nil),      // 25: fastqueue.fsm.admin.CreateAPIKey
+	(*DeleteAPIKey)(nil),      // 26: fastqueue.fsm.admin.DeleteAPIKey
+	(*UpdateAPIKey)(nil),      // 27: fastqueue.fsm.admin.UpdateAPIKey
+	(*RecordKeyUse)(nil),      // 28: fastqueue.fsm.admin.RecordKeyUse
+	(*Issuer)(nil),            // 29: fastqueue.fsm.admin.Issuer
+	(*DeleteIssuer)(nil),      // 30: fastqueue.fsm.admin.DeleteIssuer
+	(*CreateQueue)(nil),       // 31: fastqueue.fsm.admin.CreateQueue
+	(*UpdateQueue)(nil),       // 32: fastqueue.fsm.admin.UpdateQueue
+	(*DeleteQueue)(nil),       // 33: fastqueue.fsm.admin.DeleteQueue
+	(*PurgeQueue)(nil),        // 34: fastqueue.fsm.admin.PurgeQueue
+	(*DeleteIdleQueue)(nil),   // 35: fastqueue.fsm.admin.DeleteIdleQueue
+	(*CreateTask)(nil),        // 36: fastqueue.fsm.admin.CreateTask
+	(*StepTask)(nil),          // 37: fastqueue.fsm.admin.StepTask
+	(*UpdateTask)(nil),        // 38: fastqueue.fsm.admin.UpdateTask
+	(*CancelTask)(nil),        // 39: fastqueue.fsm.admin.CancelTask
+	(*CreateSchedule)(nil),    // 40: fastqueue.fsm.admin.CreateSchedule
+	(*UpdateSchedule)(nil),    // 41: fastqueue.fsm.admin.UpdateSchedule
+	(*DeleteSchedule)(nil),    // 42: fastqueue.fsm.admin.DeleteSchedule
+	(*FireSchedule)(nil),      // 43: fastqueue.fsm.admin.FireSchedule
+	(*CreateSet)(nil),         // 44: fastqueue.fsm.admin.CreateSet
+	(*SealSet)(nil),           // 45: fastqueue.fsm.admin.SealSet
+	(*DeleteSet)(nil),         // 46: fastqueue.fsm.admin.DeleteSet
+	(*TrimFinished)(nil),      // 47: fastqueue.fsm.admin.TrimFinished
+	(*SendMessage)(nil),       // 48: fastqueue.fsm.SendMessage
+	(*ReceiveMessage)(nil),    // 49: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),     // 50: fastqueue.fsm.DeleteMessage
+	(*ReturnMessage)(nil),     // 51: fastqueue.fsm.ReturnMessage
+	(*ChangeVisibility)(nil),  // 52: fastqueue.fsm.ChangeVisibility
+	(*Merged)(nil),            // 53: fastqueue.fsm.Merged
+	(*SignalMessage)(nil),     // 54: fastqueue.fsm.SignalMessage
+	(*Error)(nil),             // 55: fastqueue.fsm.Error
+	(*AuditRecord)(nil),       // 56: fastqueue.fsm.admin.AuditRecord
+	(*User)(nil),              // 57: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 58: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 59: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 60: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 61: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 62: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 63: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 64: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 65: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 66: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 67: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 68: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 69: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 70: fastqueue.fsm.admin.Set
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1545,69 +1581,70 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	13, // 10: fastqueue.fsm.Command.raise_level:type_name -> fastqueue.fsm.admin.RaiseLevel
 	14, // 11: fastqueue.fsm.Command.rotate_keys:type_name -> fastqueue.fsm.admin.RotateKeys
 	15, // 12: fastqueue.fsm.Command.authorize:type_name -> fastqueue.fsm.admin.Authorize
-	16, // 13: fastqueue.fsm.Command.register_user:type_name -> fastqueue.fsm.admin.RegisterUser
-	17, // 14: fastqueue.fsm.Command.login:type_name -> fastqueue.fsm.admin.Login
-	18, // 15: fastqueue.fsm.Command.refresh_token:type_name -> fastqueue.fsm.admin.RefreshToken
-	19, // 16: fastqueue.fsm.Command.change_password:type_name -> fastqueue.fsm.admin.ChangePassword
-	20, // 17: fastqueue.fsm.Command.delete_user:type_name -> fastqueue.fsm.admin.DeleteUser
-	21, // 18: fastqueue.fsm.Command.logout:type_name -> fastqueue.fsm.admin.Logout
-	22, // 19: fastqueue.fsm.Command.set_rights:type_name -> fastqueue.fsm.admin.SetRights
-	23, // 20: fastqueue.fsm.Command.reset_password:type_name -> fastqueue.fsm.admin.ResetPassword
-	24, // 21: fastqueue.fsm.Command.create_api_key:type_name -> fastqueue.fsm.admin.CreateAPIKey
-	25, // 22: fastqueue.fsm.Command.delete_api_key:type_name -> fastqueue.fsm.admin.DeleteAPIKey
-	26, // 23: fastqueue.fsm.Command.update_api_key:type_name -> fastqueue.fsm.admin.UpdateAPIKey
-	27, // 24: fastqueue.fsm.Command.record_key_use:type_name -> fastqueue.fsm.admin.RecordKeyUse
-	28, // 25: fastqueue.fsm.Command.put_issuer:type_name -> fastqueue.fsm.admin.Issuer
-	29, // 26: fastqueue.fsm.Command.delete_issuer:type_name -> fastqueue.fsm.admin.DeleteIssuer
-	30, // 27: fastqueue.fsm.Command.create_queue:type_name -> fastqueue.fsm.admin.CreateQueue
-	31, // 28: fastqueue.fsm.Command.update_queue:type_name -> fastqueue.fsm.admin.UpdateQueue
-	32, // 29: fastqueue.fsm.Command.delete_queue:type_name -> fastqueue.fsm.admin.DeleteQueue
-	33, // 30: fastqueue.fsm.Command.purge_queue:type_name -> fastqueue.fsm.admin.PurgeQueue
-	34, // 31: fastqueue.fsm.Command.delete_idle_queue:type_name -> fastqueue.fsm.admin.DeleteIdleQueue
-	35, // 32: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
-	36, // 33: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
-	37, // 34: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
-	38, // 35: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
-	39, // 36: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
-	40, // 37: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
-	41, // 38: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
-	42, // 39: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
-	43, // 40: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
-	44, // 41: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
-	45, // 42: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
-	46, // 43: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
-	47, // 44: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
-	48, // 45: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
-	49, // 46: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
-	50, // 47: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
-	51, // 48: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
-	52, // 49: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
-	52, // 50: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
-	53, // 51: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
-	54, // 52: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
-	0,  // 53: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
-	55, // 54: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	56, // 55: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	57, // 56: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	58, // 57: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	59, // 58: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	60, // 59: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	61, // 60: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	61, // 61: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	62, // 62: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	63, // 63: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	64, // 64: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	65, // 65: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	66, // 66: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	67, // 67: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	68, // 68: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	69, // 69: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	28, // 70: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	16, // 13: fastqueue.fsm.Command.pause_cluster:type_name -> fastqueue.fsm.admin.PauseCluster
+	17, // 14: fastqueue.fsm.Command.register_user:type_name -> fastqueue.fsm.admin.RegisterUser
+	18, // 15: fastqueue.fsm.Command.login:type_name -> fastqueue.fsm.admin.Login
+	19, // 16: fastqueue.fsm.Command.refresh_token:type_name -> fastqueue.fsm.admin.RefreshToken
+	20, // 17: fastqueue.fsm.Command.change_password:type_name -> fastqueue.fsm.admin.ChangePassword
+	21, // 18: fastqueue.fsm.Command.delete_user:type_name -> fastqueue.fsm.admin.DeleteUser
+	22, // 19: fastqueue.fsm.Command.logout:type_name -> fastqueue.fsm.admin.Logout
+	23, // 20: fastqueue.fsm.Command.set_rights:type_name -> fastqueue.fsm.admin.SetRights
+	24, // 21: fastqueue.fsm.Command.reset_password:type_name -> fastqueue.fsm.admin.ResetPassword
+	25, // 22: fastqueue.fsm.Command.create_api_key:type_name -> fastqueue.fsm.admin.CreateAPIKey
+	26, // 23: fastqueue.fsm.Command.delete_api_key:type_name -> fastqueue.fsm.admin.DeleteAPIKey
+	27, // 24: fastqueue.fsm.Command.update_api_key:type_name -> fastqueue.fsm.admin.UpdateAPIKey
+	28, // 25: fastqueue.fsm.Command.record_key_use:type_name -> fastqueue.fsm.admin.RecordKeyUse
+	29, // 26: fastqueue.fsm.Command.put_issuer:type_name -> fastqueue.fsm.admin.Issuer
+	30, // 27: fastqueue.fsm.Command.delete_issuer:type_name -> fastqueue.fsm.admin.DeleteIssuer
+	31, // 28: fastqueue.fsm.Command.create_queue:type_name -> fastqueue.fsm.admin.CreateQueue
+	32, // 29: fastqueue.fsm.Command.update_queue:type_name -> fastqueue.fsm.admin.UpdateQueue
+	33, // 30: fastqueue.fsm.Command.delete_queue:type_name -> fastqueue.fsm.admin.DeleteQueue
+	34, // 31: fastqueue.fsm.Command.purge_queue:type_name -> fastqueue.fsm.admin.PurgeQueue
+	35, // 32: fastqueue.fsm.Command.delete_idle_queue:type_name -> fastqueue.fsm.admin.DeleteIdleQueue
+	36, // 33: fastqueue.fsm.Command.create_task:type_name -> fastqueue.fsm.admin.CreateTask
+	37, // 34: fastqueue.fsm.Command.step_task:type_name -> fastqueue.fsm.admin.StepTask
+	38, // 35: fastqueue.fsm.Command.update_task:type_name -> fastqueue.fsm.admin.UpdateTask
+	39, // 36: fastqueue.fsm.Command.cancel_task:type_name -> fastqueue.fsm.admin.CancelTask
+	40, // 37: fastqueue.fsm.Command.create_schedule:type_name -> fastqueue.fsm.admin.CreateSchedule
+	41, // 38: fastqueue.fsm.Command.update_schedule:type_name -> fastqueue.fsm.admin.UpdateSchedule
+	42, // 39: fastqueue.fsm.Command.delete_schedule:type_name -> fastqueue.fsm.admin.DeleteSchedule
+	43, // 40: fastqueue.fsm.Command.fire_schedule:type_name -> fastqueue.fsm.admin.FireSchedule
+	44, // 41: fastqueue.fsm.Command.create_set:type_name -> fastqueue.fsm.admin.CreateSet
+	45, // 42: fastqueue.fsm.Command.seal_set:type_name -> fastqueue.fsm.admin.SealSet
+	46, // 43: fastqueue.fsm.Command.delete_set:type_name -> fastqueue.fsm.admin.DeleteSet
+	47, // 44: fastqueue.fsm.Command.trim_finished:type_name -> fastqueue.fsm.admin.TrimFinished
+	48, // 45: fastqueue.fsm.Command.send_message:type_name -> fastqueue.fsm.SendMessage
+	49, // 46: fastqueue.fsm.Command.receive_message:type_name -> fastqueue.fsm.ReceiveMessage
+	50, // 47: fastqueue.fsm.Command.delete_message:type_name -> fastqueue.fsm.DeleteMessage
+	51, // 48: fastqueue.fsm.Command.return_message:type_name -> fastqueue.fsm.ReturnMessage
+	52, // 49: fastqueue.fsm.Command.change_visibility:type_name -> fastqueue.fsm.ChangeVisibility
+	53, // 50: fastqueue.fsm.Command.merged_sends:type_name -> fastqueue.fsm.Merged
+	53, // 51: fastqueue.fsm.Command.merged:type_name -> fastqueue.fsm.Merged
+	54, // 52: fastqueue.fsm.Command.signal_message:type_name -> fastqueue.fsm.SignalMessage
+	55, // 53: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
+	0,  // 54: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
+	56, // 55: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
+	57, // 56: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	58, // 57: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	59, // 58: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	60, // 59: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	61, // 60: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	62, // 61: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	62, // 62: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	63, // 63: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	64, // 64: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	65, // 65: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	66, // 66: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	67, // 67: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	68, // 68: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	69, // 69: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	70, // 70: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	29, // 71: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1631,6 +1668,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Command_RaiseLevel)(nil),
 		(*Command_RotateKeys)(nil),
 		(*Command_Authorize)(nil),
+		(*Command_PauseCluster)(nil),
 		(*Command_RegisterUser)(nil),
 		(*Command_Login)(nil),
 		(*Command_RefreshToken)(nil),
@@ -1689,6 +1727,7 @@ func file_fsm_fsmpb_command_proto_init() {
 		(*Result_Set)(nil),
 		(*Result_Issuer)(nil),
 		(*Result_Signalled)(nil),
+		(*Result_WasPaused)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -30,6 +30,7 @@ var auditWords = map[string]string{
 	"revoke_sqs_credential": "switched SQS off for a key", "put_issuer": "saved a trusted issuer", "delete_issuer": "deleted a trusted issuer",
 	"create_cluster": "started with its first node", "new_leader": "elected a leader", "join": "added or updated a node", "leave": "removed a node",
 	"remove_member": "asked to remove a node", "transfer_leadership": "asked for another leader", "raise_level": "enabled the features of a new level",
+	"resume_cluster":    "ended the pause after the restore",
 	"create_join_token": "created a join token", "revoke_join_token": "revoked a join token", "rotate_keys": "rotated the keys", "backup": "made a backup",
 }
 

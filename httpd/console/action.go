@@ -59,6 +59,7 @@ var actionKinds = map[string]actionKind{
 	"delete-issuer":   {"admin", deleteIssuer},
 	"add-node":        {"admin", addNode},
 	"transfer":        {"admin", transferLeadership},
+	"resume-cluster":  {"admin", resumeCluster},
 	"remove-node":     {"admin", removeNode},
 }
 

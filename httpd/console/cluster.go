@@ -19,6 +19,7 @@ type health struct {
 	Details    string // empty: all is well
 	Up, Voters int
 	LowDisks   []string
+	Standbys   []string // a sentence for each standby that is down or lags
 	Dots       []dot
 }
 
@@ -35,6 +36,9 @@ func (p *page) Health() health {
 	for _, m := range p.Cluster.Members {
 		if m.DiskLow {
 			h.LowDisks = append(h.LowDisks, m.Name)
+		}
+		if problem := standbyProblem(m); problem != "" {
+			h.Standbys = append(h.Standbys, problem)
 		}
 		if !m.Voter {
 			continue
@@ -69,6 +73,8 @@ func (p *page) Health() health {
 	case h.Up < h.Voters:
 		h.Class, h.Answer = "warn", []string{"Working.", up + ".", spare}
 		h.Details += "When a node is back, it catches up by itself."
+	case p.Cluster.Paused:
+		h.Class, h.Answer = "warn", []string{"Paused.", up + ".", spare}
 	case p.Cluster.TimeAheadMs > 0:
 		h.Class, h.Answer = "warn", []string{"Wrong time.", up + ".", spare}
 	default:
@@ -80,7 +86,20 @@ func (p *page) Health() health {
 	return h
 }
 
-var clusterActions = strings.Fields("new_leader create_cluster join leave raise_level backup restore remove_member transfer_leadership rotate_keys")
+// standbyLag is the lag from which the console warns of a standby, as the alert does.
+const standbyLag = 10 * time.Second
+
+func standbyProblem(m cluster.MemberView) string {
+	switch lag := time.Duration(m.LagSeconds * float64(time.Second)); {
+	case m.Standby && !m.Up:
+		return "The standby " + m.Name + " is down."
+	case m.Standby && lag > standbyLag:
+		return "The standby " + m.Name + " is " + span(lag) + " behind."
+	}
+	return ""
+}
+
+var clusterActions = strings.Fields("new_leader create_cluster join leave raise_level backup restore remove_member transfer_leadership rotate_keys resume_cluster")
 
 func members(p *page) (any, error) {
 	records, err := p.audit(&fsmpb.ListAudit{Limit: queryItems})
@@ -140,12 +159,15 @@ func addNode(a *action) error {
 	a.finished = func(got *reply) {
 		a.Text, a.Secret = "Run this on the new machine. The token expires in an hour.", "FASTQUEUE_JOIN_TOKEN="+shellWord(got.Token)+" \\\n  fastqueue join"
 		for _, m := range a.page.Cluster.Members {
-			if m.Up {
+			if m.Up && !m.Standby {
 				a.Secret += " " + shellWord(m.Cluster)
 			}
 		}
 		if name := a.in.Get("name"); name != "" {
 			a.Secret += " --node-name " + shellWord(name)
+		}
+		if slices.ContainsFunc(a.page.Cluster.Members, func(m cluster.MemberView) bool { return m.Standby && m.Name == a.in.Get("name") }) {
+			a.Secret += " --standby"
 		}
 	}
 	return nil
@@ -156,6 +178,13 @@ func transferLeadership(a *action) error {
 	a.Button, a.done.Text = "Make "+name+" the leader", name+" is the leader"
 	a.Title, a.Text = a.Button+"?", "Requests wait for a moment while the leader changes."
 	a.sends(http.MethodPost, "/v1/cluster/leader", object{"name": name}, "cluster", "transfer", name)
+	return nil
+}
+
+func resumeCluster(a *action) error {
+	a.Title, a.Button, a.done.Text = "Let jobs run again?", "Resume the cluster", "The cluster runs jobs again"
+	a.Text = "Waits and retention periods that have run out end now. Queues and schedules that are paused themselves stay so."
+	a.sends(http.MethodPost, "/v1/cluster/resume", nil, "cluster", "resume")
 	return nil
 }
 

@@ -17,3 +17,18 @@ func TestHealthShowsTimeAhead(t *testing.T) {
 		t.Errorf("three hours ahead: %+v", h)
 	}
 }
+
+func TestHealthShowsStandbysAndThePause(t *testing.T) {
+	p := &page{Cluster: cluster.View{Leader: "a", Members: []cluster.MemberView{
+		{Name: "a", Voter: true, Up: true}, {Name: "near", Standby: true, Up: true, LagSeconds: 0.2},
+		{Name: "far", Standby: true, Up: true, LagSeconds: 40}, {Name: "gone", Standby: true},
+	}}}
+	h := p.Health()
+	if h.Class != "ok" || h.Voters != 1 || len(h.Standbys) != 2 || !strings.Contains(h.Standbys[0], "far is 40") || !strings.Contains(h.Standbys[1], "gone is down") {
+		t.Errorf("with three standbys: %+v", h)
+	}
+	p.Cluster.Paused = true
+	if h := p.Health(); h.Class != "warn" || h.Answer[0] != "Paused." {
+		t.Errorf("in a pause: %+v", h)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -186,7 +187,7 @@ func translate(e *fsm.Error, c *call) *Error {
 		switch status, text := c.Explain(e); {
 		case status < http.StatusInternalServerError && status != http.StatusTooManyRequests:
 			return &Error{Type: "InvalidRequest", Status: status, Message: text} // a retry cannot succeed
-		case status == http.StatusInsufficientStorage: // an operator has to act
+		case status == http.StatusInsufficientStorage, e.Code == cluster.CodeStandby: // an operator has to act
 			retry.Message = text
 		}
 	}

@@ -18,7 +18,8 @@ func NewClusterCommand() *cobra.Command {
 		Example: `  fastqueue cluster status
   fastqueue cluster join-token create`,
 	}
-	c.AddCommand(newClusterStatusCommand(), newClusterRemoveCommand(), newClusterTransferCommand(), newJoinTokenCommand(), newRotateKeysCommand())
+	c.AddCommand(newClusterStatusCommand(), newClusterRemoveCommand(), newClusterTransferCommand(), newClusterResumeCommand(),
+		newJoinTokenCommand(), newRotateKeysCommand())
 	return c
 }
 
@@ -77,6 +78,32 @@ Requests wait during the transfer, and none is lost. The former leader stays a m
 		}
 		return out.Print(c.OutOrStdout(), map[string]string{"leader": leader}, func(w *tabwriter.Writer) {
 			fmt.Fprintf(w, "%s leads the cluster.\n", leader)
+		})
+	})
+}
+
+func newClusterResumeCommand() *cobra.Command {
+	var out cli.Output
+	return cli.NewAPICommand(&cobra.Command{
+		Use:   "resume",
+		Short: "End the pause of a restored cluster",
+		Long: `End the pause that "fastqueue restore --paused" has begun. Queues and schedules that are paused themselves stay so.
+
+Leases, delays, waits and retention periods that have run out in the meantime end now, and each schedule that has missed a time
+sends one message.`,
+		Example: "  fastqueue cluster resume",
+		Args:    cobra.NoArgs,
+	}, &out, func(c *cobra.Command, api *client.Client, _ []string) error {
+		wasPaused, err := api.ResumeCluster(c.Context())
+		if err != nil {
+			return fmt.Errorf("resume the cluster: %w", err)
+		}
+		return out.Print(c.OutOrStdout(), map[string]bool{"was_paused": wasPaused}, func(w *tabwriter.Writer) {
+			if wasPaused {
+				fmt.Fprintln(w, "The cluster runs jobs again. Queues and schedules that are paused themselves stay so.")
+			} else {
+				fmt.Fprintln(w, "The cluster is not paused, so nothing has changed.")
+			}
 		})
 	})
 }

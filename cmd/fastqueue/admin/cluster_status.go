@@ -24,7 +24,7 @@ func newClusterStatusCommand() *cobra.Command {
 		Long: `Show the health of the cluster in a sentence, and its nodes in a table.
 
 With --wait, the command returns when you can safely restart the next node: every node responds, votes, has caught up and is
-not stopping. It fails with exit code 5 if this takes longer than --timeout.
+not stopping. Standbys do not count. It fails with exit code 5 if this takes longer than --timeout.
 
 The command works without a leader if you use an API key or a recent login. If no node accepts the credentials, the command shows
 whether each --url is ready.
@@ -91,6 +91,8 @@ func role(m *client.Member) string {
 	switch {
 	case m.Leader:
 		name = "leader"
+	case m.Standby:
+		name = "standby"
 	case !m.Voter:
 		name = "joining" // it becomes a voter when it has caught up
 	}

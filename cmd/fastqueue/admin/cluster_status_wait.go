@@ -95,7 +95,7 @@ func unreadiness(v *client.Cluster, err error) string {
 	for i := range v.Members {
 		m := &v.Members[i]
 		switch {
-		case m.Ready:
+		case m.Ready, m.Standby:
 		case m.Draining:
 			reasons = append(reasons, m.Name+" is stopping")
 		case !m.Up:

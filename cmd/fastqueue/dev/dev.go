@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,7 @@ type devCluster struct {
 	dataDir   string
 	logLevel  string
 	reserve   string // of disk space, for each node
+	standby   bool   // a further process, whose number is nodes
 	demo      bool
 	chaos     bool
 	duration  time.Duration // of the chaos
@@ -43,14 +45,14 @@ type devCluster struct {
 	key       string // for the libraries, which take no password
 	out       *lineWriter
 	processes sync.WaitGroup
-	pids      [maxDevNodes]atomic.Int64
-	killed    [maxDevNodes]atomic.Bool // on purpose, so the restart needs no message
-	started   chan error               // error of a node that ended before all were ready
+	pids      [maxDevNodes + 1]atomic.Int64
+	killed    [maxDevNodes + 1]atomic.Bool // on purpose, so the restart needs no message
+	started   chan error                   // error of a node that ended before all were ready
 	ready     atomic.Bool
 }
 
 func NewCommand() *cobra.Command {
-	d := &devCluster{started: make(chan error, maxDevNodes)}
+	d := &devCluster{started: make(chan error, maxDevNodes+1)}
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a cluster on this machine for development",
@@ -63,6 +65,7 @@ its API key and password are saved in your configuration directory, such as ~/.c
 		Example: `  fastqueue dev
   fastqueue dev --demo                   # with a small shop to look at in the console
   fastqueue dev --chaos                  # see that killed leaders lose no job
+  fastqueue dev --standby                # with a standby, as for a second site
   fastqueue dev --data-dir ./dev-data    # keep the data`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return d.run(c.Context()) },
@@ -71,6 +74,7 @@ its API key and password are saved in your configuration directory, such as ~/.c
 	c.Flags().IntVar(&d.port, "port", 9080, "HTTP port of the first node; each next node uses ports that are 100 higher")
 	c.Flags().StringVar(&d.dataDir, "data-dir", "", "directory for the data (default: a temporary one, deleted at the end)")
 	c.Flags().StringVar(&d.reserve, "disk-reserve", "", "disk space to keep free, as for \"fastqueue serve\"")
+	c.Flags().BoolVar(&d.standby, "standby", false, "also run a standby, with the ports after those of the last node")
 	c.Flags().BoolVar(&d.demo, "demo", false, "run a small shop with producers, workers and jobs that fail")
 	c.Flags().BoolVar(&d.chaos, "chaos", false, "run jobs, kill the leader every few seconds, and count the lost jobs")
 	c.Flags().DurationVar(&d.duration, "duration", time.Minute, "how long --chaos runs")
@@ -101,7 +105,7 @@ func (d *devCluster) run(ctx context.Context) (err error) {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx)) // the nodes outlive the workers of a demo
 	defer d.processes.Wait()
 	defer cancel()
-	for i := range d.nodes {
+	for i := range d.all() {
 		d.processes.Go(func() { d.keepRunning(running, i) })
 	}
 	if err := d.waitReady(ctx); err != nil {
@@ -134,10 +138,10 @@ func (d *devCluster) check() error {
 	if _, err := node.ParseDiskReserve(d.reserve); err != nil {
 		return fmt.Errorf("--disk-reserve: %w", err)
 	}
-	if last := d.port + (d.nodes-1)*node.PortStep + 1; d.port < 1 || last > 65_535 {
-		return fmt.Errorf("--port %d: %d nodes need ports up to %d, and the highest port is 65535", d.port, d.nodes, last)
+	if last := d.port + (d.all()-1)*node.PortStep + 1; d.port < 1 || last > 65_535 {
+		return fmt.Errorf("--port %d: %d nodes need ports up to %d, and the highest port is 65535", d.port, d.all(), last)
 	}
-	for i := range d.nodes {
+	for i := range d.all() {
 		for _, address := range []string{d.http(i), d.cluster(i)} {
 			l, err := net.Listen("tcp", address)
 			if err != nil {
@@ -163,7 +167,7 @@ func (d *devCluster) checkDirectory() error {
 	if err := node.CheckDataDir(d.dataDir); err != nil {
 		return err
 	}
-	for i := range d.nodes { // before any of them starts and writes
+	for i := range d.all() { // before any of them starts and writes
 		if err := cluster.CheckDirectory(filepath.Join(d.dataDir, d.name(i))); err != nil {
 			return err
 		}
@@ -172,7 +176,7 @@ func (d *devCluster) checkDirectory() error {
 		return fmt.Errorf("--data-dir %s is the directory of a single node: use it with \"fastqueue serve\", or choose another one", d.dataDir)
 	}
 	for i := maxDevNodes; i > d.nodes; i-- {
-		if cli.FileExists(filepath.Join(d.dataDir, d.name(i-1))) {
+		if cli.FileExists(filepath.Join(d.dataDir, voterName(i-1))) {
 			return fmt.Errorf("--data-dir %s has the data of %d nodes: use --nodes %d", d.dataDir, i, i)
 		}
 	}
@@ -196,7 +200,28 @@ func (d *devCluster) urls() (urls []string) {
 	return urls
 }
 
-func (d *devCluster) name(i int) string { return fmt.Sprintf("node%d", i+1) }
+// all returns the number of processes.
+func (d *devCluster) all() int {
+	if d.standby {
+		return d.nodes + 1
+	}
+	return d.nodes
+}
+
+func (d *devCluster) name(i int) string {
+	if i == d.nodes {
+		return "standby"
+	}
+	return voterName(i)
+}
+
+func voterName(i int) string { return fmt.Sprintf("node%d", i+1) }
+
+// isReady reports whether a voter is ready, or the standby has caught up. Being a standby is then its only reason not to be ready.
+func (d *devCluster) isReady(ctx context.Context, i int) bool {
+	says := cli.Readiness(ctx, "http://"+d.http(i), nil)
+	return says == cli.IsReady || strings.Contains(says, `["`+cluster.StandbyText+`"]`)
+}
 
 // waitReady returns when all nodes are ready.
 func (d *devCluster) waitReady(ctx context.Context) error {
@@ -204,8 +229,8 @@ func (d *devCluster) waitReady(ctx context.Context) error {
 	defer cancel()
 	ticker := time.NewTicker(devPoll)
 	defer ticker.Stop()
-	for i := 0; i < d.nodes; {
-		if cli.Readiness(ctx, "http://"+d.http(i), nil) == cli.IsReady {
+	for i := 0; i < d.all(); {
+		if d.isReady(ctx, i) {
 			i++
 			continue
 		}

@@ -26,6 +26,9 @@ func (d *devCluster) greet(ctx context.Context) error {
 	for i := range d.nodes {
 		fmt.Printf("  %s  http://%s/v1  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
 	}
+	if i := d.nodes; d.standby {
+		fmt.Printf("  %s, with its metrics at http://%s/metrics  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
+	}
 	fmt.Printf("  user   %s, password %s\n\n", cli.AdminName, d.password)
 	fmt.Printf("Open the console at http://%s/console and log in with this user.\n\n", d.http(0))
 	if d.demo {

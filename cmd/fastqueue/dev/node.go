@@ -52,6 +52,9 @@ func (d *devCluster) runNode(ctx context.Context, i int) error {
 		"--node-name", d.name(i), "--data-dir", filepath.Join(d.dataDir, d.name(i)),
 		"--http-addr", d.http(i), "--cluster-addr", d.cluster(i), "--peers", strings.Join(peers, ","),
 		"--drain-time", "0s", "--log-level", d.logLevel, "--disk-reserve", d.reserve, "--config", os.DevNull)
+	if i == d.nodes {
+		c.Args = append(c.Args, "--standby")
+	}
 	c.Env = append(foreignVariables(os.Environ()), cli.JoinTokenVariable+"="+d.token, cli.AdminVariable+"="+d.password)
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = devStopLimit

@@ -44,6 +44,7 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 	log := o.logger()
 	registration, _ := o.registrationHere()
 	warnOfTuning(&o.tuning, log)
+	o.backups.warnOfShortHistory(log)
 	if doubt := doubtOfReserve(o.diskReserve); doubt != "" {
 		log.Warn(doubt)
 	}
@@ -52,7 +53,7 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 	config := cluster.Config{
 		DataDir: o.dataDir, NodeName: o.nodeName,
 		ClusterAddr: o.clusterAddr, AdvertiseCluster: o.advertiseCluster, AdvertiseHTTP: o.APIURL(), PlainHTTP: o.plainHTTP,
-		Peers: o.peers, JoinToken: o.joinToken, LogStore: o.logStore, DiskReserve: o.reserve, Version: cli.Version(), Logger: log,
+		Peers: o.peers, Standby: o.standby, JoinToken: o.joinToken, LogStore: o.logStore, DiskReserve: o.reserve, Version: cli.Version(), Logger: log,
 		Metrics: cluster.NewMetrics(registry), Backups: o.backups.schedule,
 		Exit:    func(code int, reason string) { d.end(code, reason) },
 		Restart: d.restart,
@@ -77,7 +78,7 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 		Addr: o.httpAddr, Logger: log.Named("http"), Limits: httpd.Limits{OpenFiles: files},
 		Registration: registration, Auth: auth.New(callers, d.Node),
 		Metrics: httpd.NewMetrics(registry), QueueMetrics: d.Node.QueueMetrics, MetricsOpen: o.metricsOpen,
-		Certificate: certificate, PlainHTTP: o.plainHTTP,
+		Certificate: certificate, PlainHTTP: o.plainHTTP, Standby: o.standby,
 	}, d.Node)
 	if err := d.server.Open(); err != nil { // first, so that /readyz works while the node waits for free disk space
 		return nil, withPortHint(err, "--http-addr")
@@ -166,10 +167,10 @@ func (d *Daemon) admitLocalCommands() error {
 }
 
 // drain transfers the leadership while the node still accepts requests. It takes at least the drain
-// time, except in a cluster of one node.
+// time, except on a standby and in a cluster of one node.
 func (d *Daemon) drain() {
 	length := d.options.drainTime
-	if len(d.Node.Cluster().Members) == 1 {
+	if len(d.Node.Cluster().Members) == 1 || d.options.standby {
 		length = 0
 	}
 	d.log.Info("stopping", "drain_time", length)

@@ -30,6 +30,7 @@ type Options struct {
 	advertiseHTTP    string
 	advertiseCluster string
 	peers            []string
+	standby          bool
 	joinToken        string // not a flag
 	logStore         string
 	logLevel         string
@@ -59,6 +60,7 @@ func (o *Options) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.advertiseHTTP, "advertise-http", "", "address under which clients reach the HTTP API; a DNS name is resolved for each request (default: --http-addr)")
 	f.StringVar(&o.advertiseCluster, "advertise-cluster", "", "address under which other nodes reach this one; a DNS name is resolved for each connection (default: --cluster-addr)")
 	f.StringSliceVar(&o.peers, "peers", nil, "cluster addresses of all nodes, including this one; use the same list on each node")
+	f.BoolVar(&o.standby, "standby", false, "keep a copy of the cluster for the loss of its site, but never vote and serve no clients; with serve, --peers names the voters")
 	cli.AddChoice(f, &o.logStore, "log-store", "wal", "Raft log store for a new data directory: wal or bolt", "wal", "bolt")
 	cli.AddChoice(f, &o.logLevel, "log-level", "info", "log level: trace, debug, info, warn or error", LogLevels()...)
 	cli.AddChoice(f, &o.logFormat, "log-format", "text", "log format: text or json", "text", "json")

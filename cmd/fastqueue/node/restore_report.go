@@ -28,6 +28,7 @@ type restoredContent struct {
 	Users     uint64    `json:"users"`
 	APIKeys   uint64    `json:"api_keys"`
 
+	Paused    bool     `json:"paused"`
 	Dropped   uint64   `json:"dropped_entries"`
 	Problems  []string `json:"problems,omitempty"`
 	Leftovers []string `json:"leftovers,omitempty"`
@@ -37,7 +38,7 @@ func (r *restore) contentOf(f cluster.Restored) restoredContent {
 	content := restoredContent{
 		ClusterID: f.Backup.ClusterId, Version: f.Backup.Version, Time: time.UnixMilli(f.Backup.CreatedMs).UTC(), Term: f.Term, Entry: f.Index,
 		Queues: f.Queues, Ready: f.Ready, Leased: f.Leased, Delayed: f.Delayed, Dead: f.Dead, Users: f.Users, APIKeys: f.APIKeys,
-		Problems: f.Problems, Leftovers: f.Leftovers,
+		Problems: f.Problems, Leftovers: f.Leftovers, Paused: r.paused && !r.check,
 	}
 	if r.stopped != nil {
 		content.Term, content.Entry, content.Dropped = r.stopped.Last.Term, r.stopped.Last.Index, r.stopped.Dropped
@@ -63,6 +64,22 @@ func (f restoredContent) print(w io.Writer) {
 	printFindings(w, "harmless", f.Leftovers)
 	printFindings(w, "problem", f.Problems)
 }
+
+// printConsequences says what a cluster lacks that was restored from a standby, and how its pause ends.
+func (r *restore) printConsequences(w io.Writer, f cluster.Restored, last time.Time) {
+	if r.stopped != nil && r.stopped.Standby {
+		fmt.Fprintf(w, "The last entry of the standby is from %s, %s ago. Later sends are lost, and jobs that ended later run again.\n",
+			last.Format(timeOfEntry), max(0, time.Since(last)).Round(time.Second))
+	}
+	if r.paused {
+		fmt.Fprintln(w, `All queues, schedules and timers are paused until you run "fastqueue cluster resume".`)
+	}
+	if r.paused && f.Backup.Level < fsm.StandbyLevel {
+		fmt.Fprintln(w, "The pause needs the features of version 0.4, so older versions cannot join this cluster.")
+	}
+}
+
+const timeOfEntry = "2006-01-02T15:04:05.000Z07:00"
 
 // shownFindings limits each list in the table. JSON has all of them.
 const shownFindings = 20
@@ -105,6 +122,9 @@ func (r *restore) verdict(stderr io.Writer, f cluster.Restored) error {
 	} else if s != nil && s.ShortEnd.Text != "" {
 		fmt.Fprintf(stderr, "warning: %s. A crash can cause this without harm. If the directory is a copy, compare it with the original, "+
 			"because confirmed writes can be missing\n", s.ShortEnd.Text)
+	}
+	if r.stopped != nil && r.stopped.NeverCaughtUp {
+		problems = append(problems, "this standby never caught up, so it has only an old part of the data. Prefer a backup with a later time")
 	}
 	if f.Rehearsal.Crash != nil {
 		printStack(stderr, f.Rehearsal.Crash)

@@ -65,6 +65,8 @@ func (d *Daemon) Start(ctx context.Context) error {
 		return err
 	case len(d.options.peers) > 0:
 		return d.joinOrFound(ctx)
+	case d.options.standby:
+		return cli.Usage(cluster.ErrStandbyFirst)
 	}
 	f, err := founding(d.options.dataDir)
 	if err != nil {
@@ -86,6 +88,10 @@ func (d *Daemon) joinOrFound(ctx context.Context) error {
 
 // greet prints how to use the node.
 func (d *Daemon) greet() {
+	if d.options.standby {
+		d.greetJoined()
+		return
+	}
 	password := "chosen earlier; the first node may have it in its data directory"
 	if path := filepath.Join(d.options.dataDir, cli.AdminPasswordFile); cli.FileExists(path) {
 		password = "in " + path
@@ -131,14 +137,20 @@ func NewJoinCommand() *cobra.Command {
 		Long: `Run a node that joins an existing cluster. TARGET is the cluster address of a member.
 
 The node needs a join token, but never sends it. It copies the data of the cluster, prints "joined" when it is a voter, and
-then accepts requests. If --data-dir has the data of a node, that node continues.`,
+then accepts requests. If --data-dir has the data of a node, that node continues.
+
+With --standby, the node keeps a copy at a second site. It never votes, so writes do not wait for it, and it serves no clients.
+After the loss of the voters, stop it and give its data directory to "fastqueue restore".`,
 		Example: `  # a second node on the same machine
   fastqueue join 127.0.0.1:9081 --token-file fastqueue-data/join-token \
       --data-dir fastqueue-data-2 --http-addr 127.0.0.1:9180 --cluster-addr 127.0.0.1:9181
 
   # on another machine
   FASTQUEUE_JOIN_TOKEN=... fastqueue join n1:9081 --http-addr 10.0.0.2:9080 --cluster-addr 10.0.0.2:9081 \
-      --tls-cert tls.pem --tls-key tls.key`,
+      --tls-cert tls.pem --tls-key tls.key
+
+  # a standby at another site
+  FASTQUEUE_JOIN_TOKEN=... fastqueue join n1:9081 n2:9081 n3:9081 --standby --cluster-addr 10.8.0.2:9081`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, targets []string) error {
 			return join(c.Context(), o, targets, token, tokenFile)
@@ -169,9 +181,15 @@ func join(ctx context.Context, o Options, targets []string, token, tokenFile str
 		return cli.UnlessStopped(ctx, err)
 	}
 	start := func(ctx context.Context) error { return d.become(ctx, targets, token, tokenErr) }
-	return d.serve(ctx, start, func() {
-		fmt.Printf("joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), o.APIURL())
-	})
+	return d.serve(ctx, start, d.greetJoined)
+}
+
+func (d *Daemon) greetJoined() {
+	if d.options.standby {
+		fmt.Printf("joined: %s is now a standby of the cluster and has caught up, with its metrics at %s/metrics\n", d.Node.Name(), d.options.APIURL())
+		return
+	}
+	fmt.Printf("joined: %s is now a voter of the cluster, with the API at %s/v1\n", d.Node.Name(), d.options.APIURL())
 }
 
 // become starts a member again, or joins the cluster of the targets. A member needs no token, but

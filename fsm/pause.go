@@ -1,0 +1,46 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A restored cluster can begin with a pause, so that operators can look at it before jobs run again. It delivers no message, fires no
+// schedule and handles no timer. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
+
+// StandbyLevel is the level of Member.standby and Cluster.paused.
+const StandbyLevel = 3
+
+func (s *state) isPaused() bool { return s.cluster.GetPaused() }
+
+// room returns how many messages of a queue receives can lease now, if enough are ready.
+func (s *state) room(q *queue) uint64 {
+	if s.isPaused() {
+		return 0
+	}
+	return q.room(s.now)
+}
+
+// applyPauseCluster begins or ends the pause. Timers that have expired in it are handled from the next entry on.
+func (s *state) applyPauseCluster(c *fsmpb.PauseCluster) *fsmpb.Result {
+	was := s.isPaused()
+	if was != c.Paused {
+		s.setPaused(c.Paused)
+	}
+	return &fsmpb.Result{Value: &fsmpb.Result_WasPaused{WasPaused: was}}
+}
+
+func (s *state) setPaused(paused bool) {
+	s.cluster.Paused, s.schedulesChanged = paused, true
+	s.saveCluster()
+	for _, id := range slices.Sorted(maps.Keys(s.byID)) {
+		if q := s.byID[id]; q.rec.Ready > 0 {
+			s.touch(q) // publishes what it can deliver, and wakes its long polls
+		}
+	}
+}
+
+// Paused reports whether the whole cluster is paused.
+func (f *FSM) Paused() bool { return f.paused.Load() }
