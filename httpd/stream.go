@@ -61,7 +61,7 @@ type stream struct {
 	resultCount   int
 	resultMemory  holding
 	overdue       *time.Timer // not nil: the results are held back
-	unawaited     []uint64    // numbers of the latest pushed jobs whose deletes can be patient
+	unawaited     []pushedJob // the latest ones whose deletes can be patient
 	panicked      bool        // so open may never reach 0
 	writing       bool
 	ending        bool

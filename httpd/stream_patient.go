@@ -17,6 +17,12 @@ const (
 	resultPatience = 25 * time.Millisecond
 )
 
+// pushedJob identifies one delivery, because the next one of the same message can be a last attempt.
+type pushedJob struct {
+	number   uint64
+	delivery uint32
+}
+
 // isAwaited reports whether a caller, a set, a parent or the worker itself can wait for the end of a job. A job with a key
 // makes sends duplicates until it is deleted.
 func isAwaited(d *fsmpb.Delivery) bool {
@@ -27,7 +33,7 @@ func isAwaited(d *fsmpb.Delivery) bool {
 func (st *stream) noteUnawaited(jobs []*fsmpb.Delivery) {
 	for _, d := range jobs[max(0, len(jobs)-maxUnawaited):] {
 		if !isAwaited(d) {
-			st.unawaited = append(st.unawaited, d.Number)
+			st.unawaited = append(st.unawaited, pushedJob{d.Number, d.Delivery})
 		}
 	}
 	st.unawaited = slices.Delete(st.unawaited, 0, max(0, len(st.unawaited)-maxUnawaited))
@@ -41,7 +47,7 @@ func (st *stream) arePatient(operations []*fsmpb.Operation) bool {
 		if o.Delete == nil || len(o.FollowUps) > 0 {
 			return false
 		}
-		i := slices.Index(st.unawaited, o.Delete.Number)
+		i := slices.Index(st.unawaited, pushedJob{o.Delete.Number, o.Delete.Delivery})
 		if i < 0 {
 			return false
 		}

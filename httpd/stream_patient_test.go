@@ -42,3 +42,17 @@ func (r *rig) awaitedDeletes() {
 		r.t.Error("the delete of a last attempt is patient")
 	}
 }
+
+// The stream has seen the first attempt, whose delete could have been patient.
+func (r *rig) awaitedDeleteOfARetry() {
+	r.must("PATCH", "/v1/queues/"+r.queue, `{"max_attempts":2}`)
+	p := r.dial()
+	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Patient":true}]}`)
+	r.fill(1)
+	p.expectJobs(1)
+	p.send(`{$T,"ReturnMessage":[{"Number":2,$Q,"ReceiptHandle":%q,"Error":"failed","DelaySeconds":0}]}`, p.jobs[0].ReceiptHandle)
+	p.expect(2, "")
+	if p.send(`{"SetCredit":[{"Number":1,"Credit":2}]}`); r.deleteNext(p) {
+		r.t.Error("the delete of a last attempt is patient")
+	}
+}

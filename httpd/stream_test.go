@@ -57,6 +57,7 @@ func TestStream(t *testing.T) {
 		{"last attempt", (*rig).lastAttempt},
 		{"patient deletes", (*rig).patientDeletes},
 		{"awaited deletes", (*rig).awaitedDeletes},
+		{"awaited delete of a retry", (*rig).awaitedDeleteOfARetry},
 		{"time of jobs", (*rig).timeOfJobs},
 		{"late jobs", (*rig).lateJobs},
 		{"deleted queue", (*rig).deletedQueue},
