@@ -69,7 +69,8 @@ func (p *ownPolls) begin(queue string, wasEmpty bool) (isSpare bool) {
 	return isSpare
 }
 
-func (p *ownPolls) end(queue string) {
+// end reports whether all remaining polls of the queue may be held.
+func (p *ownPolls) end(queue string) (onlySpare bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.queues[queue]
@@ -77,5 +78,15 @@ func (p *ownPolls) end(queue string) {
 		delete(p.queues, queue)
 	} else {
 		p.queues[queue] = c
+	}
+	return c.open > 0 && c.open <= c.held
+}
+
+// endPoll ends a long poll of a subscription. If that has got less than it wanted, its next poll takes the spare ones along. Otherwise
+// there may be no next one, so they leave now.
+func (n *Node) endPoll(c *fsmpb.ReceiveMessage, got *fsmpb.ReceiveResult) {
+	pollsAgain := got != nil && len(got.Deliveries) < int(c.Max)
+	if r := n.replica.Load(); n.polls.end(c.Queue) && !pollsAgain && r != nil {
+		n.port.Flush(r.Leader())
 	}
 }

@@ -102,3 +102,37 @@ func TestOnlyASecondPollOfAnEmptyQueueIsSpare(t *testing.T) {
 		t.Errorf("left over: %v", p.queues)
 	}
 }
+
+// pollAsWorker begins the long poll of a subscription at node 1. The channel tells when it has got a job.
+func (c *virtualCluster) pollAsWorker(ctx context.Context) <-chan time.Time {
+	got, poll := make(chan time.Time, 1), receiveCommand("q", 1)
+	poll.GetReceiveMessage().Pushed = true
+	go func() {
+		result, err := c.nodes[1].Receive(ctx, poll, time.Second)
+		if err != nil || len(result.GetReceive().GetDeliveries()) != 1 {
+			c.t.Errorf("the poll has the result %v, %v", result, err)
+		}
+		got <- time.Now()
+	}()
+	synctest.Wait()
+	return got
+}
+
+// The first worker has no slot left after its job, so no other poll follows that would take the spare one along.
+func TestSparePollLeavesWhenTheOtherOneIsUsedUp(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 3, nil, func(c *virtualCluster) {
+		c.createQueue(0, "q")
+		c.lead(0)
+		ctx, cancel := context.WithTimeout(context.Background(), testDeadline)
+		defer cancel()
+		first, spare := c.pollAsWorker(ctx), c.pollAsWorker(AfterEmptying(ctx))
+		c.send(0, "q", "first")
+		c.send(0, "q", "second")
+		sent := time.Now()
+		<-first
+		if waited := (<-spare).Sub(sent); waited > 0 {
+			c.t.Errorf("a job has waited %s for a free worker", waited)
+		}
+	})
+}

@@ -93,7 +93,7 @@ func withDeleted(deleted []*fsmpb.Error, result *fsmpb.Result) *fsmpb.Result {
 }
 
 // receiveOnce sends a receive to the leader.
-func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, Lease, error) {
+func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Duration) (result *fsmpb.Result, _ Lease, _ error) {
 	ctx, end := context.WithCancel(ctx) // a separate context identifies this receive on the leader
 	defer end()
 	first := time.Now()
@@ -107,7 +107,7 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 		if n.polls.begin(receive.Queue, foundNoMore(ctx)) {
 			ctx = patiently(ctx)
 		}
-		defer n.polls.end(receive.Queue)
+		defer func() { n.endPoll(receive, result.GetReceive()) }()
 	}
 	repeated := false
 	var failing time.Time // since when no leader has accepted it

@@ -103,6 +103,16 @@ func (p *Port) result(c *call) (*clusterpb.Response, error) {
 	return resp, err
 }
 
+// Flush sends the patient requests that wait for a frame to a member.
+func (p *Port) Flush(target string) {
+	p.mu.Lock()
+	l := p.links[target]
+	p.mu.Unlock()
+	if l != nil {
+		l.flush()
+	}
+}
+
 // ErrDeposed is the cause of a CallError if the member is no longer the leader.
 var ErrDeposed = errors.New("the member is not the leader any more")
 

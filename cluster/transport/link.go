@@ -66,6 +66,14 @@ func (l *link) enqueue(it item, c *call) error {
 	return nil
 }
 
+func (l *link) flush() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.out.overdue != nil {
+		signal(l.out.wake)
+	}
+}
+
 // abandon gives up a call. It returns nil if the call has a result, which the caller must take.
 func (l *link) abandon(id uint64, reason error, receive bool) error {
 	l.mu.Lock()
