@@ -34,5 +34,9 @@ edit sdk/typescript/src/version.ts "/^export/ s/\".*\"/\"$version\"/"
 edit sdk/python/src/fastqueue/_version.py "/^__version__/ s/\".*\"/\"$python_version\"/"
 edit deploy/helm/fastqueue/Chart.yaml "/^(version|appVersion):/ s/$form/$version/"
 edit deploy/kubernetes.yaml "s/(fastqueue:v)$form/\\1$version/"
-edit docs/install.md "s/(fastqueue[-:]v?|chart-|version )$form/\\1$version/g
+edit sdk/java/pom.xml "/<revision>/ s/$form/$version/"
+for file in docs/java.md docs/spring.md; do
+  edit "$file" "/<artifactId>fastqueue-/,/<version>/ s/$form/$version/"
+done
+edit docs/install.md "s/(fastqueue[-:]v?|chart-|client-|starter-|version )$form/\\1$version/g
   s/fastqueue-[^ ]*-py3/fastqueue-$python_version-py3/"

@@ -2,7 +2,7 @@
 # Checks the Java libraries. It needs a JDK from version 17 and Maven, and the tests start real nodes.
 #
 #   sdk/java/check.sh            formatter, static analysis and the quick tests
-#   sdk/java/check.sh slow       the tests with the tag "slow", and the Javadoc
+#   sdk/java/check.sh slow       the tests with the tag "slow", the Javadoc, and the starter with Spring Boot 4
 #   sdk/java/check.sh install    only compiles the programs that systemtest runs
 #
 # Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
@@ -13,11 +13,18 @@ cd "$(dirname "$0")"
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
 maven() { mvn --batch-mode --no-transfer-progress "$@" | sed 's/\x1b\[0m//g; /^\[INFO]/{/Tests run/!d}'; }
 
+# Virtual threads need Java 21, so the tests with Boot 4 use the newest JDK of the machine.
+newest_java() {
+  local newest
+  newest=$(grep -s '^JAVA_VERSION="2[1-9]' /usr/lib/jvm/*/release /dev/null | sort -t '"' -k 2 -V | tail -1)
+  if [[ -n $newest ]]; then echo "${newest%/release:*}/bin/java"; else command -v java; fi
+}
+
 mode=${1:-quick}
 case $mode in
   install) ;;
   quick) options=(--activate-profiles lint) ;;
-  slow) options=(--activate-profiles release -Dgroups=slow -DexcludedGroups=) ;;
+  slow) options=(--activate-profiles 'release,boot4' -Dgroups=slow -DexcludedGroups= -Dboot4.java="$(newest_java)") ;;
   *) echo "unknown argument \"$mode\"; use quick, slow or install" >&2 && exit 2 ;;
 esac
 

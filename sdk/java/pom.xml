@@ -14,6 +14,7 @@
 
   <modules>
     <module>client</module>
+    <module>spring-boot-starter</module>
   </modules>
 
   <properties>
@@ -100,6 +101,13 @@
   </build>
 
   <profiles>
+    <!-- Runs all tests of the starter again with Spring Boot 4. -->
+    <profile>
+      <id>boot4</id>
+      <modules>
+        <module>spring-boot-starter/boot4</module>
+      </modules>
+    </profile>
     <!-- The formatter, the compiler's warnings and Error Prone. "mvn spotless:apply" formats. -->
     <profile>
       <id>lint</id>

@@ -1,0 +1,58 @@
+package com.github.fastqueue.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Runs the jobs of a queue in this method of a bean.
+ *
+ * <p>The method can have a parameter for the payload and one of the type {@link
+ * com.github.fastqueue.Job}, in any order. Returning finishes the job, and the value is its result.
+ * An exception fails the attempt. A payload that does not fit its type makes the job dead at once.
+ *
+ * <p><b>A job can run twice,</b> so write it so that this does no harm. The texts of this
+ * annotation can have placeholders, such as {@code "${resize.concurrency:8}"}.
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target(ElementType.METHOD)
+public @interface FastQueueListener {
+  /**
+   * The name of the queue. An application can have one listener for each queue.
+   *
+   * @return the name
+   */
+  String queue();
+
+  /**
+   * How many jobs of the queue this process runs at a time.
+   *
+   * @return a number of 1 or more
+   */
+  String concurrency() default "1";
+
+  /**
+   * The time after which a job is interrupted and its attempt fails. By default, there is no limit.
+   *
+   * @return a duration with its unit, such as {@code "90s"} or {@code "5m"}
+   */
+  String timeLimit() default "";
+
+  /**
+   * Whether the start creates a missing queue with the default settings, which needs the right
+   * {@code manage}. Otherwise the application does not start without the queue.
+   *
+   * @return true to create the queue
+   */
+  boolean create() default false;
+
+  /**
+   * Whether payloads and results are plain text instead of JSON. Both are then strings.
+   *
+   * @return true for plain text
+   */
+  boolean text() default false;
+}

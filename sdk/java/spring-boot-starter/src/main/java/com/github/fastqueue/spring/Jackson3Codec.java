@@ -1,0 +1,93 @@
+package com.github.fastqueue.spring;
+
+import com.github.fastqueue.Codec;
+import java.lang.reflect.Type;
+import java.util.Map;
+import tools.jackson.core.JsonParser;
+import tools.jackson.databind.DatabindContext;
+import tools.jackson.databind.DeserializationContext;
+import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JavaType;
+import tools.jackson.databind.KeyDeserializer;
+import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.deser.DeserializationProblemHandler;
+import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.jsontype.PolymorphicTypeValidator;
+import tools.jackson.databind.module.SimpleModule;
+
+/** Uses a copy of the application's mapper that loads no class whose name is in a payload. */
+final class Jackson3Codec implements Codec {
+  private static final String NO_CLASSES = "a payload cannot name a class";
+
+  private final JsonMapper mapper;
+
+  Jackson3Codec(JsonMapper original) {
+    SimpleModule noClasses = new SimpleModule("fastqueue");
+    noClasses.addDeserializer(Class.class, new NoValue<>());
+    noClasses.addDeserializer(JavaType.class, new NoValue<>());
+    noClasses.addKeyDeserializer(Class.class, new NoKey());
+    mapper =
+        original
+            .rebuild()
+            .deactivateDefaultTyping()
+            .polymorphicTypeValidator(new NoSubtype())
+            .addModule(noClasses)
+            .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            .build();
+  }
+
+  @Override
+  public String encode(Object value, Type type) {
+    // A declared List<Shape> gives its items their type IDs, but a superclass would hide fields.
+    JavaType declared = mapper.constructType(type);
+    boolean fits =
+        declared.isContainerType() || (value != null && declared.hasRawClass(value.getClass()));
+    return (fits ? mapper.writerFor(declared) : mapper.writer()).writeValueAsString(value);
+  }
+
+  @Override
+  public Object decode(String json, Type type) throws Exception {
+    JavaType declared = mapper.constructType(type);
+    var unknown = new UnknownFields(declared.getRawClass());
+    var handler =
+        new DeserializationProblemHandler() {
+          @Override
+          public boolean handleUnknownProperty(
+              DeserializationContext context,
+              JsonParser parser,
+              ValueDeserializer<?> reader,
+              Object owner,
+              String name) {
+            unknown.add(owner, name, reader.getKnownPropertyNames());
+            return false; // the mapper decides about a single field
+          }
+        };
+    Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
+    unknown.check(() -> ((Map<?, ?>) mapper.readValue(json, Map.class)).keySet());
+    return value;
+  }
+
+  /** Jackson loads a class unless its name is denied, and its own validators only abstain. */
+  private static final class NoSubtype extends PolymorphicTypeValidator.Base {
+    private static final long serialVersionUID = 1;
+
+    @Override
+    public Validity validateSubClassName(DatabindContext context, JavaType base, String name) {
+      return Validity.DENIED;
+    }
+  }
+
+  private static final class NoValue<T> extends ValueDeserializer<T> {
+    @Override
+    public T deserialize(JsonParser parser, DeserializationContext context) {
+      return context.reportInputMismatch(Class.class, NO_CLASSES);
+    }
+  }
+
+  private static final class NoKey extends KeyDeserializer {
+    @Override
+    public Object deserializeKey(String key, DeserializationContext context) {
+      return context.reportInputMismatch(Class.class, NO_CLASSES);
+    }
+  }
+}

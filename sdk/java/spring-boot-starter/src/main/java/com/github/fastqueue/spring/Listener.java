@@ -1,0 +1,218 @@
+package com.github.fastqueue.spring;
+
+import static java.util.Objects.requireNonNullElse;
+
+import com.github.fastqueue.Codec;
+import com.github.fastqueue.FastQueue;
+import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.GiveUp;
+import com.github.fastqueue.Job;
+import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.SendOptions.IfExists;
+import com.github.fastqueue.WorkOptions;
+import com.github.fastqueue.Worker;
+import java.lang.reflect.Method;
+import java.lang.reflect.Type;
+import java.time.Duration;
+import java.time.ZoneId;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.config.ConfigurableBeanFactory;
+import org.springframework.beans.factory.config.EmbeddedValueResolver;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.util.ClassUtils;
+
+/** An annotated method with its queue and schedule. Creating it checks them, without a request. */
+final class Listener {
+  /** What all listeners share. */
+  record Shared(
+      FastQueue client,
+      Codec codec,
+      ConfigurableBeanFactory beans,
+      boolean createsQueues,
+      Consumer<WorkOptions> options) {}
+
+  private static final boolean HAS_TRANSACTIONS =
+      ClassUtils.isPresent(
+          "org.springframework.transaction.TransactionDefinition", Listener.class.getClassLoader());
+
+  private final Shared shared;
+  private final String name;
+  private final FastQueueListener annotation;
+  private final ListenerMethod method;
+  private final JobQueue<Object, Object> queue;
+  private final int concurrency;
+  private final Duration timeLimit;
+  private final String scheduleName;
+  private final Runnable writeSchedule;
+  private final Set<Thread> threads = ConcurrentHashMap.newKeySet(); // of the running jobs
+
+  Listener(Shared shared, Object bean, Class<?> type, Method annotated) {
+    this.shared = shared;
+    name = nameOf(type, annotated);
+    annotation = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueListener.class);
+    if (annotation == null) {
+      throw new IllegalArgumentException("@FastQueueSchedule also needs @FastQueueListener");
+    }
+    method = new ListenerMethod(bean, type, annotated);
+    if (HAS_TRANSACTIONS) {
+      Transactions.checkRollback(shared.beans(), type, annotated);
+    }
+    queue = annotation.text() ? textQueue() : jsonQueue();
+    concurrency = parseConcurrency(resolve(annotation.concurrency()));
+    timeLimit = parseTimeLimit(resolve(annotation.timeLimit()));
+    newWorker(); // checks the ranges of the options
+    var schedule = AnnotatedElementUtils.findMergedAnnotation(annotated, FastQueueSchedule.class);
+    scheduleName = schedule == null ? null : resolveOr(schedule.name(), queue());
+    writeSchedule = schedule == null ? () -> {} : parseSchedule(schedule);
+  }
+
+  static String nameOf(Class<?> type, Method method) {
+    return type.getName() + "." + method.getName();
+  }
+
+  String queue() {
+    return queue.name();
+  }
+
+  /** Returns null if it has no schedule. */
+  String scheduleName() {
+    return scheduleName;
+  }
+
+  /** Creates the queue and writes the schedule, if the annotations ask for that. */
+  void prepare() {
+    try {
+      if (annotation.create() || shared.createsQueues()) {
+        queue.create();
+      }
+      writeSchedule.run();
+    } catch (FastQueueException e) {
+      throw cannotStart(e);
+    }
+  }
+
+  Worker newWorker() {
+    return new Worker().add(queue, this::handle, this::configure);
+  }
+
+  /** Reports whether one of its jobs has called System.exit. */
+  boolean isExiting() {
+    return threads.stream()
+        .flatMap(thread -> Stream.of(thread.getStackTrace()))
+        .anyMatch(frame -> frame.getClassName().equals("java.lang.Shutdown"));
+  }
+
+  /** Explains why the cluster does not let this listener start. */
+  ListenerException cannotStart(Throwable cause) {
+    String advice = "";
+    if (cause instanceof FastQueueException.NotFound) {
+      advice = "\nRun \"fastqueue queue create " + queue() + "\", or set create = true.";
+    } else if (cause instanceof FastQueueException.Auth) {
+      advice =
+          "\nCheck fastqueue.api-key. A listener needs the right \"receive "
+              + queue()
+              + "\", and \"manage\" to create its queue or to have a schedule.";
+    } else if (cause instanceof FastQueueException.Unavailable) {
+      advice = "\nCheck fastqueue.url, or wait longer with fastqueue.retry-timeout.";
+    }
+    String problem =
+        "The listener %s cannot start on the queue %s: %s"
+            .formatted(name, queue(), cause.getMessage());
+    return new ListenerException(problem + advice, cause);
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+
+  private void configure(WorkOptions options) {
+    options.concurrency(concurrency).timeLimit(timeLimit);
+    if (HAS_TRANSACTIONS) {
+      options.beforeStep(Transactions::checkOutside);
+    }
+    shared.options().accept(options);
+  }
+
+  private Object handle(Object payload, Job job) throws Exception {
+    if (payload == null && method.payloadType() != null) {
+      throw new GiveUp("invalid_payload: it is null, but " + name + " needs a value");
+    }
+    threads.add(Thread.currentThread());
+    try {
+      return method.invoke(payload, job);
+    } finally {
+      threads.remove(Thread.currentThread());
+    }
+  }
+
+  private JobQueue<Object, Object> jsonQueue() {
+    Type result = requireNonNullElse(method.resultType(), Object.class);
+    return shared.client().queue(resolve(annotation.queue()), payloadType(), result);
+  }
+
+  @SuppressWarnings("unchecked") // the method takes and returns only strings
+  private JobQueue<Object, Object> textQueue() {
+    if (Stream.of(method.payloadType(), method.resultType())
+        .anyMatch(type -> type != null && type != String.class)) {
+      throw new IllegalArgumentException("with text = true, its payload and result are strings");
+    }
+    JobQueue<?, ?> text = shared.client().textQueue(resolve(annotation.queue()));
+    return (JobQueue<Object, Object>) text;
+  }
+
+  private Type payloadType() {
+    return requireNonNullElse(method.payloadType(), Object.class);
+  }
+
+  private Runnable parseSchedule(FastQueueSchedule schedule) {
+    String cron = Cron.toCrontab(resolve(schedule.cron()));
+    if (cron.equals("-")) {
+      return () -> queue.unschedule(scheduleName);
+    }
+    ZoneId zone = ZoneId.of(resolve(schedule.zone()));
+    Object payload = parsePayload(resolve(schedule.payload()));
+    String key = "schedule:" + scheduleName;
+    return () ->
+        queue.schedule(
+            scheduleName, cron, zone, payload, o -> o.key(key).ifExists(IfExists.IGNORE));
+  }
+
+  private Object parsePayload(String text) {
+    try {
+      return annotation.text() ? text : shared.codec().decode(text, payloadType());
+    } catch (Exception e) {
+      throw new IllegalArgumentException(
+          "the payload " + text + " of its schedule does not fit: " + e.getMessage(), e);
+    }
+  }
+
+  private static int parseConcurrency(String text) {
+    if (!text.matches("[0-9]{1,9}")) {
+      throw new IllegalArgumentException(
+          "concurrency must be a number, but it is \"" + text + "\"");
+    }
+    return Integer.parseInt(text);
+  }
+
+  private static Duration parseTimeLimit(String text) {
+    if (text.matches("[0-9]+")) { // Spring would read milliseconds
+      throw new IllegalArgumentException("timeLimit needs a unit, as in \"" + text + "s\"");
+    }
+    return text.isEmpty() ? null : DurationStyle.detectAndParse(text);
+  }
+
+  private String resolveOr(String text, String fallback) {
+    String resolved = resolve(text);
+    return resolved.isEmpty() ? fallback : resolved;
+  }
+
+  private String resolve(String text) {
+    return requireNonNullElse(
+        new EmbeddedValueResolver(shared.beans()).resolveStringValue(text), "");
+  }
+}

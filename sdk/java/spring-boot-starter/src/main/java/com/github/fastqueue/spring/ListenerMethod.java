@@ -1,0 +1,116 @@
+package com.github.fastqueue.spring;
+
+import com.github.fastqueue.Job;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Type;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Future;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.core.GenericTypeResolver;
+import org.springframework.core.KotlinDetector;
+import org.springframework.core.ReactiveAdapterRegistry;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.scheduling.annotation.Async;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/** A method of a bean whose signature fits a listener. Calls go through the proxy of the bean. */
+final class ListenerMethod {
+  private final Object bean;
+  private final Method invocable;
+  private final List<Class<?>> parameters;
+  private final Type payloadType;
+  private final Type resultType;
+
+  ListenerMethod(Object bean, Class<?> type, Method method) {
+    checkThatItBlocks(type, method);
+    if (AopUtils.isCglibProxy(bean) && Modifier.isFinal(method.getModifiers())) {
+      throw new IllegalArgumentException("it is final, so its proxy cannot call it: remove final");
+    }
+    this.bean = bean;
+    invocable = throughProxy(bean, type, method);
+    ReflectionUtils.makeAccessible(invocable);
+    parameters = List.of(method.getParameterTypes());
+
+    List<Type> payloads =
+        Arrays.stream(method.getParameters())
+            .filter(parameter -> parameter.getType() != Job.class)
+            .map(
+                parameter ->
+                    GenericTypeResolver.resolveType(parameter.getParameterizedType(), type))
+            .toList();
+    if (payloads.size() > 1 || parameters.size() - payloads.size() > 1) {
+      throw new IllegalArgumentException(
+          "it can have one parameter for the payload and one of the type "
+              + Job.class.getName()
+              + ", but it has "
+              + parameters.stream().map(Class::getName).toList()
+              + ". Put several values into a record");
+    }
+    payloadType = payloads.isEmpty() ? null : boxed(payloads.get(0));
+    Type declared = GenericTypeResolver.resolveType(method.getGenericReturnType(), type);
+    resultType = declared == void.class || declared == Void.class ? null : declared;
+  }
+
+  /** Jackson would read null as 0 or false. */
+  private static Type boxed(Type type) {
+    return type instanceof Class<?> plain ? ClassUtils.resolvePrimitiveIfNecessary(plain) : type;
+  }
+
+  /** A JDK proxy has only the methods of interfaces, where a generic parameter is an Object. */
+  private static Method throughProxy(Object bean, Class<?> type, Method method) {
+    if (AopUtils.isJdkDynamicProxy(bean)) {
+      for (Class<?> one : bean.getClass().getInterfaces()) {
+        for (Method declared : one.getMethods()) {
+          if (AopUtils.getMostSpecificMethod(declared, type).equals(method)) {
+            return declared;
+          }
+        }
+      }
+    }
+    return AopUtils.selectInvocableMethod(method, bean.getClass());
+  }
+
+  /** A job is done when the method returns, so work that goes on afterwards could be lost. */
+  private static void checkThatItBlocks(Class<?> type, Method method) {
+    Class<?> result = method.getReturnType();
+    if (Future.class.isAssignableFrom(result)
+        || CompletionStage.class.isAssignableFrom(result)
+        || ReactiveAdapterRegistry.getSharedInstance().getAdapter(result) != null
+        || KotlinDetector.isSuspendingFunction(method)) {
+      throw new IllegalArgumentException(
+          "it returns before its work is done, which would finish the job. Wait for the result");
+    }
+    if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
+        || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {
+      throw new IllegalArgumentException(
+          "@Async would finish the job before its work is done. Set concurrency instead");
+    }
+  }
+
+  /** Returns null if the method takes no payload. */
+  Type payloadType() {
+    return payloadType;
+  }
+
+  /** Returns null if the method returns nothing. */
+  Type resultType() {
+    return resultType;
+  }
+
+  /** Throws what the method throws, without a wrapper. */
+  Object invoke(Object payload, Job job) throws Exception {
+    Object[] arguments = new Object[parameters.size()];
+    Arrays.setAll(arguments, i -> parameters.get(i) == Job.class ? job : payload);
+    try {
+      return invocable.invoke(bean, arguments);
+    } catch (InvocationTargetException e) {
+      ReflectionUtils.rethrowException(e.getCause());
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,64 @@
+package com.github.fastqueue.spring;
+
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.context.SmartLifecycle;
+
+/**
+ * Starts and stops all listeners with the application.
+ *
+ * <p>It has the last phase, and its stop blocks. So jobs begin when all beans are ready, and have
+ * ended before Spring stops an executor or closes a data source.
+ */
+final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
+  private final Supplier<List<Listener>> search;
+  private volatile List<Listener> listeners = List.of();
+  private volatile List<Supervisor> running = List.of();
+
+  Listeners(Supplier<List<Listener>> search) {
+    this.search = search;
+  }
+
+  @Override
+  public void afterSingletonsInstantiated() {
+    listeners = search.get();
+  }
+
+  @Override
+  public synchronized void start() {
+    if (isRunning()) {
+      return;
+    }
+    ShutdownLog.install();
+    listeners.forEach(Listener::prepare);
+    running = listeners.stream().map(Supervisor::start).toList();
+    try {
+      running.forEach(Supervisor::awaitStart);
+    } catch (RuntimeException e) {
+      stop();
+      throw e;
+    }
+  }
+
+  @Override
+  public synchronized void stop() {
+    running.forEach(Supervisor::stop); // all drain at the same time
+    running.forEach(Supervisor::awaitStop);
+    running = List.of();
+  }
+
+  @Override
+  public boolean isRunning() {
+    return !running.isEmpty();
+  }
+
+  /** Returns the queues whose listeners get no jobs at this moment, with the reason. */
+  Map<String, String> troubles() {
+    Map<String, String> troubles = new TreeMap<>();
+    running.forEach(one -> one.trouble().ifPresent(reason -> troubles.put(one.queue(), reason)));
+    return troubles;
+  }
+}

@@ -1,0 +1,114 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.jayway.jsonpath.JsonPath;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.ZonedDateTime;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.scheduling.support.CronExpression;
+
+/** An annotation creates, updates and deletes a schedule. */
+class ScheduleTest extends Fixture {
+  static class Report {
+    final List<Image> images = new CopyOnWriteArrayList<>();
+
+    @FastQueueListener(queue = "${q}")
+    @FastQueueSchedule(
+        cron = "${cron}",
+        zone = "${zone:UTC}",
+        payload = "${payload:{\"path\":\"a\",\"width\":1}}")
+    void run(Image image) {
+      images.add(image);
+    }
+  }
+
+  @Test
+  void eachStartWritesTheSchedule() throws Exception {
+    set("cron=-");
+    start(Report.class).close(); // there is none to delete
+    set("cron=0 15 2 ? * MON-FRI", "zone=Europe/Berlin");
+    var first = start(Report.class);
+    assertThat(field("cron")).containsExactly("15 2 * * 1,2,3,4,5");
+    assertThat(field("time_zone")).containsExactly("Europe/Berlin");
+    fastqueue("schedule", "run", name);
+    eventually(
+        () -> assertThat(first.getBean(Report.class).images).containsExactly(new Image("a", 1)));
+
+    set("cron=@yearly");
+    start(Report.class);
+    assertThat(field("cron")).containsExactly("@yearly");
+    set("cron=-");
+    start(Report.class);
+    assertThat(field("cron")).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "cron=*/10 * * * * * | must have 0 as its seconds",
+        "cron=0 0 9 ? * FRI#2 | which schedules lack",
+        "cron=0 0 9 13 * FRI | Spring needs both to match",
+        "cron=61 * * * * | 0 to 59",
+        "zone=Mars/Olympus | Mars/Olympus",
+        "payload=[] | of its schedule does not fit"
+      })
+  void mistakeEndsTheStart(String property, String problem) {
+    set("cron=@daily", property);
+    assertThat(startFails(Report.class)).contains("Report.run", problem);
+  }
+
+  @Test
+  void scheduleNeedsTheRightManage() {
+    set("cron=@daily", "fastqueue.api-key=" + NODE.createApiKey("receive " + name));
+    assertThat(startFails(Report.class)).contains("Report.run cannot start", "manage");
+    set("cron=-");
+    assertThat(start(Report.class).getBean(Listeners.class).isRunning()).isTrue();
+  }
+
+  static class SameName {
+    @FastQueueListener(queue = "other")
+    @FastQueueSchedule(cron = "@daily", name = "${q}")
+    void run() {}
+  }
+
+  @Test
+  void twoSchedulesWithOneName() {
+    set("cron=@daily");
+    assertThat(startFails(Report.class, SameName.class))
+        .contains("The schedule " + name + " has two listeners");
+  }
+
+  /** The node plans the same times as Spring would. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "0 0/20 3 1 1 ?",
+        "0 5 4 L * *",
+        "0 0 6 ? FEB */2",
+        "00 0 7 * * 7",
+        "0 0 8 */9 * SAT,SUN",
+        "0 0 9 L-2 * ?"
+      })
+  void sixFieldsKeepTheirMeaning(String cron) throws Exception {
+    var spring = CronExpression.parse(cron);
+    var before = spring.next(ZonedDateTime.now(ZoneOffset.UTC));
+    queue.schedule(name, Cron.toCrontab(cron), ZoneOffset.UTC, "x");
+    String next = field("next").get(0);
+    var after = spring.next(ZonedDateTime.now(ZoneOffset.UTC));
+    assertThat(Instant.parse(next)).isIn(before.toInstant(), after.toInstant());
+  }
+
+  /** Returns a field of this test's schedule, or nothing if there is no schedule. */
+  private List<String> field(String field) throws Exception {
+    String all = fastqueue("schedule", "list", "--output", "json");
+    return JsonPath.read(all, "$..[?(@.name == '" + name + "')]." + field);
+  }
+}

@@ -1,0 +1,174 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.github.fastqueue.FastQueue;
+import com.github.fastqueue.FastQueueException;
+import com.jayway.jsonpath.JsonPath;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.scheduling.annotation.Async;
+
+/** Mistakes keep the application from starting, with a message that names the listener. */
+class StartTest extends Fixture {
+  static class Good {
+    @FastQueueListener(queue = "${q}", concurrency = "${slots:1}", timeLimit = "${limit:}")
+    int twice(int n) {
+      return 2 * n;
+    }
+  }
+
+  static class TwoPayloads {
+    @FastQueueListener(queue = "${q}")
+    void run(String path, int width) {}
+  }
+
+  static class ReturnsFuture {
+    @FastQueueListener(queue = "${q}")
+    CompletableFuture<String> run() {
+      return new CompletableFuture<>();
+    }
+  }
+
+  static class IsAsync {
+    @Async
+    @FastQueueListener(queue = "${q}")
+    void run() {}
+  }
+
+  static class TextWithRecord {
+    @FastQueueListener(queue = "${q}", text = true)
+    void run(Image image) {}
+  }
+
+  static class OnlySchedule {
+    @FastQueueSchedule(cron = "@daily")
+    void run() {}
+  }
+
+  static class MissingProperty {
+    @FastQueueListener(queue = "${missing}")
+    void run() {}
+  }
+
+  @Test
+  void wrongSignature() {
+    Map.of(
+            TwoPayloads.class, "Put several values into a record",
+            ReturnsFuture.class, "returns before its work is done",
+            IsAsync.class, "@Async would finish the job",
+            TextWithRecord.class, "are strings",
+            OnlySchedule.class, "also needs @FastQueueListener",
+            MissingProperty.class, "${missing}")
+        .forEach(
+            (type, problem) ->
+                assertThat(startFails(type))
+                    .contains(type.getName() + ".run is not valid", problem));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "slots=0, concurrency",
+    "slots=2-8, concurrency must be a number",
+    "limit=30, timeLimit needs a unit",
+    "limit=soon, soon",
+    "fastqueue.listeners.visibility-timeout=1s, visibilityTimeout"
+  })
+  void wrongOption(String property, String problem) {
+    set(property);
+    assertThat(startFails(Good.class)).contains("Good.twice is not valid", problem);
+  }
+
+  static class Creator {
+    @FastQueueListener(queue = "${created:${q}}", create = true)
+    void run() {}
+  }
+
+  @Test
+  void twoListenersForOneQueue() {
+    assertThat(startFails(Good.class, Creator.class))
+        .contains("The queue " + name + " has two listeners", "Good.twice", "Creator.run");
+  }
+
+  @Test
+  void missingQueueLeavesNoWorkerBehind() {
+    set("q=missing-" + name, "created=new-" + name);
+    assertThat(startFails(Creator.class, Good.class))
+        .contains("Good.twice cannot start", "fastqueue queue create missing-" + name);
+    assertThat(NODE.client().textQueue("new-" + name).details())
+        .containsEntry("name", "new-" + name);
+    eventually(
+        () ->
+            assertThat(Thread.getAllStackTraces().keySet())
+                .noneMatch(t -> t.getName().equals("fastqueue-listener-new-" + name)));
+  }
+
+  @Test
+  void topicIsNoQueue() {
+    NODE.client().textQueue("topic-" + name).create(s -> s.topic(true));
+    set("q=topic-" + name);
+    assertThat(startFails(Good.class)).contains("Good.twice cannot start", "is a topic");
+  }
+
+  @Test
+  void missingRightLosesNoJob() {
+    var job = queue.send("21");
+    set("fastqueue.api-key=" + NODE.createApiKey("send " + name));
+    assertThat(startFails(Good.class)).contains("Good.twice cannot start", "receive " + name);
+    set("fastqueue.api-key=wrong");
+    assertThat(startFails(Good.class)).contains("Check fastqueue.api-key");
+    set("fastqueue.api-key=" + NODE.createApiKey("receive " + name));
+    start(Good.class);
+    assertThat(job.result(PATIENCE)).isEqualTo("42");
+  }
+
+  @Test
+  void noNodeStopsListenersButNotSenders() throws Exception {
+    String url = "http://127.0.0.1:" + freePort();
+    set("fastqueue.url=" + url, "fastqueue.retry-timeout=100ms");
+    assertThat(startFails(Good.class)).contains("Good.twice cannot start", "Check fastqueue.url");
+    set("fastqueue.listeners.enabled=false");
+    var numbers = start(Good.class).getBean(FastQueue.class).queue(name, int.class);
+    assertThatThrownBy(() -> numbers.send(1)).isInstanceOf(FastQueueException.Unavailable.class);
+  }
+
+  @Test
+  void secondAddressAndKeyFile(@TempDir Path folder) throws Exception {
+    Path file = Files.writeString(folder.resolve("key"), NODE.apiKey() + "\n");
+    set(
+        "fastqueue.url=http://127.0.0.1:" + freePort() + ", " + NODE.url(),
+        "fastqueue.api-key=",
+        "fastqueue.api-key-file=" + file);
+    start(Good.class);
+    assertThat(run("2")).isEqualTo("4");
+  }
+
+  @Test
+  void idesGetDescriptionsOfAllProperties() throws Exception {
+    var jar = FastQueueProperties.class.getProtectionDomain().getCodeSource().getLocation();
+    try (var own = new URLClassLoader(new URL[] {jar}, null);
+        var file = own.getResourceAsStream("META-INF/spring-configuration-metadata.json")) {
+      String json = new String(file.readAllBytes(), StandardCharsets.UTF_8);
+      List<Map<String, Object>> all = JsonPath.read(json, "$.properties");
+      String guide = Files.readString(Path.of(System.getProperty("fastqueue.guide")));
+      assertThat(all)
+          .hasSizeGreaterThan(9)
+          .allSatisfy(
+              property -> {
+                assertThat(property).containsKey("description");
+                assertThat(guide).contains("`" + property.get("name") + "`");
+              });
+    }
+  }
+}

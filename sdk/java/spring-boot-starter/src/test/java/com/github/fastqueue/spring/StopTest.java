@@ -1,0 +1,128 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.github.fastqueue.Job;
+import com.github.fastqueue.JobStatus;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.DisposableBean;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
+import org.springframework.context.support.DefaultLifecycleProcessor;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
+
+/** A stop loses no job, and jobs end before the beans that they use. */
+class StopTest extends Fixture {
+  static class Database implements DisposableBean {
+    volatile boolean isClosed;
+
+    @Override
+    public void destroy() {
+      isClosed = true;
+    }
+  }
+
+  static class Slow {
+    final Semaphore began = new Semaphore(0);
+    final Semaphore closing = new Semaphore(0);
+    @Autowired Database database;
+    @Autowired ThreadPoolTaskExecutor executor;
+
+    @EventListener(ContextClosedEvent.class)
+    void close() {
+      closing.release();
+    }
+
+    @FastQueueListener(queue = "${q}")
+    boolean usesBeans() throws Exception {
+      began.release();
+      closing.acquire();
+      Thread.sleep(1000); // a stop that does not wait would close the beans in the meantime
+      return executor.submit(() -> !database.isClosed).get();
+    }
+  }
+
+  @Test
+  void runningJobEndsBeforeItsBeansAndNoOtherBegins() throws Exception {
+    var running = queue.send("1");
+    var next = queue.send("2");
+    var context = prepare(Slow.class, Database.class, ThreadPoolTaskExecutor.class);
+    context.registerBean(
+        "lifecycleProcessor",
+        DefaultLifecycleProcessor.class,
+        () -> {
+          var impatient = new DefaultLifecycleProcessor();
+          impatient.setTimeoutPerShutdownPhase(1);
+          return impatient;
+        });
+    context.refresh();
+    Slow slow = context.getBean(Slow.class);
+    slow.began.acquire();
+    context.close();
+    assertThat(running.result(PATIENCE)).isEqualTo("true");
+    assertThat(next.status().state()).isEqualTo(JobStatus.State.READY);
+    assertThat(next.status().attempts()).isZero();
+  }
+
+  static class Steps {
+    final List<String> calls = new CopyOnWriteArrayList<>();
+    final Semaphore began = new Semaphore(0);
+
+    @FastQueueListener(queue = "${q}")
+    List<String> run(Job job) {
+      job.step("first", () -> calls.add("first"));
+      job.step(
+          "second",
+          () -> {
+            calls.add("second");
+            began.release();
+            Thread.sleep(calls.size() == 2 ? 600_000 : 0);
+          });
+      return calls;
+    }
+  }
+
+  /** Spring also stops and starts a cached context of tests. */
+  @Test
+  void stopDuringAStepUsesNoAttemptAndStartContinues() throws Exception {
+    set("fastqueue.listeners.drain-time=100ms");
+    var context = start(Steps.class);
+    var job = queue.send("1");
+    context.getBean(Steps.class).began.acquire();
+    context.stop();
+    assertThat(job.status().state()).isEqualTo(JobStatus.State.READY);
+    assertThat(job.status().errors()).isEmpty();
+    context.start();
+    assertThat(job.result(PATIENCE)).isEqualTo("[\"first\",\"second\",\"second\"]");
+  }
+
+  static class Two {
+    @FastQueueListener(queue = "${q}")
+    int one() {
+      return 1;
+    }
+
+    @FastQueueListener(queue = "other-${q}")
+    int two() {
+      return 2;
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void deletedQueueStopsOnlyItsListenerUntilItIsBack() {
+    var other = create("other-" + name, 1);
+    var listeners = start(Two.class).getBean(Listeners.class);
+    other.delete();
+    eventually(
+        () -> assertThat(listeners.troubles().get(other.name())).contains("queue_not_found"));
+    assertThat(run("0")).isEqualTo("1");
+    assertThat(create(other.name(), 1).send("0").result(PATIENCE)).isEqualTo("2");
+    eventually(() -> assertThat(listeners.troubles()).isEmpty());
+  }
+}

@@ -1,0 +1,144 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.github.fastqueue.Job;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.annotation.EnableTransactionManagement;
+import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.AbstractPlatformTransactionManager;
+import org.springframework.transaction.support.DefaultTransactionStatus;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** Listeners run through their proxies, and a job never disagrees with its transaction. */
+class TransactionTest extends Fixture {
+  /** Records how transactions end. OutboxTest has a real database. */
+  static class Manager extends AbstractPlatformTransactionManager {
+    final List<String> ends = new CopyOnWriteArrayList<>();
+
+    @Override
+    protected Object doGetTransaction() {
+      return new Object();
+    }
+
+    @Override
+    protected void doBegin(Object transaction, TransactionDefinition definition) {}
+
+    @Override
+    protected void doCommit(DefaultTransactionStatus status) {
+      ends.add("commit");
+    }
+
+    @Override
+    protected void doRollback(DefaultTransactionStatus status) {
+      ends.add("rollback");
+    }
+  }
+
+  @EnableTransactionManagement(proxyTargetClass = true)
+  static class Subclasses {}
+
+  @EnableTransactionManagement
+  static class Interfaces {}
+
+  static class Writer {
+    @Transactional(rollbackFor = Exception.class)
+    @FastQueueListener(queue = "${q}")
+    boolean write(String what, Job job) throws IOException {
+      if (what.equals("fail")) {
+        throw new IOException("no disk");
+      } else if (what.equals("step")) {
+        job.step("save", () -> {});
+      }
+      return TransactionSynchronizationManager.isActualTransactionActive();
+    }
+  }
+
+  @Test
+  void listenerCommitsOrRollsBackAndRejectsSteps() {
+    var manager = start(Subclasses.class, Manager.class, Writer.class).getBean(Manager.class);
+    assertThat(run("\"good\"")).isEqualTo("true");
+    assertThat(reasonOfDeath(queue.send("\"fail\""))).startsWith("IOException: no disk");
+    assertThat(reasonOfDeath(queue.send("\"step\"")))
+        .startsWith("invalid_step: ")
+        .contains("Move @Transactional");
+    assertThat(manager.ends).containsExactly("commit", "rollback", "rollback");
+  }
+
+  static class Steps {
+    @Autowired Manager manager;
+
+    @FastQueueListener(queue = "${q}")
+    List<String> run(Job job) {
+      job.step("one", () -> new TransactionTemplate(manager).execute(status -> 1));
+      job.step("two", () -> new TransactionTemplate(manager).execute(status -> 2));
+      return manager.ends;
+    }
+  }
+
+  @Test
+  void stepsHaveTheirOwnTransactions() {
+    start(Manager.class, Steps.class);
+    assertThat(run("0")).isEqualTo("[\"commit\",\"commit\"]");
+  }
+
+  static class ImageFunction implements Function<Image, Boolean> {
+    @Override
+    @Transactional
+    @FastQueueListener(queue = "${q}")
+    public Boolean apply(Image image) {
+      return image.width() == 3 && TransactionSynchronizationManager.isActualTransactionActive();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {Interfaces.class, Subclasses.class})
+  void genericInterfaceWithEitherProxy(Class<?> proxies) {
+    start(proxies, Manager.class, ImageFunction.class);
+    assertThat(run("{\"path\":\"a\",\"width\":3}")).isEqualTo("true");
+  }
+
+  @Transactional
+  static class IsFinal {
+    @FastQueueListener(queue = "${q}")
+    public final void run() {}
+  }
+
+  @Transactional
+  static class IsPrivate {
+    public void other() {
+      run();
+    }
+
+    @FastQueueListener(queue = "${q}")
+    private void run() {}
+  }
+
+  static class CommitsAfterInterrupt {
+    @Transactional
+    @FastQueueListener(queue = "${q}")
+    void run() throws InterruptedException {}
+  }
+
+  @Test
+  void methodsThatWouldBypassTheProxyOrCommitHalfAJob() {
+    Map.of(
+            IsFinal.class, "remove final",
+            IsPrivate.class, "Switch its visibility",
+            CommitsAfterInterrupt.class, "rollbackFor = Exception.class")
+        .forEach(
+            (type, problem) ->
+                assertThat(startFails(Subclasses.class, Manager.class, type))
+                    .contains(".run is not valid", problem));
+  }
+}
