@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test model race python typescript java system)
-slow_steps=(relay release java_slow django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
+slow_steps=(relay release java_slow spring django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -249,6 +249,13 @@ step_java_slow() {
   sdk/java/check.sh slow
 }
 
+# Installs the jars of a release in a project outside the checkout, and runs docs/spring.md with Spring Boot 3 and 4.
+step_spring() {
+  need_java
+  need_postgresql
+  system_tests '^TestSystemSpring' '^$'
+}
+
 # Runs the tests with the build tag "system" whose names match the first pattern and not the second one. Each of them must
 # report a result, so a wrong build tag or pattern cannot hide a test. One package runs at a time, because each starts clusters.
 system_tests() {
@@ -280,7 +287,7 @@ step_system_slow() {
   command -v google-chrome >/dev/null || need chromium
   need_seaweedfs
   need_libraries
-  system_tests . '^TestSystem(Quick|Kubernetes|Relay|Journeys$|Release$)'
+  system_tests . '^TestSystem(Quick|Kubernetes|Relay|Spring|Journeys$|Release$)'
 }
 
 # Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
@@ -313,6 +320,7 @@ step_sdk() {
 step_release() {
   need_python
   need_node
+  need_java
   need buildah crun rpm debootstrap systemd-nspawn:systemd-container update-ca-certificates:ca-certificates
   need_kubernetes
   go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the files of a release, which docs/install.md lists. It needs Go, Python, Node.js, helm and buildah. The same source and the
-# same versions of these programs always give the same binaries, archives, packages and libraries.
+# Builds the files of a release, which docs/install.md lists. It needs Go, Python, Node.js, Maven, helm and buildah. The same source and
+# the same versions of these programs always give the same binaries, archives, packages and libraries.
 #
 #   scripts/release.sh dist                # all platforms
 #   scripts/release.sh dist linux/amd64    # only this one
@@ -28,7 +28,7 @@ platforms=("${@:2}")
 for platform in "${platforms[@]}"; do
   [[ $platform =~ ^(linux|darwin)/(amd64|arm64)$ ]] || { echo "$platform is not linux/amd64, linux/arm64, darwin/amd64 or darwin/arm64" >&2; exit 2; }
 done
-programs=(go python3 npm helm)
+programs=(go python3 npm mvn helm)
 [[ ${platforms[*]} != *linux/* ]] || programs+=(buildah)
 for program in "${programs[@]}"; do
   command -v "$program" >/dev/null || { echo "install $program first" >&2; exit 1; }
@@ -74,6 +74,7 @@ build_archive() {
 build_chart
 scripts/licenses.sh >"$out/LICENSES.txt"
 scripts/release_libraries.sh "$out"
+scripts/release_java.sh "$out"
 for platform in "${platforms[@]}"; do
   os=${platform%/*} arch=${platform#*/}
   # The settings of this machine must not change the result. nomsgpack leaves out a codec of gin that no route uses.

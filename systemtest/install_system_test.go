@@ -44,8 +44,8 @@ func TestSystemRelease(t *testing.T) {
 	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
 		releaseTag, dist, runtime.GOARCH))
 	files := inDirectory(t, dist)
-	if checked, all := strings.Count(files.run(installGuide(t, "Install")), ": OK"), strings.Fields(files.run("ls")); checked != 9 || len(all) != 10 {
-		t.Errorf("%d files have a checksum, want 9 of the 10 in %q", checked, all)
+	if checked, all := strings.Count(files.run(installGuide(t, "Install")), ": OK"), strings.Fields(files.run("ls")); checked != 17 || len(all) != 18 {
+		t.Errorf("%d files have a checksum, want 17 of the 18 in %q", checked, all)
 	}
 	if strings.Contains(readText(t, dist+"/"+releaseBinary), repository.run("pwd")+"/") {
 		t.Error("the binary contains the path of the repository, so another machine cannot reproduce it")

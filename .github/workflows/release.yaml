@@ -20,6 +20,8 @@ jobs:
         with: {node-version: 20}
       - uses: actions/setup-python@v5
         with: {python-version: '3.11'}
+      - uses: actions/setup-java@v4
+        with: {distribution: temurin, java-version: 17}
       - uses: mamba-org/setup-micromamba@v2
         with: {environment-name: release, create-args: kubernetes-helm=4.2.0}
       - id: name # registries accept only lower case
