@@ -5,7 +5,8 @@ import re
 import shlex
 import signal
 import sys
-from dataclasses import replace
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -14,6 +15,15 @@ from measure import Result, Row, measure
 from processes import Failure
 from report import HERE
 from servers import fastqueue_server, postgres_server, redis_server
+
+
+@dataclass(frozen=True)
+class Comparison:
+    name: str  # of its markers in docs/benchmarks.md
+    script: str
+    description: str
+    tables: dict[str, list[Row]]
+    versions: Callable[[], str]
 
 
 def on_redis(title: str, jobs: int, *program: str) -> list[Row]:
@@ -66,8 +76,8 @@ TABLES = {
 }
 
 
-def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="scripts/compare/libraries/run.sh", description=__doc__)
+def parse_options(comparison: Comparison) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog=f"scripts/compare/libraries/{comparison.script}", description=comparison.description)
     parser.add_argument("--rounds", type=int, default=3, help="measurements of each row (default: 3)")
     parser.add_argument("--scale", type=float, default=1, help="factor for the number of jobs, at least 0.01 (default: 1)")
     parser.add_argument("--only", default="", metavar="REGEXP", help="rows whose 'TABLE: ROW' matches, such as 'Python.*1 node'")
@@ -81,23 +91,24 @@ def parse_options() -> argparse.Namespace:
     return options
 
 
-def select(pattern: str) -> list[tuple[str, Row]]:
-    rows = {f"{table}: {row.title}": (table, row) for table in TABLES for row in TABLES[table]}
+def select(tables: dict[str, list[Row]], pattern: str) -> list[tuple[str, Row]]:
+    rows = {f"{table}: {row.title}": (table, row) for table in tables for row in tables[table]}
     selected = [row for name, row in rows.items() if re.search(pattern, name, re.IGNORECASE)]
     if not selected:
         raise Failure("\n  ".join([f"--only {pattern} matches none of these rows:", *rows]))
     return selected
 
 
-def main() -> None:
-    options = parse_options()
-    rows = select(options.only)
-    circumstances = (
-        f"`{shlex.join(['scripts/compare/libraries/run.sh', *sys.argv[1:]])}` on {report.machine(options.dir)}.\n{report.versions()}."
-    )
+def main(comparison: Comparison) -> None:
+    options = parse_options(comparison)
+    rows = select(comparison.tables, options.only)
+    command = shlex.join([f"scripts/compare/libraries/{comparison.script}", *sys.argv[1:]])
+    circumstances = f"`{command}` on {report.machine(options.dir)}.\n{comparison.versions()}."
     results: dict[str, dict[str, list[Result]]] = {}
     for number in range(1, options.rounds + 1):
         for table, row in rows if number % 2 else reversed(rows):  # no row always follows the same one
+            if row.runs_once and number > 1:
+                continue
             result = measure(row, round(row.jobs * options.scale), options.dir.resolve())
             results.setdefault(table, {}).setdefault(row.title, []).append(result)
             print(f"round {number}, {table}: {row.title}: {result.jobs_per_second:,.0f} jobs per second", file=sys.stderr)
@@ -106,13 +117,17 @@ def main() -> None:
     text = "\n\n".join([*(report.table(table, results[table]) for table in results), legend, circumstances])
     print(text)
     if options.write:
-        report.write(HERE.parents[2] / "docs/benchmarks.md", text)
+        report.write(HERE.parents[2] / "docs/benchmarks.md", comparison.name, text)
 
 
-if __name__ == "__main__":
+def run(comparison: Comparison) -> None:
     for stop in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(stop, lambda number, _: sys.exit(128 + number))  # ends the processes and removes the data
     try:
-        main()
+        main(comparison)
     except (Failure, re.error) as error:
         sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    run(Comparison("libraries", "run.sh", __doc__, TABLES, report.versions))

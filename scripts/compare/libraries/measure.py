@@ -27,6 +27,7 @@ class Row:
     jobs: int  # enough for about two seconds
     measures_producer: bool = False
     is_workflow: bool = False  # the file "ran" shows the progress, because counting rows would cost PostgreSQL CPU time
+    runs_once: bool = False  # in the first round only
 
 
 @dataclass(frozen=True)

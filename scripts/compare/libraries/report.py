@@ -14,7 +14,6 @@ from measure import Result
 from processes import Failure
 
 HERE = Path(__file__).resolve().parent
-BEGIN, END = "<!-- libraries: begin -->", "<!-- libraries: end -->"
 
 
 def table(title: str, rows: Mapping[str, Sequence[Result]]) -> str:
@@ -56,12 +55,13 @@ def versions() -> str:
     )
 
 
-def write(document: Path, text: str) -> None:
-    """Replaces the text between the markers."""
-    before, _, rest = document.read_text().partition(BEGIN)
-    if END not in rest:
-        raise Failure(f"{document}: {BEGIN} must be followed by {END}")
-    document.write_text(f"{before}{BEGIN}\n\n{text}\n\n{END}{rest.partition(END)[2]}")
+def write(document: Path, name: str, text: str) -> None:
+    """Replaces the text between the markers with this name."""
+    begin, end = f"<!-- {name}: begin -->", f"<!-- {name}: end -->"
+    before, _, rest = document.read_text().partition(begin)
+    if end not in rest:
+        raise Failure(f"{document}: {begin} must be followed by {end}")
+    document.write_text(f"{before}{begin}\n\n{text}\n\n{end}{rest.partition(end)[2]}")
 
 
 def output(*command: str) -> str:
