@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,19 +72,27 @@ func (s *Scene) restore(ctx context.Context, source *nodes.Node, dir, file strin
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	n := c.Nodes[0]
-	if n.Binary = source.Binary; n.Binary == "" {
-		n.Binary = c.Binary
-	}
-	restore := exec.CommandContext(ctx, n.Binary, "restore", file, "--data-dir", n.DataDir, "--node-name", n.Name)
-	restore.Env = append(os.Environ(), nodes.Environment()...)
-	if err := n.StartCommand(restore); err != nil {
+	n.Binary = source.Binary
+	if _, err := restoreInto(ctx, c, file); err != nil {
 		return 0, err
-	}
-	if code, err := n.Process().Wait(ctx); err != nil || code != 0 {
-		return 0, errors.Join(err, fmt.Errorf("exit code %d: %s", code, n.Process().LastOutput()))
 	}
 	if err := c.Open(ctx); err != nil {
 		return 0, err
 	}
-	return s.Load.TakeInventory(ctx, n.API(), taken)
+	return s.Load.TakeInventory(ctx, n.API(), history.Inventory{Span: taken})
+}
+
+// restoreInto writes the data directory of the first node of a cluster, and returns the output of the command.
+func restoreInto(ctx context.Context, c *nodes.Cluster, source string, flags ...string) (output string, err error) {
+	n := c.Nodes[0]
+	args := append([]string{"restore", source, "--data-dir", n.DataDir, "--node-name", n.Name}, flags...)
+	restore := exec.CommandContext(ctx, cmp.Or(n.Binary, c.Binary), args...)
+	restore.Env = append(os.Environ(), nodes.Environment()...)
+	if err := n.StartCommand(restore); err != nil {
+		return "", err
+	}
+	if code, err := n.Process().Wait(ctx); err != nil || code != 0 {
+		return "", errors.Join(err, fmt.Errorf("exit code %d: %s", code, n.Process().LastOutput()))
+	}
+	return n.Process().Output(), nil
 }

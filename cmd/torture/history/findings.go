@@ -68,6 +68,9 @@ const (
 	StrayCopy       Kind = "I32 copy without a send or a subscription"
 	DeletedInUse    Kind = "I33 temporary queue deleted in use"
 	NeverDeleted    Kind = "I33 abandoned queue not deleted"
+	SiteLost        Kind = "I34 confirmed send is not in the standby"
+	NeverExisted    Kind = "I34 standby with a state that the cluster never had"
+	SiteDisturbed   Kind = "I34 restored cluster disturbed"
 )
 
 // Finding is one violation of a guarantee.

@@ -7,6 +7,8 @@ import "slices"
 type Inventory struct {
 	Span
 	Messages map[string][]Listed // by queue; an empty queue has an empty list
+	// OfStandby marks a restored standby. The span is from the time that the restore has reported to the loss of the voters.
+	OfStandby bool
 }
 
 // Listed is a message in an Inventory.
@@ -20,11 +22,18 @@ type Listed struct {
 // are no exception.
 func (c *check) checkInventory(i *Inventory) {
 	listed := map[string]string{} // queues by body
+	lost, redelivered := Lost, Redelivered
+	if i.OfStandby {
+		lost, redelivered, i = SiteLost, NeverExisted, c.narrowed(i)
+	}
 	for queue, messages := range i.Messages {
 		for _, l := range messages {
 			m := c.messages[l.MessageID]
 			if m == nil {
 				m = &message{id: l.MessageID, body: l.Body}
+			}
+			if i.OfStandby && m.body != l.Body {
+				c.violation(NeverExisted, m, "had the body %s in the standby", shorten(l.Body))
 			}
 			if other := listed[l.Body]; other != "" {
 				c.violation(Duplicate, m, "was sent once, but was in %s and in %s %s", other, queue, i.Span)
@@ -34,7 +43,7 @@ func (c *check) checkInventory(i *Inventory) {
 				c.checkBegan(m, queue, i.End)
 			}
 			if slices.ContainsFunc(m.deletes, func(d *Delete) bool { return d.Outcome == OK && d.End.Before(i.Start) }) {
-				c.violation(Redelivered, m, "was still in %s %s after its delete was acknowledged", queue, i.Span)
+				c.violation(redelivered, m, "was still in %s %s after its delete was acknowledged", queue, i.Span)
 			}
 		}
 	}
@@ -46,7 +55,21 @@ func (c *check) checkInventory(i *Inventory) {
 		}
 		m := c.sent(s)
 		if !slices.ContainsFunc(m.deletes, func(d *Delete) bool { return d.Outcome != Rejected && d.Start.Before(i.End) }) {
-			c.violation(Lost, m, "was in no queue %s, although no client had deleted it", i.Span)
+			c.violation(lost, m, "was in no queue %s, although no client had deleted it", i.Span)
 		}
 	}
+}
+
+// narrowed returns an inventory whose span begins no earlier than the send of its newest message. A state that the cluster had
+// contains all that was confirmed before that send began, whatever time the restore has reported.
+func (c *check) narrowed(i *Inventory) *Inventory {
+	narrow := *i
+	for _, messages := range i.Messages {
+		for _, l := range messages {
+			if s := c.h.sends[l.Body]; s != nil && s.Start.After(narrow.Start) {
+				narrow.Start = s.Start
+			}
+		}
+	}
+	return &narrow
 }

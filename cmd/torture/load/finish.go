@@ -36,7 +36,7 @@ func (l *Load) Finish(ctx context.Context) error {
 
 func (l *Load) emptyQueues(ctx context.Context) error {
 	now := time.Now()
-	if _, err := l.TakeInventory(ctx, l.allNodes, history.Span{Start: now, End: now}); err != nil {
+	if _, err := l.TakeInventory(ctx, l.allNodes, history.Inventory{Span: history.Span{Start: now, End: now}}); err != nil {
 		return err
 	}
 	if err := l.listSchedules(ctx); err != nil {

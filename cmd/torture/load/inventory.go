@@ -11,10 +11,11 @@ import (
 
 // TakeInventory records all messages of the shared queues, and returns their number. api uses a
 // cluster without other clients: the cluster of the load after the workers have stopped, or one that
-// was restored from a backup. at is the time of that state. TakeInventory waits until all leases and
+// was restored. inventory has the time of that state. TakeInventory waits until all leases and
 // delays have expired, because messages that change their state can be missing in a list. It also reads results,
 // and the jobs with steps of a backup.
-func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history.Span) (messages int, err error) {
+func (l *Load) TakeInventory(ctx context.Context, api *client.Client, inventory history.Inventory) (messages int, err error) {
+	at := inventory.Span
 	if err := nodes.Until(ctx, nodes.Timeout, "all tasks have ended", func() error { return l.endTasks(ctx, api) }); err != nil {
 		return 0, err
 	}
@@ -23,7 +24,7 @@ func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history
 			return 0, err
 		}
 	}
-	inventory := &history.Inventory{Span: at, Messages: map[string][]history.Listed{}}
+	inventory.Messages = map[string][]history.Listed{}
 	for _, queue := range l.sharedQueues() {
 		err := nodes.Until(ctx, nodes.Timeout, "all messages are listed", func() (err error) {
 			inventory.Messages[queue], err = l.list(ctx, api, queue)
@@ -34,7 +35,7 @@ func (l *Load) TakeInventory(ctx context.Context, api *client.Client, at history
 		}
 		messages += len(inventory.Messages[queue])
 	}
-	l.history.AddInventory(inventory)
+	l.history.AddInventory(&inventory)
 	return messages, l.readResults(ctx, api, at)
 }
 
