@@ -30,6 +30,7 @@ func TestSystemKubernetesRestore(t *testing.T) {
 	client("fastqueue send jobs saved --create; fastqueue backup backups/good --backup-recipient " + key.Recipient().String() + "; fastqueue send jobs later")
 
 	_, guide, _ := strings.Cut(fixture.RepositoryFile(t, "docs/kubernetes.md"), restoreHeading)
+	guide, _, _ = strings.Cut(guide, standbyHeading)
 	steps := "set +e\n" // as in a terminal
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(guide, -1) {
 		steps += block[1]

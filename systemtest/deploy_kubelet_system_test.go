@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +18,9 @@ import (
 )
 
 const defaultNamespace = "/api/v1/namespaces/default/"
+
+// podAddress matches NAME-0.NAME-peers with a port, in any domain of the tests.
+var podAddress = regexp.MustCompile(`(([a-z-]+)-[0-6]\.([a-z-]+)-peers)(?:\.[a-z.]+\.example)?(:908[01])`)
 
 // kubelet runs the pods of the namespace "default" as processes. It changes only their paths and addresses: volumes become
 // directories, and host names become ports on loopback. It works only during until and bash.
@@ -206,12 +210,6 @@ func (k *kubelet) start(o podObject) *process {
 		if o.Spec.AutomountServiceAccountToken {
 			env = append(env, "FASTQUEUE_KUBERNETES_URL="+k.URL, "FASTQUEUE_KUBERNETES_CREDENTIALS="+k.Credentials(cmp.Or(o.Spec.ServiceAccountName, "default")))
 		}
-		for i := range 7 {
-			for _, port := range []string{":9080", ":9081"} {
-				name := fmt.Sprintf("%s-%d.%s%s", app, i, o.Spec.Subdomain, port)
-				local = append(local, name, k.address(name))
-			}
-		}
 		host := o.Spec.Hostname + "." + o.Spec.Subdomain
 		local = append(local, "0.0.0.0:9080", k.address(host+":9080"), "0.0.0.0:9081", k.address(host+":9081"))
 		k.addresses[o.Metadata.Name] = k.address(host + ":9080")
@@ -221,6 +219,12 @@ func (k *kubelet) start(o podObject) *process {
 	command := slices.Concat(c.Command, c.Args)
 	for i, word := range command {
 		command[i] = strings.NewReplacer(local...).Replace(strings.NewReplacer(variables...).Replace(word))
+		command[i] = podAddress.ReplaceAllStringFunc(command[i], func(address string) string {
+			if part := podAddress.FindStringSubmatch(address); part[2] == part[3] {
+				return k.address(part[1] + part[4])
+			}
+			return address
+		})
 		if strings.Contains(command[i], ":908") {
 			k.t.Fatalf("%s has an address that is no pod and no Service: %s", o.Metadata.Name, word)
 		}

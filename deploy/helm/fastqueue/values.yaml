@@ -16,6 +16,14 @@ replicas: 3
 # Before you lower replicas, remove the last pods with "fastqueue cluster remove", and list them here.
 removedNodes: []
 
+# Makes this release one standby instead of a cluster, as in docs/kubernetes.md. It needs existingSecret with the cluster's join token.
+standby:
+  # The cluster addresses of the voters, such as fastqueue-0.fastqueue-peers.queues.svc.one.example:9081.
+  of: []
+# For a standby at another site: the domain in which both sites resolve POD.NAME-peers, such as queues.svc.one.example.
+# Default: the nodes use short names, which only their namespace resolves.
+peerDomain: ""
+
 # The volume of each node. Kubernetes cannot change these values in an existing StatefulSet.
 storage:
   size: 20Gi
@@ -60,6 +68,8 @@ service:
 # Lets only the nodes reach the cluster port.
 networkPolicy:
   enabled: true
+  # The networks of the nodes at the other site, such as 10.8.0.0/16.
+  otherSites: []
 
 # The controller must pass WebSockets, and use HTTPS to the nodes. The chart has the annotations for ingress-nginx.
 ingress:
@@ -80,6 +90,8 @@ backups:
   existingClaim: ""
   every: 24h
   keep: 14
+  # The number of days whose first backup is also kept.
+  keepDaily: 0
   # Public keys of age. Without one, backups are not encrypted.
   recipients: []
   # A Secret with variables such as AWS_ACCESS_KEY_ID. For a web identity, set serviceAccountName instead.
@@ -132,6 +144,10 @@ jobs:
 restore:
   # What "fastqueue restore" reads. backups.existingClaim is at /backups.
   source: ""
+  # The volume claim of a stopped standby. Its data directory is then the source /source/node.
+  existingClaim: ""
+  # Starts the new cluster with a pause, until "fastqueue cluster resume".
+  paused: false
   # Only checks the backup, on a volume of its own.
   check: false
   # A Secret whose key key.txt has the secret key of an encrypted backup.

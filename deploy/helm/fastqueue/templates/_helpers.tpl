@@ -13,6 +13,15 @@ app.kubernetes.io/name: fastqueue
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* Empty, unless the release is a standby. "standby" is missing after "helm upgrade --reuse-values" from a chart without it. */}}
+{{- define "fastqueue.isStandby" -}}
+{{ if (.Values.standby).of }}true{{ end }}
+{{- end }}
+
+{{- define "fastqueue.replicas" -}}
+{{ if include "fastqueue.isStandby" . }}1{{ else }}{{ .Values.replicas }}{{ end }}
+{{- end }}
+
 {{- define "fastqueue.image" -}}
 {{- /* A repository that ends with a tag or a digest gets no default tag. */ -}}
 {{- $default := ternary "" .Chart.AppVersion (regexMatch ":[^/]*$" .Values.image.repository) -}}

@@ -11,6 +11,10 @@ of the chart: other ones may come later, or have an old password or other host n
 {{- $own := or .Values.existingSecret .Values.tls.existingSecret .Values.tls.certManager.issuerRef (lookup "v1" "Secret" .Release.Namespace $name) }}
 {{- $waits = and $authority (not $own) }}
 {{- end }}
+{{- if include "fastqueue.isStandby" . }}
+{{- $applies = false }}
+{{- $waits = false }}
+{{- end }}
 {{- $job := $applies | ternary "apply" "wait" }}
 {{- if $applies }}
 apiVersion: v1

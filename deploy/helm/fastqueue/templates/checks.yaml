@@ -33,6 +33,17 @@
 {{- fail "a ServiceMonitor needs metrics.serviceMonitor.apiKeySecret or metrics.open" }}
 {{- end }}
 
+{{- $standby := include "fastqueue.isStandby" . }}
+{{- if and $standby (not $v.existingSecret) }}
+{{- fail "a standby needs existingSecret, with the join-token and admin-password of its cluster" }}
+{{- end }}
+{{- if and $standby $v.networkPolicy.enabled (not $v.networkPolicy.otherSites) }}
+{{- fail "a standby needs networkPolicy.otherSites, the networks of the voters: otherwise they cannot reach it" }}
+{{- end }}
+{{- if and $standby (not $v.peerDomain) }}
+{{- fail "a standby needs peerDomain, the domain in which the voters resolve its name" }}
+{{- end }}
+
 {{- /* A pod would wait forever for a missing key. A Secret that does not exist yet can still come from an operator. */}}
 {{- $secret := and $v.existingSecret (lookup "v1" "Secret" .Release.Namespace $v.existingSecret) }}
 {{- if and $secret (not (and (dig "data" "join-token" "" $secret) (dig "data" "admin-password" "" $secret))) }}
@@ -45,6 +56,11 @@
 
 {{- /* A node stays a voter when its pod is gone. With three of five voters, the next restart would stop the cluster. */}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- range dig "spec" "template" "spec" "containers" list $set }}
+{{- if and (eq .name "fastqueue") (ne (has "--standby" .args) (eq $standby "true")) }}
+{{- fail (printf "%s cannot change between a cluster and a standby: give each its own release, as in \"A standby\" of docs/kubernetes.md" $name) }}
+{{- end }}
+{{- end }}
 {{- range $i := until 7 }}
 {{- $node := printf "%s-%d" $name $i }}
 {{- $removed := has $node $v.removedNodes }}

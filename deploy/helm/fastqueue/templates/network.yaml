@@ -1,4 +1,6 @@
 {{- $name := include "fastqueue.name" . -}}
+{{- $standby := include "fastqueue.isStandby" . -}}
+{{- if not $standby -}}
 apiVersion: v1
 kind: Service
 metadata:
@@ -13,6 +15,7 @@ spec:
   selector: { {{- include "fastqueue.selector" . -}} }
   ports:
     - {name: http, port: 9080, targetPort: http, appProtocol: {{ include "fastqueue.scheme" . }}}
+{{- end }}
 ---
 # Gives each node a host name, such as {{ $name }}-0.{{ $name }}-peers.
 apiVersion: v1
@@ -49,10 +52,13 @@ spec:
     - from:
         - podSelector:
             matchLabels: { {{- include "fastqueue.selector" . -}} }
+        {{- range .Values.networkPolicy.otherSites }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
       ports:
         - {port: cluster}
 {{- end }}
-{{- if .Values.ingress.enabled }}
+{{- if and .Values.ingress.enabled (not $standby) }}
 {{- /* A request can take 90 seconds. The nodes limit its size themselves. */}}
 {{- $nginx := dict
   "nginx.ingress.kubernetes.io/backend-protocol" (include "fastqueue.scheme" . | upper)

@@ -41,6 +41,9 @@ spec:
         {{- else }}
         - --data-dir=/data/node
         - --node-name={{ $name }}-0
+        {{- if $restore.paused }}
+        - --paused
+        {{- end }}
         {{- range .Values.extraArgs }}
         {{- if hasPrefix "--log-store=" . }}
         - {{ quote . }}
@@ -69,6 +72,9 @@ spec:
         {{- if .Values.backups.existingClaim }}
         - {name: backups, mountPath: /backups, readOnly: true}
         {{- end }}
+        {{- if $restore.existingClaim }}
+        - {name: source, mountPath: /source, readOnly: true}
+        {{- end }}
         {{- if $restore.identitySecret }}
         - {name: identity, mountPath: /identity, readOnly: true}
         {{- end }}
@@ -77,6 +83,10 @@ spec:
       persistentVolumeClaim: {claimName: {{ $claim }}}
     {{- with .Values.backups.existingClaim }}
     - name: backups
+      persistentVolumeClaim: {claimName: {{ quote . }}}
+    {{- end }}
+    {{- with $restore.existingClaim }}
+    - name: source
       persistentVolumeClaim: {claimName: {{ quote . }}}
     {{- end }}
     {{- with $restore.identitySecret }}

@@ -1,9 +1,11 @@
 {{- $name := include "fastqueue.name" . }}
 {{- $selector := printf "{%s}" (include "fastqueue.selector" .) }}
 {{- $backups := .Values.backups }}
+{{- $standby := include "fastqueue.isStandby" . }}
+{{- $domain := list (print $name "-peers") .Values.peerDomain | compact | join "." }}
 {{- $peers := list }}
 {{- range until (int .Values.replicas) }}
-{{- $peers = append $peers (printf "%s-%d.%s-peers:9081" $name . $name) }}
+{{- $peers = append $peers (printf "%s-%d.%s:9081" $name . $domain) }}
 {{- end -}}
 # Maintenance and updates stop one node at a time, so a majority keeps running.
 apiVersion: policy/v1
@@ -30,7 +32,7 @@ metadata:
   {{- end }}
 spec:
   serviceName: {{ $name }}-peers
-  replicas: {{ .Values.replicas }}
+  replicas: {{ include "fastqueue.replicas" . }}
   # Start all nodes at once, because the first one is not ready until it has found the others.
   podManagementPolicy: Parallel
   # A rolling update of parallel pods can stop a pod while another one is down, and ignores the PodDisruptionBudget. So
@@ -97,11 +99,16 @@ spec:
             - serve
             - --node-name=$(POD_NAME)
             - --data-dir=/data/node
+            {{- if $standby }}
+            - --standby
+            - {{ print "--peers=" (join "," .Values.standby.of) | quote }}
+            {{- else }}
             - --peers={{ join "," $peers }}
+            {{- end }}
             - --http-addr=0.0.0.0:9080
             - --advertise-http=$(POD_NAME).{{ $name }}-peers:9080
             - --cluster-addr=0.0.0.0:9081
-            - --advertise-cluster=$(POD_NAME).{{ $name }}-peers:9081
+            - --advertise-cluster=$(POD_NAME).{{ $domain }}:9081
             {{- if .Values.tls.enabled }}
             - --tls-cert=/tls/tls.crt
             - --tls-key=/tls/tls.key
@@ -123,6 +130,9 @@ spec:
             - {{ print "--backup-to=" ($backups.to | default "/backups") | quote }}
             - --backup-every={{ $backups.every }}
             - --backup-keep={{ int $backups.keep }}
+            {{- with $backups.keepDaily }}
+            - --backup-keep-daily={{ int . }}
+            {{- end }}
             {{- range $backups.recipients }}
             - --backup-recipient={{ . }}
             {{- end }}
@@ -161,7 +171,8 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            {{- /* A standby is never ready for clients, but updates wait for its pod. */}}
+            httpGet: {path: {{ if $standby }}/livez{{ else }}/readyz{{ end }}, port: http}
             periodSeconds: 1
             failureThreshold: 2
           {{- include "fastqueue.containerSecurity" . | nindent 10 }}

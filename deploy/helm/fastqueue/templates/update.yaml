@@ -1,7 +1,7 @@
 {{- if .Values.update.image }}
 {{- $name := include "fastqueue.name" . }}
 {{- $pods := list }}
-{{- range until (int .Values.replicas) }}
+{{- range until (int (include "fastqueue.replicas" .)) }}
 {{- $pods = append $pods (printf "%s-%d" $name .) }}
 {{- end -}}
 apiVersion: v1
