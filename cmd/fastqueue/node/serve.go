@@ -60,7 +60,7 @@ func (d *Daemon) Start(ctx context.Context) error {
 		err := d.Node.Start()
 		if err == nil && len(d.options.peers) > 1 && len(d.Node.Cluster().Members) == 1 {
 			d.log.Warn("this node is the only member of its cluster, and --peers does not make it join another one; " +
-				"to join, stop it and empty its data directory, which deletes its messages")
+				"to join, stop it and empty its data directory, which deletes its messages. After a restore, keep it and start the other nodes")
 		}
 		return err
 	case len(d.options.peers) > 0:
