@@ -37,12 +37,12 @@ func TestSystemDevRunsAStandby(t *testing.T) {
 	dev := startProcess(t, "dev", plainBinary(t), devEnv(t), []string{"dev", "--nodes=2", "--standby", "--data-dir", dir, "--port", strconv.Itoa(port)})
 	dev.says("TOKEN=")
 	status := paste(t, exportOf(t, dev), plainBinary(t)+" send jobs kept --create >/dev/null\n"+plainBinary(t)+" cluster status --wait")
-	if !strings.Contains(status, "2 of 2 voters up") || !strings.Contains(line(status, "standby"), " standby ") {
+	if !strings.Contains(status, "2 of 2 voters up") || !strings.Contains(status, "The standby s1 ") {
 		t.Errorf("the status is\n%s", status)
 	}
 	stopDev(t, dev)
 	waitStopped(t, port, dir)
-	if out, _, code := runProgram(t, plainBinary(t), nil, "", "restore", dir+"/standby", "--check"); code != 0 || !strings.Contains(out, "(1 ready") {
+	if out, _, code := runProgram(t, plainBinary(t), nil, "", "restore", dir+"/s1", "--check"); code != 0 || !strings.Contains(out, "(1 ready") {
 		t.Errorf("the check of the standby ends with code %d:\n%s", code, out)
 	}
 }

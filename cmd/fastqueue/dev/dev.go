@@ -210,7 +210,7 @@ func (d *devCluster) all() int {
 
 func (d *devCluster) name(i int) string {
 	if i == d.nodes {
-		return "standby"
+		return "s1"
 	}
 	return voterName(i)
 }

@@ -27,7 +27,7 @@ func (d *devCluster) greet(ctx context.Context) error {
 		fmt.Printf("  %s  http://%s/v1  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
 	}
 	if i := d.nodes; d.standby {
-		fmt.Printf("  %s, with its metrics at http://%s/metrics  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
+		fmt.Printf("  %s, the standby, with its metrics at http://%s/metrics  process %d\n", d.name(i), d.http(i), d.pids[i].Load())
 	}
 	fmt.Printf("  user   %s, password %s\n\n", cli.AdminName, d.password)
 	fmt.Printf("Open the console at http://%s/console and log in with this user.\n\n", d.http(0))
