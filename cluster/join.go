@@ -97,7 +97,8 @@ func (n *Node) JoinOrBootstrap(ctx context.Context, token string, founding func(
 		return n.joinAsStandby(ctx, token)
 	}
 	if !slices.Contains(n.config.Peers, n.config.AdvertiseCluster) {
-		return fmt.Errorf("--peers must name this node too, as others reach it: %s is not among %s", n.config.AdvertiseCluster, strings.Join(n.config.Peers, ","))
+		return fmt.Errorf("--peers must name this node too, as others reach it: %s is not among %s. "+
+			"If this node is to be a standby, add --standby instead", n.config.AdvertiseCluster, strings.Join(n.config.Peers, ","))
 	}
 	n.mu.Lock()
 	n.joinKeys = []*fsmpb.JoinKey{key}

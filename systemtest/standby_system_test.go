@@ -177,7 +177,12 @@ func TestSystemQuickStandbyRunbook(t *testing.T) {
 	s.operator = append(s.operator, "KEY="+key)
 	atStandby := "env -u FASTQUEUE_USERNAME -u FASTQUEUE_PASSWORD FASTQUEUE_API_KEY=$KEY " + status + " --url https://s1:9080"
 	s.run("", "fastqueue send jobs first --create && fastqueue send stopped kept --create && fastqueue queue pause stopped")
+	s.run("", "fastqueue queue create idle && fastqueue schedule create yearly --cron @yearly --queue idle --body tick")
 
+	forgotten := "set -a; . /etc/fastqueue/fastqueue.env; fastqueue serve --data-dir /var/lib/new --http-addr s1:9080 --cluster-addr s1:9081"
+	if out, err := s.try("s1", forgotten); err == nil || !strings.Contains(out, "add --standby") {
+		t.Errorf("a standby without its flag: %v\n%s", err, out)
+	}
 	s.follow(add[0])
 	s.running["s1"].says("is now a standby")
 	s.await(status, add[1].output)
@@ -200,8 +205,10 @@ func TestSystemQuickStandbyRunbook(t *testing.T) {
 	if out := s.run("", "fastqueue receive jobs"); strings.Contains(out, "first") {
 		t.Errorf("a paused cluster delivers %s", out)
 	}
+	s.checkPauseIsNamed(true)
 	s.follow(look...)
 	s.await("fastqueue receive jobs --delete", "first")
+	s.checkPauseIsNamed(false)
 
 	members := status + ` -o json | grep -E '"(cluster_id|term|id)"'`
 	before := s.run("", members)
@@ -249,4 +256,14 @@ func (s *sites) checkStandby() {
 		}
 	}
 	s.await(`curl -s https://s1:9080/metrics -H "Authorization: Bearer $KEY"`, "\nfastqueue_node_standby 1\n")
+}
+
+// checkPauseIsNamed checks the commands that would make an operator think that jobs run. They name the pause of the cluster while it lasts.
+func (s *sites) checkPauseIsNamed(paused bool) {
+	s.t.Helper()
+	for _, command := range []string{"queue list", "queue show jobs", "queue resume jobs", "schedule list", "schedule resume yearly", "receive idle"} {
+		if out := s.run("", "fastqueue "+command+" 2>&1 >/dev/null"); strings.Contains(out, "fastqueue cluster resume") != paused {
+			s.t.Errorf("the pause of the cluster is %t, and %s says %q", paused, command, out)
+		}
+	}
 }

@@ -8,6 +8,11 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster"
 )
 
 const (
@@ -40,4 +45,19 @@ func Readiness(ctx context.Context, url string, config *tls.Config) string {
 		return IsReady
 	}
 	return fmt.Sprintf("not ready (%d): %s", response.StatusCode, strings.TrimSpace(string(body)))
+}
+
+// IsClusterPaused reports whether the cluster is known to be in the pause after a restore.
+func IsClusterPaused(ctx context.Context, api *client.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, readinessLimit)
+	defer cancel()
+	view, err := api.Cluster(ctx)
+	return err == nil && view.Paused
+}
+
+// NoteClusterPause says so if the cluster is paused. Queues and schedules look active in that pause, because it is none of their settings.
+func NoteClusterPause(c *cobra.Command, api *client.Client) {
+	if IsClusterPaused(c.Context(), api) {
+		c.PrintErrln(cluster.PausedText)
+	}
 }

@@ -134,6 +134,7 @@ func newScheduleListCommand() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("list schedules: %w", err)
 		}
+		cli.NoteClusterPause(c, api)
 		return out.Print(c.OutOrStdout(), map[string][]client.Schedule{"schedules": schedules}, scheduleTable(schedules...))
 	})
 }
@@ -237,6 +238,7 @@ func newScheduleResumeCommand() *cobra.Command {
 			return fmt.Errorf("resume schedule %s: %w", args[0], err)
 		}
 		c.PrintErrf("Resumed the schedule %s. It sends the next message at %s.\n", args[0], cli.ShownTime(s.Next))
+		cli.NoteClusterPause(c, api)
 		return nil
 	})
 }

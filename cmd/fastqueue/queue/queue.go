@@ -107,6 +107,7 @@ func newQueueListCommand() *cobra.Command {
 			}
 			c.PrintErrln("The list has only queues for which you have a right. `fastqueue auth rights` shows your rights.")
 		}
+		cli.NoteClusterPause(c, api)
 		return out.Print(c.OutOrStdout(), map[string][]client.QueueDetails{"queues": queues}, func(t *tabwriter.Writer) {
 			fmt.Fprintln(t, "QUEUE\tMESSAGES\tDEAD\tMAX LENGTH\tVISIBILITY TIMEOUT\tSTATE")
 			for _, q := range queues {
@@ -217,6 +218,7 @@ func newQueueResumeCommand() *cobra.Command {
 			return fmt.Errorf("resume queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Resumed the queue %s.\n", args[0])
+		cli.NoteClusterPause(c, api)
 		return nil
 	})
 }

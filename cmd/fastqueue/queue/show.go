@@ -31,6 +31,7 @@ func newQueueShowCommand() *cobra.Command {
 			return fmt.Errorf("show queue %s: %w", args[0], err)
 		}
 		warnOfSettings(c, q.Queue)
+		cli.NoteClusterPause(c, api)
 		return out.Print(c.OutOrStdout(), q, DetailTable(&q))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/job"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/queue"
@@ -216,6 +217,8 @@ func (o *receiveOptions) receiveFrom(c *cobra.Command, api *client.Client, queue
 func whyEmpty(ctx context.Context, api *client.Client, queue string) string {
 	q, err := api.Queue(ctx, queue)
 	switch {
+	case cli.IsClusterPaused(ctx, api):
+		return cluster.PausedText
 	case err == nil && q.Paused:
 		return fmt.Sprintf("The queue %s is paused. To continue: fastqueue queue resume %[1]s", queue)
 	case err != nil || q.Ready == 0:
