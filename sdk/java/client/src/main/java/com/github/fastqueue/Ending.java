@@ -97,7 +97,8 @@ record Ending(
       Log.warn(job + " has failed: " + Reason.describe(error));
       return failure(Reason.describe(error)).with(delay);
     }
-    Log.error(job + " has failed in attempt " + job.attempt(), error);
+    String why = cause == null ? "" : ": " + cause;
+    Log.error(job + " has failed in attempt " + job.attempt() + why, error);
     if (cause != null) {
       return failure("time_limit: " + cause + ": " + Reason.describe(error));
     }

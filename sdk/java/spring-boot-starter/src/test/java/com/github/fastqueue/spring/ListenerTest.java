@@ -9,7 +9,9 @@ import com.github.fastqueue.JobStatus;
 import com.github.fastqueue.Middleware;
 import java.io.IOException;
 import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.context.annotation.Bean;
@@ -104,7 +106,15 @@ class ListenerTest extends Fixture {
   void timeLimitFailsTheAttempt() {
     set("limit=100ms");
     start(Sleeper.class);
-    assertThat(reasonOfDeath(queue.send("600000"))).startsWith("time_limit: ");
+    var lines = new CopyOnWriteArrayList<String>();
+    Logger log = Logger.getLogger("fastqueue");
+    log.setFilter(entry -> lines.add(entry.getMessage()));
+    try {
+      assertThat(reasonOfDeath(queue.send("600000"))).startsWith("time_limit: ");
+    } finally {
+      log.setFilter(null);
+    }
+    assertThat(lines).anyMatch(line -> line.endsWith("the job has reached its time limit"));
   }
 
   static class Echo {
