@@ -101,6 +101,7 @@ public final class JobQueue<I, O> {
    */
   public Map<String, Object> entry(I data, Consumer<SendOptions> options) {
     Outgoing message = outgoing(data, options);
+    message.checkRanges();
     client.settings.tracing.inject(List.of(message));
     return message.fields();
   }

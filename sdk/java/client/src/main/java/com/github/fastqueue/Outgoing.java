@@ -43,6 +43,20 @@ final class Outgoing {
     }
   }
 
+  /** For a message that reaches a node only when its sender can no longer be told of an error. */
+  void checkRanges() {
+    if (option("Priority") instanceof Integer priority) {
+      Checks.range("priority", priority, -9, 9);
+    }
+    if (option("DelaySeconds") instanceof Long delay) {
+      Checks.range("delay in seconds", delay, 0, 3650 * 86_400);
+    }
+    Checks.range("The number of attributes", options.attributes.size(), 0, MAX_ATTRIBUTES);
+    for (String name : options.attributes.keySet()) {
+      Checks.range("The size of an attribute's name", Text.size(name), 1, 256);
+    }
+  }
+
   Outgoing to(JobQueue<?, ?> queue) {
     this.queue = queue;
     return this;

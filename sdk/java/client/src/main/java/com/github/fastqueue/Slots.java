@@ -38,7 +38,7 @@ final class Slots {
 
   long delivered;
 
-  /** Whether a node has accepted the queue and the right. Only the loop uses it. */
+  /** Whether a node has confirmed the right on the queue. Only the loop uses it. */
   boolean isConfirmed;
 
   private final Shift shift;
@@ -93,7 +93,7 @@ final class Slots {
         : fields;
   }
 
-  /** Nothing confirms a subscription, so a heartbeat asks for the queue and the right. */
+  /** Nothing confirms a subscription, so a heartbeat asks for the right. */
   void connected() {
     if (!isConfirmed) {
       receipts.heartbeat(List.of(), result -> heard(List.of(), result));

@@ -125,6 +125,7 @@ public final class Worker implements AutoCloseable {
     shift.expectConfirmation();
     try {
       await(CompletableFuture.anyOf(shift.confirmed, shift.ended));
+      checkQueues();
     } catch (InterruptedException e) {
       throw Errors.interrupted(e);
     }
@@ -175,6 +176,27 @@ public final class Worker implements AutoCloseable {
     Signals.watchShutdown();
     shift.start(assignments, concurrency, !inOrder, untilEmpty);
     hasStarted = true;
+  }
+
+  /** The stream confirms only the rights, and can reject a queue at any later time. */
+  private void checkQueues() throws InterruptedException {
+    for (Shift.Assignment one : assignments) {
+      JobQueue<?, ?> queue = one.handling().queue;
+      try {
+        if (Boolean.TRUE.equals(queue.details().get("topic"))) {
+          throw Errors.invalid(queue.name() + " is a topic. Use a queue that subscribes to it.");
+        }
+      } catch (FastQueueException e) {
+        if (Thread.interrupted()) {
+          close();
+          throw new InterruptedException();
+        }
+        if (!e.isTemporary()) { // a connected worker outlasts an outage
+          shift.fail(e);
+          await(shift.ended);
+        }
+      }
+    }
   }
 
   /** An interrupt closes the worker. */

@@ -23,6 +23,8 @@ import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -39,6 +41,45 @@ class BadInputTest {
     var worker = new Worker().add(client.textQueue("present").create(), ECHO).add(missing, ECHO);
     assertFails(NotFound.class, worker::start, "\"missing\"");
     assertFalse(worker.isRunning());
+  }
+
+  /** The node confirms the right before it has seen the subscription. */
+  @Test
+  void startWaitsForTheQueueOnASlowNetwork(TestNode node) throws IOException {
+    node.client().textQueue("events").create(s -> s.topic(true));
+    try (var proxy = new SlowProxy(node, Duration.ofMillis(300))) {
+      var client = FastQueue.create(o -> o.url(proxy.url()).apiKey(node.apiKey()));
+      var missing = new Worker().add(client.textQueue("missing"), ECHO);
+      assertFails(NotFound.class, missing::start, "\"missing\"");
+      assertFalse(missing.isRunning());
+      var topic = new Worker().add(client.textQueue("events"), ECHO);
+      assertFails(Invalid.class, topic::start, "events is a topic");
+    }
+  }
+
+  /** A node would see it only after the commit, when the caller can no longer be told. */
+  @Test
+  void entryForAnOutboxHasTheLimitsOfANode(FastQueue client) {
+    var jobs = client.textQueue("jobs").create();
+    List<Consumer<SendOptions>> beyond =
+        List.of(
+            o -> o.priority(10),
+            o -> o.priority(-10),
+            o -> o.delay(Duration.ofDays(3650).plusSeconds(1)),
+            o -> o.attribute("", "v"),
+            o -> o.attribute("ä".repeat(129), "v"),
+            o -> IntStream.range(0, 11).forEach(i -> o.attribute("a" + i, "v")));
+    for (var options : beyond) {
+      assertThrows(Invalid.class, () -> jobs.send("a", options));
+      assertThrows(Invalid.class, () -> jobs.entry("a", options));
+    }
+    Consumer<SendOptions> most =
+        o -> {
+          o.priority(9).delay(Duration.ofDays(3650)).attribute("ä".repeat(128), "");
+          IntStream.range(0, 9).forEach(i -> o.attribute("a" + i, "v"));
+        };
+    assertEquals(State.DELAYED, jobs.send("a", most).status().state());
+    assertEquals(9, jobs.entry("a", most).get("Priority"));
   }
 
   @Test

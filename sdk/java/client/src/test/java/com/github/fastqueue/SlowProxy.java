@@ -1,0 +1,53 @@
+package com.github.fastqueue;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
+import java.time.Duration;
+
+/** Delays everything on its way to a node. */
+final class SlowProxy implements AutoCloseable {
+  private final ServerSocket server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
+
+  SlowProxy(TestNode node, Duration delay) throws IOException {
+    URI target = URI.create(node.url());
+    Threads.start(
+        "proxy",
+        () -> {
+          try {
+            while (true) {
+              Socket client = server.accept();
+              var toNode = new Socket(target.getHost(), target.getPort());
+              Threads.start("up", () -> copy(client, toNode, delay));
+              Threads.start("down", () -> copy(toNode, client, Duration.ZERO));
+            }
+          } catch (IOException expected) {
+            // The test has ended.
+          }
+        });
+  }
+
+  String url() {
+    return "http://127.0.0.1:" + server.getLocalPort();
+  }
+
+  @Override
+  public void close() throws IOException {
+    server.close();
+  }
+
+  private static void copy(Socket from, Socket to, Duration delay) {
+    byte[] buffer = new byte[1 << 16];
+    try (from;
+        to) {
+      for (int n; (n = from.getInputStream().read(buffer)) > 0; ) {
+        Thread.sleep(delay.toMillis());
+        to.getOutputStream().write(buffer, 0, n);
+      }
+    } catch (IOException | InterruptedException expected) {
+      // One side has closed the connection.
+    }
+  }
+}
