@@ -19,7 +19,7 @@ import org.springframework.boot.convert.DurationUnit;
  * @param listeners Settings for all listeners.
  * @param outbox Settings for sends in a transaction.
  */
-@ConfigurationProperties("fastqueue")
+@ConfigurationProperties(prefix = "fastqueue", ignoreUnknownFields = false)
 public record FastQueueProperties(
     List<String> url,
     String apiKey,

@@ -14,6 +14,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
@@ -22,10 +23,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.context.annotation.Configurations;
+import org.springframework.boot.diagnostics.FailureAnalyzer;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.io.support.SpringFactoriesLoader;
 import org.springframework.util.ClassUtils;
 
 /** Gives each test a queue on a real node, whose name is the property q, and starts contexts. */
@@ -102,9 +105,14 @@ abstract class Fixture {
   String startFails(Class<?>... beans) {
     Throwable failure = catchThrowable(() -> start(beans));
     assertThat(failure).isNotNull();
-    var analysis = new ListenerException.Analyzer().analyze(failure);
-    assertThat(analysis).as("the analysis of %s", failure).isNotNull();
-    return analysis.getDescription();
+    return SpringFactoriesLoader.forDefaultResourceLocation()
+        .load(FailureAnalyzer.class, (type, needsAContext, error) -> {})
+        .stream()
+        .map(analyzer -> analyzer.analyze(failure))
+        .filter(Objects::nonNull)
+        .findFirst()
+        .orElseThrow(() -> new AssertionError("Boot prints only a stack trace", failure))
+        .getDescription();
   }
 
   String run(String json) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.JobQueue;
 import com.jayway.jsonpath.JsonPath;
 import java.net.URL;
 import java.net.URLClassLoader;
@@ -18,6 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.context.annotation.Bean;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.scheduling.annotation.Async;
 
 /** Mistakes keep the application from starting, with a message that names the listener. */
@@ -88,6 +92,42 @@ class StartTest extends Fixture {
   void wrongOption(String property, String problem) {
     set(property);
     assertThat(startFails(Good.class)).contains("Good.twice is not valid", problem);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {"fastqueue.key", "fastqueue.listener.enabled", "fastqueue.listeners.concurrency"})
+  void unknownPropertyIsNamedWithoutItsValue(String property) {
+    set(property + "=secret");
+    assertThat(startFails(Good.class)).contains(property).doesNotContain("secret");
+  }
+
+  /** Kubernetes sets such variables for a service with the name fastqueue. */
+  @Test
+  void unknownVariablesAreNoMistake() {
+    var context = prepare(Good.class);
+    Map<String, Object> variables = Map.of("FASTQUEUE_SERVICE_PORT", "9080");
+    context
+        .getEnvironment()
+        .getPropertySources()
+        .addLast(new SystemEnvironmentPropertySource("systemEnvironment", variables));
+    context.refresh();
+    assertThat(run("2")).isEqualTo("4");
+  }
+
+  static class QueueBean {
+    @Bean
+    JobQueue<String, String> images(FastQueue client) {
+      return client.textQueue("images").create();
+    }
+  }
+
+  @Test
+  void errorOfTheClientNamesItsBean() {
+    set("fastqueue.api-key=wrong");
+    assertThat(startFails(QueueBean.class)).contains("The bean images", "Check fastqueue.api-key");
+    set("fastqueue.url=n1:9080");
+    assertThat(startFails(Good.class)).contains("\"n1:9080\" is not the URL of a node");
   }
 
   static class Creator {
