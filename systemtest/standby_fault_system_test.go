@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // newStandby prepares a standby, which is not started and is none of c.nodes.
@@ -54,6 +55,29 @@ func TestSystemStandbyWithFullDisk(t *testing.T) {
 	_, err := c.client(0).Send(t.Context(), "big", client.Message{Body: "without the standby"})
 	must(t, err)
 	must(t, os.Remove(filler))
+	standby.life().says("joined")
+	c.summarySays("The standby n1 is less than a second behind.")
+}
+
+// upgradeWithOldStandby upgrades only the voter. The standby holds the level back while it runs, and cannot follow after the level has risen.
+func upgradeWithOldStandby(t *testing.T, next string) {
+	c := startCluster(t, 1, "--level-delay=3s")
+	voter, standby := c.nodes[0], c.newStandby()
+	standby.start()
+	standby.life().says("joined")
+	voter.kill()
+	voter.Binary = next
+	voter.start()
+	c.summarySays("New features start 3s after n1 is upgraded.")
+	standby.kill()
+	(&upgradeTest{testCluster: c}).waitLevel(fsm.MaxLevel + 1)
+	standby.start()
+	if code := standby.wait(); code == 0 || !strings.Contains(standby.Process().Output(), "install version v2.0.0") {
+		t.Errorf("the old standby ended with code %d:\n%s", code, standby.Process().LastOutput())
+	}
+	c.createQueue("jobs", time.Minute)
+	standby.Binary = next
+	standby.start()
 	standby.life().says("joined")
 	c.summarySays("The standby n1 is less than a second behind.")
 }

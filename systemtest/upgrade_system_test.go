@@ -44,6 +44,7 @@ func TestSystemUpgradeInAnyOrder(t *testing.T) {
 	for _, order := range orders {
 		t.Run(fmt.Sprint(order), func(t *testing.T) { upgradeInOrder(t, next, order) })
 	}
+	t.Run("standby", func(t *testing.T) { upgradeWithOldStandby(t, next) })
 }
 
 func upgradeInOrder(t *testing.T, next string, order []int) {
