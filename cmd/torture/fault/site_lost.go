@@ -125,7 +125,11 @@ func (s *Scene) loseSite(ctx context.Context, stalled []*nodes.Node) error {
 // restoreStandby starts a paused cluster of one node, and returns the time that the restore has reported. Always close the cluster.
 func (s *Scene) restoreStandby(ctx context.Context, standby *nodes.Node) (c *nodes.Cluster, last time.Time, err error) {
 	c = &nodes.Cluster{Binary: s.Cluster.Binary, Dir: standby.DataDir + "-restored"}
-	n, err := c.Add()
+	var flags []string
+	if i := slices.Index(standby.Flags, "--log-store"); i >= 0 { // the restore keeps it
+		flags = slices.Clone(standby.Flags[i : i+2])
+	}
+	n, err := c.Add(flags...)
 	if err != nil {
 		return c, last, err
 	}
