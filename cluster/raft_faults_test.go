@@ -152,7 +152,9 @@ func (c *virtualCluster) makeState(running ...int) (sent int) {
 		}
 		c.send(running[0], "q", base64.StdEncoding.EncodeToString(body)) // random data, which does not compress
 	}
+	last := c.nodes[running[0]].FSM().Position().Index
 	for _, i := range running {
+		c.await(name(i)+" to apply the sends", func() bool { return c.nodes[i].FSM().Position().Index >= last })
 		c.await("a snapshot of "+name(i), func() bool { return c.nodes[i].replica.Load().Snapshot() })
 	}
 	return sent
