@@ -60,18 +60,21 @@ func isUTF8[T string | []byte](text T) bool {
 
 // Escaped returns the length of a text in a JSON string, without the quotes.
 func Escaped[T string | []byte](text T) int {
+	const stretch = 256 // bytes that it reads one by one after an escape, because more are likely
 	size := len(text)
-	for {
+	for len(text) > 0 {
 		n, _ := plain(text)
-		if n == len(text) {
-			return size
+		end := min(n+stretch, len(text))
+		for i := n; i < end; i++ {
+			switch c := text[i]; {
+			case c >= ' ' && c != '"' && c != '\\':
+			case c == '"', c == '\\', c == '\n', c == '\t', c == '\r', c == '\b', c == '\f':
+				size++ // \n
+			default:
+				size += 5 // \u0001
+			}
 		}
-		switch text[n] {
-		case '"', '\\', '\n', '\t', '\r', '\b', '\f':
-			size++ // \n
-		default:
-			size += 5 // \u0001
-		}
-		text = text[n+1:]
+		text = text[end:]
 	}
+	return size
 }
