@@ -25,7 +25,7 @@ const (
 // process, because Pebble itself would retry forever and block writers.
 func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 	opts := &pebble.Options{
-		FS:                          o.FS,
+		FS:                          bufferedFS{o.FS},
 		Cache:                       cache,
 		Logger:                      engineLogger{o},
 		DisableWAL:                  true,
