@@ -68,6 +68,7 @@ func drawOptions(t *rapid.T, fs vfs.FS, b budgets) Options {
 				BufferBytes:  one(t, "write buffer", []int{0, 1, 5_000}),
 				BatchBytes:   one(t, "bytes of a batch", []int{0, 0, 3_000}),
 				OverlayPages: one(t, "pages of a scan", []int{0, 1, 10}),
+				FilterWords:  one(t, "words of the key filter", []int{0, 1, 8}),
 			},
 		},
 	}

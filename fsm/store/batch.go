@@ -54,6 +54,9 @@ func (b *Batch) Step() { b.s.counts.steps.Add(1) }
 
 // Get returns the value of key. It remains valid until the batch ends. Do not change it.
 func (b *Batch) Get(key []byte) ([]byte, bool) {
+	if b.g.filter.lacks(key) {
+		return nil, false
+	}
 	if w, ok := b.writes.get(key); ok {
 		return w.value, !w.deleted
 	}
@@ -87,7 +90,10 @@ func (b *Batch) keep(v []byte) []byte {
 }
 
 // Set stores a value. It keeps value, so do not change it afterwards, but copies the key.
-func (b *Batch) Set(key, value []byte) { b.writes.put(key, write{value: value}) }
+func (b *Batch) Set(key, value []byte) {
+	b.g.noteKey(key)
+	b.writes.put(key, write{value: value})
+}
 
 // Add is Set for a key that does not exist. If the key is deleted soon, Pebble never sees it. Do
 // not call it for an existing key, because the old value could return after a delete. Tests check
@@ -98,6 +104,7 @@ func (b *Batch) Add(key, value []byte) {
 			b.s.must("add", fmt.Errorf("the state has the key %q already", string(key))) // a copy, as in read
 		}
 	}
+	b.g.noteKey(key)
 	b.writes.put(key, write{value: value, added: true})
 }
 
@@ -157,6 +164,9 @@ func (b *Batch) Commit(p Position) {
 	}
 	b.s.position.Store(&p)
 	b.Close()
+	if b.g.needsFilter() {
+		b.s.renewFilter(b.g)
+	}
 }
 
 // countRanges counts committed range deletions, and begins a new memtable after memTableRanges.

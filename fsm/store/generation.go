@@ -21,6 +21,10 @@ type generation struct {
 	flushesSeen int64 // of Pebble, when Reclaim last returned
 	ranges      int   // range deletions since countRanges last flushed. Only Raft's FSM goroutine uses it
 
+	// Only that goroutine uses these, too.
+	filter  *keyFilter // nil until the generation has got many keys
+	newKeys int        // since the filter began
+
 	mu       sync.Mutex
 	refs     int
 	obsolete bool // replaced, so the last user removes the directory

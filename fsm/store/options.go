@@ -78,6 +78,7 @@ type Sizes struct {
 	BufferBytes  int // see maxBufferBytes
 	OverlayPages int // see maxOverlayPages
 	BatchBytes   int // see batchBytes
+	FilterWords  int // see filterWords
 }
 
 func (s Sizes) withDefaults() Sizes {
@@ -88,6 +89,7 @@ func (s Sizes) withDefaults() Sizes {
 		BufferBytes:  cmp.Or(s.BufferBytes, maxBufferBytes),
 		OverlayPages: cmp.Or(s.OverlayPages, maxOverlayPages),
 		BatchBytes:   cmp.Or(s.BatchBytes, batchBytes),
+		FilterWords:  cmp.Or(s.FilterWords, filterWords),
 	}
 }
 
