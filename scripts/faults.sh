@@ -1,40 +1,53 @@
 #!/usr/bin/env bash
 # Runs the fault test of docs/reliability.md and prints its table. It needs root, and about 45 minutes on two CPUs.
 #
-#   scripts/faults.sh DIR    DIR gets the logs and records; TMPDIR gets the files of the nodes
+#   scripts/faults.sh DIR [TIMES]    DIR gets the logs and records; TMPDIR gets the files of the nodes
 #
+# Each log store gets every fault TIMES times (default: 2), and then 196 short ones.
 # Each log store has one cluster at a time. Two CPUs cannot carry a third one: a node with a faulty disk then needs minutes to join.
 set -euo pipefail
-(($# == 1)) || { echo "usage: $0 DIR" >&2; exit 2; }
+times=${2:-2}
+[[ $# == [12] && $times =~ ^[1-9][0-9]*$ ]] || { echo "usage: $0 DIR [TIMES]" >&2; exit 2; }
 mkdir "$1" # a new directory, so that no older round counts
 out=$(realpath "$1")
 cd "$(dirname "$0")/.."
 go build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
 go build -o "$out/torture" ./cmd/torture
 
-# Prints the names of the faults from $1 to $2 in the order of "torture list".
-between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^$1\$/,/^$2\$/p" | paste -sd,; }
+last_release=151b220
+source=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/faults-$last_release # always the same path, for the build cache
+mkdir -p "$source"
+git archive "$last_release" | tar --extract --directory "$source"
+go -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
 
-# round STORE SEED FAULTS [FLAG...]. Without --injections, a round has each fault twice.
+# Prints the names of the faults from $1 to $2 in the order of "torture list", except for the upgrade.
+between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
+
+# round STORE SEED TIMES FAULTS [FLAG...]. A failed round does not hide the results of the later ones.
 round() {
-  "$out/torture" run --binary "$out/fastqueue" --interval 1500ms --record "$out/$1.jsonl" --log-store "$1" --seed "$2" --fault "$3" "${@:4}" >>"$out/$1.log" 2>&1
+  local kinds
+  kinds=$(tr , '\n' <<<"$4" | wc -l)
+  "$out/torture" run --binary "$out/fastqueue" --interval 1500ms --record "$out/$1.jsonl" --log-store "$1" --seed "$2" \
+    --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first four rounds have all faults. The others repeat short ones that leave outcomes unknown.
+# The first five rounds have all faults. The others repeat short ones that leave outcomes unknown.
 rounds() {
-  round "$1" 201 "$(between write-error damage-entry)"
-  round "$1" 101 "$(between kill-leader backup),$(between cut-streams half-open-streams),clock-jump,clock-skew"
-  round "$1" 301 cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
-  round "$1" 401 "$(between isolate-leader reset-clients)"
-  round "$1" 501 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames --injections 112
-  round "$1" 601 lost-client-responses,lost-peer-responses,reset-clients,kill-leader --injections 28
+  round "$1" 201 "$times" "$(between write-error damage-entry)"
+  round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
+  round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
+  round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
+  round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
+  round "$1" 501 20 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
+  round "$1" 601 14 lost-client-responses,lost-peer-responses,reset-clients,kill-leader
+  return "$status"
 }
 
+status=0
 rounds wal &
 wal=$!
 rounds bolt &
 bolt=$!
-status=0
 wait "$wal" || status=1
 wait "$bolt" || status=1
 "$out/torture" report "$out"/*.jsonl
