@@ -34,6 +34,7 @@ const (
 	CodeTargetFull         = "queue_full.target"
 	CodeTooManyMoves       = "busy.moves"
 	CodeDeadLetterCircle   = "invalid.dead_letter_queue"
+	CodeTemporaryLetters   = "invalid.dead_letter_temporary"
 	CodeOnlyFIFO           = "invalid.only_fifo"         // deduplicate_content and deduplicate_per_group
 	CodeKeyWithoutGroup    = "invalid.key_without_group" // with deduplicate_per_group, a key names a message together with its group
 	CodeGroupMissing       = "invalid.group"             // a message of a FIFO queue needs one

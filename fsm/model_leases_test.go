@@ -75,7 +75,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 	}
 	for i, x := range received {
 		last := q.isLast(x) && !c.Pushed
-		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && q.canMoveTo(to) {
+		if to := m.queues[q.settings.DeadLetterQueue]; visibility == 0 && last && m.level >= 2 && q.canMoveTo(to) && !to.isTemporary() {
 			result.Deliveries[i].DeadLetterQueue = to.id
 		}
 		m.lease(q, x, visibility, false)

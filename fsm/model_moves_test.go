@@ -13,7 +13,7 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (
 	full := to != nil && uint64(len(to.messages)) >= to.settings.MaxLength
 	other := to != nil && !q.canMoveTo(to)
 	switch {
-	case name == "" || to == q || died && (to == nil || full || other):
+	case name == "" || to == q || died && (to == nil || full || other || to.isTemporary()):
 		return q, ""
 	case to == nil:
 		return nil, CodeQueueNotFound
@@ -70,10 +70,10 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	slices.SortFunc(to.messages, func(a, b *modelMessage) int { return cmp.Compare(a.number, b.number) })
 }
 
-// cannotDieIn reports whether another queue is no dead-letter queue for a queue: it is a topic, dead letters would come back, or
+// cannotDieIn reports whether another queue is no dead-letter queue for a queue: it is a topic or temporary, dead letters would come back, or
 // only one of them is a FIFO queue.
 func (m *model) cannotDieIn(name, next string, fifo uint32) bool {
-	if to := m.queues[next]; to.isTopic() || to != nil && to.settings.Fifo != fifo {
+	if to := m.queues[next]; to.isTopic() || to.isTemporary() || to != nil && to.settings.Fifo != fifo {
 		return true
 	}
 	for m.queues[next] != nil && next != name {

@@ -18,7 +18,7 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 	case r.GetQueue() != "":
 		to = s.queues[r.Queue]
 	case died:
-		to = s.similar(q, q.rec.Settings.GetDeadLetterQueue())
+		to = s.deadLettersOf(q)
 	case m.waitsOn != noWait: // only its wait ends
 	case isID(r.GetReceipt()) && s.similar(q, m.source) != nil: // needs no right there: it has chosen q, and gets its own message
 		to = s.queues[m.source]
@@ -46,6 +46,14 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 // similar returns the queue with this name if messages of q can move there, or nil.
 func (s *state) similar(q *queue, name string) *queue {
 	if to := s.queues[name]; to != nil && to.isFIFO() == q.isFIFO() && !to.isTopic() {
+		return to
+	}
+	return nil
+}
+
+// deadLettersOf returns the queue that takes the dead letters of q, or nil. A temporary one would delete them.
+func (s *state) deadLettersOf(q *queue) *queue {
+	if to := s.similar(q, q.rec.Settings.GetDeadLetterQueue()); to != nil && !to.isTemporary() {
 		return to
 	}
 	return nil
@@ -131,7 +139,7 @@ const deadLetterLevel = 2
 
 // deadLetterQueueOf returns the ID of the queue to which a message moves if its lease expires, or 0.
 func (s *state) deadLetterQueueOf(q *queue, m *message) uint64 {
-	if to := s.similar(q, q.rec.Settings.GetDeadLetterQueue()); to != nil && dies(q, m, nil) && s.hasLevel(deadLetterLevel) {
+	if to := s.deadLettersOf(q); to != nil && dies(q, m, nil) && s.hasLevel(deadLetterLevel) {
 		return to.rec.Id
 	}
 	return 0
@@ -149,9 +157,13 @@ func (s *state) checkDeadLetterQueue(name, next string, fifo uint32) *fsmpb.Erro
 	if s.isDeadLetterCircle(name, next) {
 		return reject(CodeDeadLetterCircle)
 	}
-	if to := s.queues[next]; to != nil && to.isTopic() {
+	switch to := s.queues[next]; {
+	case to == nil:
+	case to.isTopic():
 		return isTopic(to)
-	} else if to != nil && to.rec.Settings.GetFifo() != fifo {
+	case to.isTemporary():
+		return &fsmpb.Error{Code: CodeTemporaryLetters, Queue: next}
+	case to.rec.Settings.GetFifo() != fifo:
 		return otherOrder(to)
 	}
 	return nil

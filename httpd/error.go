@@ -49,6 +49,8 @@ var explanations = map[string]explanation{
 	fsm.CodeInvalid: {http.StatusBadRequest, "A field or a parameter is missing or invalid."},
 	fsm.CodeDeadLetterCircle: {http.StatusBadRequest, "dead_letter_queue must not lead back to the same queue, not even through other queues. " +
 		"Dead letters can pass through at most 100 queues."},
+	fsm.CodeTemporaryLetters: {http.StatusBadRequest, "dead_letter_queue must not be the temporary queue {name}, because dead letters would be deleted with it. " +
+		"Use a queue without delete_when_idle."},
 	fsm.CodeOnlyFIFO: {http.StatusBadRequest, "deduplicate_content and deduplicate_per_group must be false, because the queue is not a FIFO queue. " +
 		"Only a new queue can become one, with fifo true."},
 	fsm.CodeKeyWithoutGroup:   {http.StatusBadRequest, "MessageGroupId must be given with MessageDeduplicationId, because the keys of this queue belong to groups."},
