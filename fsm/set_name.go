@@ -42,6 +42,15 @@ func (s *state) clearReusedSetName(q *queue, parent *message, jobs []*fsmpb.Queu
 	}
 }
 
+// clearReusedSetOfChildren is clearReusedSetName for the children of a call.
+func (s *state) clearReusedSetOfChildren(q *queue, parent *message, w *fsmpb.Wait) {
+	jobs := make([]*fsmpb.QueuedMessage, len(w.Children))
+	for i, n := range w.Children {
+		jobs[i] = &fsmpb.QueuedMessage{Message: n}
+	}
+	s.clearReusedSetName(q, parent, jobs)
+}
+
 // setOfFilter returns the ID of the set that a filter names. If there is none, it returns 0, and the filter matches the jobs of all
 // deleted sets with this name.
 func (s *state) setOfFilter(f *fsmpb.MessageFilter) uint64 {

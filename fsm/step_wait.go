@@ -19,6 +19,7 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	var err *fsmpb.Error
 	switch {
 	case kind == onChildren:
+		s.clearReusedSetOfChildren(q, m, w)
 		err = s.call(by, q, m, w)
 	case kind != onTime && s.hasNewSignal(q, m, w.Name):
 		kind = noWait
