@@ -156,7 +156,7 @@ func (m *model) handle(q *modelQueue, x *modelMessage, c *fsmpb.CreateTask) (cod
 	case c.Return == nil:
 		m.finish(q, x, "cancelled", "")
 		return ""
-	case x.wait != nil && c.Return.Queue == "" && !c.Return.Dead:
+	case (x.wait != nil || x.waitsFor != 0) && c.Return.Queue == "" && !c.Return.Dead:
 		return jobWaits
 	}
 	if c.MustMove && c.Return.Queue == "" && !c.Return.Dead && !q.canMoveTo(m.queues[x.source]) {

@@ -143,7 +143,7 @@ const taskErrorLevel = 2
 // stops reports whether the error of one message ends a task.
 func (s *state) stops(t *fsmpb.Task, err *fsmpb.Error) bool {
 	switch err.GetCode() {
-	case CodeTargetNotFound, CodeOtherOrder:
+	case CodeTargetNotFound, CodeOtherOrder, CodeIsTopic:
 		return s.hasLevel(taskErrorLevel)
 	case CodeTargetFull, CodeNoSource:
 		return t.Create.MustMove
@@ -162,7 +162,7 @@ func (s *state) handleMessage(q *queue, m *message, c *fsmpb.CreateTask) *fsmpb.
 		s.finish(q, m, cancelled, "")
 		return nil
 	}
-	if m.waitsOn != noWait && r.Queue == "" && !r.Dead {
+	if (m.waitsOn != noWait || m.waitsFor != 0) && r.Queue == "" && !r.Dead {
 		return reject(CodeJobWaits)
 	}
 	if c.MustMove && r.Queue == "" && !r.Dead && s.similar(q, m.source) == nil {
