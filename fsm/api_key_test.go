@@ -30,3 +30,17 @@ func TestAPIKeyExpiryNeedsATick(t *testing.T) {
 		t.Errorf("after the key expired the next tick is due at %d", got)
 	}
 }
+
+func TestAPIKeyExpiresInAPausedCluster(t *testing.T) {
+	s := newScenario(t)
+	s.run("create-api-key endless\ncreate-api-key long days=2\ncreate-api-key short days=1\npause-cluster\n----\n")
+	for _, key := range []string{"k3", "k2"} {
+		if got, want := s.fsm.NextDue(), s.now+24*time.Hour.Milliseconds(); got != want {
+			t.Fatalf("%s expires at %d, and the next tick is due at %d", key, want, got)
+		}
+		s.tick("24h")
+		if got := s.command("check as=" + key); got != errorLine(reject(CodeAPIKeyInvalid)) {
+			t.Errorf("the expired key %s: %s", key, got)
+		}
+	}
+}

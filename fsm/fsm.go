@@ -262,7 +262,9 @@ func (f *FSM) publishQueues(touched []*queue) {
 // of that entry.
 func (f *FSM) publish(applied uint64) {
 	next := int64(math.MaxInt64)
-	if d, ok := f.state.firstDue(); ok && !f.state.isPaused() {
+	if f.state.isPaused() {
+		next = f.state.nextKeyExpiry()
+	} else if d, ok := f.state.firstDue(); ok {
 		next = d.At
 	}
 	f.paused.Store(f.state.isPaused())

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -21,6 +22,17 @@ func (s *state) room(q *queue) uint64 {
 		return 0
 	}
 	return q.room(s.now)
+}
+
+// nextKeyExpiry returns when the next API key expires. A paused cluster needs a tick then, because queries use the time of the state.
+func (s *state) nextKeyExpiry() int64 {
+	next := int64(math.MaxInt64)
+	for _, k := range s.keyIDs { // the order does not change the minimum
+		if k.ExpiresMs > s.now {
+			next = min(next, k.ExpiresMs)
+		}
+	}
+	return next
 }
 
 // applyPauseCluster begins or ends the pause. Timers that have expired in it are handled from the next entry on.
