@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 // With IfExists, a job takes its key until it ends, whatever the deduplication window. If the key names an open job, IGNORE stores
@@ -87,7 +86,7 @@ func (s *state) takeOver(q *queue, m *message, how fsmpb.IfExists, a admission, 
 	}
 	running := s.listed(q, m.waitsFor)
 	running.replacedBy = m.number
-	s.batch.Set(store.StateKey(q.rec.Id, running.number), running.encode())
+	s.storeState(q, &running)
 	m.dueMS = max(readyAt, s.now)
 	return s.now + untilLeaseEnds
 }
@@ -102,7 +101,7 @@ func (s *state) freeKey(q *queue, text string) {
 		holder := s.listed(q, k.number)
 		s.freeUnique(q, &holder)
 		s.addToIndex(q, holder.number, indexEntry{text, false})
-		s.batch.Set(store.StateKey(q.rec.Id, holder.number), holder.encode())
+		s.storeState(q, &holder)
 	}
 }
 
