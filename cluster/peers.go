@@ -266,6 +266,11 @@ func (p *progress) behind(at time.Time, applied uint64) time.Duration {
 	return max(0, at.Sub(then))
 }
 
+// keepsUp reports whether the entry at applied is known to have been less than a second old at a moment.
+func (p *progress) keepsUp(at time.Time, applied uint64) bool {
+	return len(p.samples) > 0 && applied >= p.samples[0].last && p.behind(at, applied) < time.Second
+}
+
 // updateLag records how far the slowest member lags, so that the log keeps the entries for it. It
 // ignores members that are down or lag by less than a second, and all members while the disk is
 // low.

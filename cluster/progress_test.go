@@ -38,6 +38,20 @@ func TestLagInSeconds(t *testing.T) {
 	}
 }
 
+// A node that has just started has no old samples, so every lag looks short.
+func TestOnlyAKnownLagCountsAsKeepingUp(t *testing.T) {
+	var p progress
+	at := time.Unix(1_700_000_000, 0)
+	withoutSamples := p.keepsUp(at, 5)
+	if p.record(at, 1_000); withoutSamples || p.keepsUp(at, 5) {
+		t.Error("a member keeps up although the age of its entry is unknown")
+	}
+	at = at.Add(2 * time.Second)
+	if p.record(at, 41_000); !p.keepsUp(at, 40_000) || p.keepsUp(at, 20_000) {
+		t.Error("want that a member keeps up with a lag of 50 ms, and not with more than a second")
+	}
+}
+
 func TestProgressIsBounded(t *testing.T) {
 	var p progress
 	at := time.Unix(1_700_000_000, 0)

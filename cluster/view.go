@@ -156,7 +156,8 @@ func (n *Node) describe(r *replica.Replica, m *MemberView, last uint64, since ti
 	recent := !s.at.Before(since)
 	m.LastContactMs, m.Up = time.Since(s.at).Milliseconds(), recent && !s.Draining
 	m.AppliedIndex, m.Lag = s.AppliedIndex, last-min(last, s.AppliedIndex)
-	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && m.Lag <= promoteLag
+	caughtUp := m.Lag <= promoteLag || n.progress.keepsUp(s.at, s.AppliedIndex) // a busy log grows by more while a status travels or waits
+	m.Ready = m.Up && m.Voter && s.LeaderId != "" && s.LeaderId == r.Leader() && caughtUp
 	seen := s.at
 	if !recent {
 		seen = time.Now()
