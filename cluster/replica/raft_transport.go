@@ -3,6 +3,8 @@
 package replica
 
 import (
+	"cmp"
+	"errors"
 	"io"
 	"slices"
 	"sync/atomic"
@@ -80,19 +82,26 @@ func entriesPerRequest(entries []*raft.Log) int {
 	return len(entries)
 }
 
-// InstallSnapshot first waits for a response to a heartbeat, because a snapshot cannot be retried.
+// errSnapshotDropped makes Raft open another snapshot.
+var errSnapshotDropped = errors.New("the member was unreachable, and gets a newer snapshot")
+
+// InstallSnapshot first sends a heartbeat, because a snapshot cannot be retried. If that fails, it waits for the member without the
+// snapshot, whose files would keep the disk space of deleted messages. Raft closes the snapshot again, which does no harm.
 func (t *retryingTransport) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	heartbeat := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term}
-	if err := t.retry(id, at, heartbeat, new(raft.AppendEntriesResponse)); err != nil {
-		return err
+	if t.AppendEntries(id, at, heartbeat, new(raft.AppendEntriesResponse)) == nil {
+		return t.memberTransport.InstallSnapshot(id, at, args, resp, data)
 	}
-	return t.memberTransport.InstallSnapshot(id, at, args, resp, data)
+	if snapshot, ok := data.(io.Closer); ok {
+		_ = snapshot.Close() // the store reports a failure to Fatal
+	}
+	return cmp.Or(t.retry(id, at, heartbeat, new(raft.AppendEntriesResponse)), errSnapshotDropped)
 }
 
 func (t *retryingTransport) retry(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	for {
 		*resp = raft.AppendEntriesResponse{}
-		err := errSlowDisk
+		err, began := errSlowDisk, time.Now()
 		if !t.silent(args.Term) {
 			err = t.memberTransport.AppendEntries(id, at, args, resp)
 		}
@@ -101,6 +110,9 @@ func (t *retryingTransport) retry(id raft.ServerID, at raft.ServerAddress, args 
 		}
 		if err == nil || !t.shouldRetry(id, args.Term) {
 			return err
+		}
+		if time.Since(began) >= raftTimeout { // the link may be too slow for the whole request
+			args.Entries = args.Entries[:(len(args.Entries)+1)/2]
 		}
 		time.Sleep(retryInterval)
 	}
