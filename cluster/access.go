@@ -113,11 +113,16 @@ func (n *Node) findMembers(ctx context.Context) {
 		}
 		r := n.replica.Load()
 		if !n.isolated(r) {
+			n.strayText.Store(nil)
 			continue
 		}
 		for _, peer := range n.config.Peers {
 			resp, err := n.askCluster(ctx, peer, key)
-			if err != nil || resp.ClusterId != n.clusterID() {
+			if err != nil || resp.ClusterId == "" {
+				continue
+			}
+			if resp.ClusterId != n.clusterID() {
+				n.noteOtherCluster(peer)
 				continue
 			}
 			if index, _ := r.Applied(); resp.GetMembership().GetIndex() > index {
@@ -130,13 +135,22 @@ func (n *Node) findMembers(ctx context.Context) {
 	}
 }
 
-// isolated reports whether this node has no leader and reaches no other member.
+// noteOtherCluster explains why this node finds no leader. After a restore, no other node misses a standby that was left behind.
+func (n *Node) noteOtherCluster(peer string) {
+	text := "no leader is known, and the peer " + peer + " belongs to another cluster, as after a restore; " +
+		"to join that cluster, stop this node, move its data away and keep it, and start the node again"
+	if n.strayText.CompareAndSwap(nil, &text) {
+		n.log.Error(text)
+	}
+}
+
+// isolated reports whether this node has no leader and reaches no other member except standbys, which may be cut off with it.
 func (n *Node) isolated(r *replica.Replica) bool {
 	if r.Leader() != "" {
 		return false
 	}
 	for id := range n.currentMembers(r) {
-		if _, up := n.aliveStatus(id); up {
+		if s, up := n.aliveStatus(id); up && !s.GetMember().GetStandby() {
 			return false
 		}
 	}

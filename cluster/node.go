@@ -43,6 +43,7 @@ type Node struct {
 	sendsRejected atomic.Bool               // the disks of most voters are low
 	hadFinished   atomic.Pointer[time.Time] // when the state last had finished jobs; nil: never
 	removed       atomic.Bool               // a leader has removed this node from the cluster
+	strayText     atomic.Pointer[string]    // this node is isolated, and a peer belongs to another cluster; nil: no
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch

@@ -42,6 +42,9 @@ func (n *Node) notFollowing() []string {
 		return []string{removedText}
 	}
 	if r.Leader() == "" {
+		if text := n.strayText.Load(); text != nil {
+			return []string{*text}
+		}
 		return []string{"no leader is known: a majority of the voters is down or unreachable"}
 	}
 	if since := r.SinceLeader(); since > readyContact {

@@ -119,6 +119,8 @@ func standbySummary(v View) (sentences []string) {
 			sentences = append(sentences, "The standby "+m.Name+" is down.")
 		case m.AppliedIndex == 0:
 			sentences = append(sentences, "The standby "+m.Name+" has no copy yet.")
+		case v.Leader == "":
+			sentences = append(sentences, "The lag of the standby "+m.Name+" is unknown without a leader.")
 		case lag < time.Second:
 			sentences = append(sentences, "The standby "+m.Name+" is less than a second behind.")
 		default:

@@ -12,8 +12,9 @@ groups:
           description: Prometheus could not reach {{ $labels.instance }} for three minutes. The other nodes keep working while there is a quorum.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenodedown
 
+      # A standby is never ready. It counts if it has no leader, because no voter reports one that a restore has left behind.
       - alert: FastQueueNodeNotReady
-        expr: fastqueue_node_ready == 0 unless on (job, instance) fastqueue_node_standby == 1
+        expr: fastqueue_node_ready == 0 unless on (job, instance) (fastqueue_node_standby == 1 unless fastqueue_raft_has_leader == 0)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -60,6 +60,21 @@ tests:
           - {labels: '{alertname="FastQueueStandbyDown",peer="gone"}', value: 1}
           - {labels: '{alertname="FastQueueStandbyLag",peer="slow"}', value: 1}
 
+  - name: a standby that a restore has left behind
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_node_ready{job="fastqueue",instance="old"}', values: '0x20'}
+      - {series: 'fastqueue_node_standby{job="fastqueue",instance="old"}', values: '1x20'}
+      - {series: 'fastqueue_raft_has_leader{job="fastqueue",instance="old"}', values: '0x20'}
+      - {series: 'fastqueue_node_ready{job="fastqueue",instance="new"}', values: '0x20'}
+      - {series: 'fastqueue_node_standby{job="fastqueue",instance="new"}', values: '1x20'}
+      - {series: 'fastqueue_raft_has_leader{job="fastqueue",instance="new"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FastQueueNodeNotReady",instance="old"}', value: 1}
+
   - name: a restored cluster that nobody resumes
     interval: 1m
     input_series:
