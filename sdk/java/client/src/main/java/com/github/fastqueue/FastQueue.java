@@ -50,6 +50,11 @@ public final class FastQueue {
     return typed(name, payload, result);
   }
 
+  /** Names a queue whose payloads have a generic type, and whose results are any JSON. */
+  public <I> JobQueue<I, Object> queue(String name, TypeRef<I> payload) {
+    return typed(name, payload.type(), Object.class);
+  }
+
   /** Names a queue with generic types, such as {@code new TypeRef<List<Image>>() {}}. */
   public <I, O> JobQueue<I, O> queue(String name, TypeRef<I> payload, TypeRef<O> result) {
     return typed(name, payload.type(), result.type());

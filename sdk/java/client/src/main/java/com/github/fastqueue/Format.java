@@ -1,6 +1,11 @@
 package com.github.fastqueue;
 
+import java.lang.reflect.GenericArrayType;
+import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.lang.reflect.TypeVariable;
+import java.lang.reflect.WildcardType;
+import java.util.Arrays;
 
 /**
  * The form of some values: JSON of a type, or plain text if there is no codec.
@@ -13,6 +18,35 @@ record Format<T>(String what, Type type, Codec codec) {
       throw Errors.invalid(
           "The type of a " + what + " must not be null. Object.class takes any JSON.");
     }
+    if (isErased(type)) {
+      throw Errors.invalid(
+          "The type "
+              + type.getTypeName()
+              + " of a "
+              + what
+              + " does not say what it contains, so records would arrive as maps."
+              + " Name the whole type, such as List<Image> or Map<String, Object>."
+              + " In place of a class, write new TypeRef<List<Image>>() {}.");
+    }
+  }
+
+  /** Reports whether a type has a variable, or a generic class without its arguments. */
+  private static boolean isErased(Type type) {
+    if (type instanceof Class<?> plain) {
+      return plain.isArray()
+          ? isErased(plain.getComponentType())
+          : plain.getTypeParameters().length > 0;
+    }
+    if (type instanceof ParameterizedType generic) {
+      return Arrays.stream(generic.getActualTypeArguments()).anyMatch(Format::isErased);
+    }
+    if (type instanceof GenericArrayType array) {
+      return isErased(array.getGenericComponentType());
+    }
+    if (type instanceof WildcardType wildcard) {
+      return isErased(wildcard.getUpperBounds()[0]);
+    }
+    return type instanceof TypeVariable;
   }
 
   static Format<String> text(String what) {

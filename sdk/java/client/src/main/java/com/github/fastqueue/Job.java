@@ -236,7 +236,7 @@ public final class Job {
    *     queue without it retries the step forever
    */
   public <T> T step(String name, Class<T> type, Callable<T> function, int attempts) {
-    return new Step<T>(flow(), name, values(type), attempts).run(function);
+    return new Step<T>(flow(), name, values(name, type), attempts).run(function);
   }
 
   /** Runs a step whose value has a generic type. */
@@ -246,7 +246,7 @@ public final class Job {
 
   /** Runs a step whose value has a generic type, and that fails for good after some attempts. */
   public <T> T step(String name, TypeRef<T> type, Callable<T> function, int attempts) {
-    return new Step<T>(flow(), name, values(type.type()), attempts).run(function);
+    return new Step<T>(flow(), name, values(name, type.type()), attempts).run(function);
   }
 
   /** Runs a step without a value. */
@@ -289,12 +289,12 @@ public final class Job {
    * @param timeout null means forever
    */
   public <T> T waitFor(String name, Class<T> type, Duration timeout) {
-    return Waits.signal(flow(), name, values(type), timeout);
+    return Waits.signal(flow(), name, values(name, type), timeout);
   }
 
   /** Waits for a signal whose value has a generic type. */
   public <T> T waitFor(String name, TypeRef<T> type, Duration timeout) {
-    return Waits.signal(flow(), name, values(type.type()), timeout);
+    return Waits.signal(flow(), name, values(name, type.type()), timeout);
   }
 
   /**
@@ -373,7 +373,11 @@ public final class Job {
     }
   }
 
-  private <T> Format<T> values(Type type) {
-    return new Format<>("value", type, settings.codec);
+  private <T> Format<T> values(String name, Type type) {
+    try {
+      return new Format<>("value", type, settings.codec);
+    } catch (FastQueueException e) {
+      throw flow().reject("\"" + name + "\" cannot begin: " + e.getMessage());
+    }
   }
 }

@@ -103,6 +103,48 @@ class PayloadTest {
   }
 
   @Test
+  void queueRejectsATypeWithoutItsContents() {
+    var client = FastQueue.create();
+    for (Type type : erasedTypes()) {
+      assertFails(Invalid.class, () -> client.queue("q", type, String.class), "payload", "TypeRef");
+      assertFails(Invalid.class, () -> client.queue("q", String.class, type), "result", "TypeRef");
+    }
+    Type anyValues = new TypeRef<Map<String, ?>>() {}.type();
+    assertEquals("q", client.queue("q", anyValues, Order[].class).name());
+  }
+
+  @SuppressWarnings("rawtypes")
+  private static <T> List<Type> erasedTypes() {
+    return List.of(
+        List.class,
+        Map.class,
+        Optional.class,
+        Page.class,
+        List[].class,
+        new TypeRef<List<Page>>() {}.type(),
+        new TypeRef<List<? extends T>>() {}.type(),
+        new TypeRef<T[]>() {}.type());
+  }
+
+  @Test
+  void stepOrWaitWithARawClassIsDeadBeforeItBegins(FastQueue client) {
+    var queue = client.queue("jobs", Boolean.class).create(s -> s.maxAttempts(1));
+    var jobs = queue.sendMany(List.of(true, false), Support::keep);
+    var runs = new AtomicInteger();
+    drain(
+        queue,
+        (isStep, job) -> {
+          List<?> circles =
+              isStep
+                  ? job.step("s", List.class, () -> List.of(new Circle(runs.incrementAndGet())))
+                  : job.waitFor("s", List.class, null);
+          return ((Circle) circles.get(0)).radius();
+        });
+    jobs.forEach(job -> assertContains(deathOf(job), "invalid_step: \"s\"", "TypeRef"));
+    assertEquals(0, runs.get());
+  }
+
+  @Test
   void bytesAreBase64AsInOtherLanguages() throws Exception {
     assertEquals("\"AP8=\"", Codec.standard().encode(new byte[] {0, -1}, byte[].class));
     assertArrayEquals(
