@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * A queue, or a topic. It has no state of its own, so threads can share it.
+ * A queue, or a topic. Threads can share it.
  *
  * @param <I> the type of its payloads
  * @param <O> the type of its results
@@ -17,6 +17,7 @@ public final class JobQueue<I, O> {
   final Format<I> payloads;
   final Format<O> results;
   private final String name;
+  private volatile QueueSetup created;
 
   JobQueue(FastQueue client, String name, Format<I> payloads, Format<O> results) {
     this.client = client;
@@ -45,8 +46,21 @@ public final class JobQueue<I, O> {
    * @throws FastQueueException.Conflict if that queue lacks one of the topics, or should be a topic
    */
   public JobQueue<I, O> create(Consumer<QueueSettings> settings) {
-    new QueueSetup(client.api, name, settings).create();
+    var setup = new QueueSetup(client.api, name, settings);
+    setup.create();
+    created = setup;
     return this;
+  }
+
+  /**
+   * Repeats the last {@code create} of this object if that had {@code deleteWhenIdle}. It is for
+   * frameworks that restart a worker.
+   */
+  public void restoreIfTemporary() {
+    QueueSetup setup = created;
+    if (setup != null && setup.isTemporary()) {
+      setup.create();
+    }
   }
 
   /** Changes the given settings, and leaves the others. It needs the right manage. */

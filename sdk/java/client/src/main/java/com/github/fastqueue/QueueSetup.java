@@ -56,6 +56,10 @@ final class QueueSetup {
     checkDeadLetterQueue();
   }
 
+  boolean isTemporary() {
+    return fields.get("delete_when_idle") instanceof Number seconds && seconds.longValue() > 0;
+  }
+
   void update() {
     configure("PATCH", "/v1/queues/" + name, fields);
     checkDeadLetterQueue();

@@ -11,6 +11,7 @@ import com.github.fastqueue.WorkOptions;
 import io.micrometer.observation.ObservationRegistry;
 import io.micrometer.tracing.propagation.Propagator;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadFactory;
@@ -116,7 +117,8 @@ public final class FastQueueAutoConfiguration {
     return new Listeners(
         () -> {
           // Such a bean can create a queue with its settings, so it must not stay lazy.
-          beans.getBeansOfType(JobQueue.class, false, false);
+          List<JobQueue<?, ?>> queues = new ArrayList<>();
+          beans.getBeansOfType(JobQueue.class, false, false).values().forEach(queues::add);
           List<Middleware> middleware =
               beans.getBeanProvider(Middleware.class).orderedStream().toList();
           Consumer<WorkOptions> options =
@@ -127,7 +129,7 @@ public final class FastQueueAutoConfiguration {
               };
           boolean isTest = beans.getBeanNamesForType(TestNode.class, false, false).length > 0;
           return ListenerSearch.find(
-              beans, new Listener.Shared(client, codec, beans, isTest, options));
+              beans, new Listener.Shared(client, codec, beans, queues, isTest, options));
         });
   }
 
@@ -191,6 +193,17 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnBean(ObjectMapper.class)
     Codec fastQueueJackson2Codec(ObjectMapper objectMapper) {
       return new Jackson2Codec(objectMapper);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.transaction.TransactionExecutionListener")
+  static final class WithTransactions {
+    private WithTransactions() {}
+
+    @Bean
+    static TransactionWatch fastQueueTransactionWatch() {
+      return new TransactionWatch();
     }
   }
 

@@ -80,11 +80,8 @@ public final class FastQueueOutbox {
           "The outbox has no column for at, key, ifExists, keep or set. Use only group, priority,"
               + " delay and attribute. To keep results, give the queue keepFinished.");
     }
-    // After a commit, the connection is still bound, but the synchronization has ended.
     requireTransaction(
-        TransactionSynchronizationManager.isActualTransactionActive()
-            && TransactionSynchronizationManager.isSynchronizationActive()
-            && TransactionSynchronizationManager.hasResource(managed));
+        Transactions.isOpen() && TransactionSynchronizationManager.hasResource(managed));
     ConnectionCallback<UUID> row = connection -> insert(connection, queue.name(), fields);
     return String.valueOf(jdbc.execute(row));
   }
@@ -93,7 +90,7 @@ public final class FastQueueOutbox {
     if (!isOpen) {
       throw new IllegalTransactionStateException(
           "The outbox needs an open transaction of its data source. Call it in a @Transactional"
-              + " method that another bean calls, or use queue.send.");
+              + " method that another bean calls, before the commit, or use queue.send.");
     }
   }
 

@@ -15,6 +15,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.ZoneId;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
@@ -32,8 +33,12 @@ final class Listener {
       FastQueue client,
       Codec codec,
       ConfigurableBeanFactory beans,
+      List<JobQueue<?, ?>> queues,
       boolean createsQueues,
       Consumer<WorkOptions> options) {}
+
+  /** The job whose listener runs in this thread. */
+  static final ThreadLocal<Job> CURRENT_JOB = new ThreadLocal<>();
 
   private static final boolean HAS_TRANSACTIONS =
       ClassUtils.isPresent(
@@ -43,6 +48,7 @@ final class Listener {
   private final String name;
   private final FastQueueListener annotation;
   private final ListenerMethod method;
+  private final Validation validation;
   private final JobQueue<Object, Object> queue;
   private final int concurrency;
   private final Duration timeLimit;
@@ -58,6 +64,7 @@ final class Listener {
       throw new IllegalArgumentException("@FastQueueSchedule also needs @FastQueueListener");
     }
     method = new ListenerMethod(bean, type, annotated);
+    validation = new Validation(shared.beans(), annotated);
     if (HAS_TRANSACTIONS) {
       Transactions.checkRollback(shared.beans(), type, annotated);
     }
@@ -86,6 +93,7 @@ final class Listener {
   /** Creates the queue and writes the schedule, if the annotations ask for that. */
   void prepare() {
     try {
+      restoreQueue();
       if (annotation.create() || shared.createsQueues()) {
         queue.create();
       }
@@ -93,6 +101,13 @@ final class Listener {
     } catch (FastQueueException e) {
       throw cannotStart(e);
     }
+  }
+
+  /** The cluster deletes a temporary queue during a slow start or a long disconnection. */
+  void restoreQueue() {
+    shared.queues().stream()
+        .filter(bean -> bean.name().equals(queue()))
+        .forEach(JobQueue::restoreIfTemporary);
   }
 
   Worker newWorker() {
@@ -142,10 +157,13 @@ final class Listener {
     if (payload == null && method.payloadType() != null) {
       throw new GiveUp("invalid_payload: it is null, but " + name + " needs a value");
     }
+    validation.check(payload);
     threads.add(Thread.currentThread());
+    CURRENT_JOB.set(job);
     try {
       return method.invoke(payload, job);
     } finally {
+      CURRENT_JOB.remove();
       threads.remove(Thread.currentThread());
     }
   }

@@ -9,11 +9,14 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Future;
+import java.util.stream.Stream;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.core.GenericTypeResolver;
 import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
 import org.springframework.scheduling.annotation.Async;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
@@ -35,6 +38,11 @@ final class ListenerMethod {
     invocable = throughProxy(bean, type, method);
     ReflectionUtils.makeAccessible(invocable);
     parameters = List.of(method.getParameterTypes());
+    if (parameters.contains(Job.class) && isRetried(type, method)) {
+      throw new IllegalArgumentException(
+          "a retry within one attempt would repeat its follow-up jobs and the names of its steps."
+              + " Let the queue retry it, or move @Retryable or @Retry to a bean that it calls");
+    }
 
     List<Type> payloads =
         Arrays.stream(method.getParameters())
@@ -54,6 +62,13 @@ final class ListenerMethod {
     payloadType = payloads.isEmpty() ? null : boxed(payloads.get(0));
     Type declared = GenericTypeResolver.resolveType(method.getGenericReturnType(), type);
     resultType = declared == void.class || declared == Void.class ? null : declared;
+  }
+
+  /** Spring, Spring Retry and Resilience4j each have their own annotation. */
+  private static boolean isRetried(Class<?> type, Method method) {
+    return Stream.of(type, method)
+        .flatMap(place -> MergedAnnotations.from(place, SearchStrategy.TYPE_HIERARCHY).stream())
+        .anyMatch(annotation -> annotation.getType().getSimpleName().matches("Retry(able)?"));
   }
 
   /** Jackson would read null as 0 or false. */

@@ -1,5 +1,6 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.Worker;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -78,6 +79,7 @@ final class Supervisor {
       while (true) {
         runWorker();
         Thread.sleep(RESTART_DELAY.toMillis());
+        restoreQueue();
       }
     } catch (InterruptedException expected) {
       // The application stops.
@@ -86,6 +88,17 @@ final class Supervisor {
       throw e;
     } finally {
       stopped.complete(null);
+    }
+  }
+
+  private void restoreQueue() throws InterruptedException {
+    try {
+      listener.restoreQueue();
+    } catch (FastQueueException e) {
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+      LOG.log(Level.ERROR, "The queue " + queue() + " cannot be created again: " + e.getMessage());
     }
   }
 

@@ -6,6 +6,7 @@ import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.RuleBasedTransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttribute;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
@@ -13,7 +14,17 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * only if the application has spring-tx.
  */
 final class Transactions {
+  /** Marks a transaction, because Spring still reports it as active in {@code afterCommit}. */
+  static final TransactionSynchronization COMMITTED = new TransactionSynchronization() {};
+
   private Transactions() {}
+
+  /** Reports whether a commit can still follow. A connection stays bound for longer. */
+  static boolean isOpen() {
+    return TransactionSynchronizationManager.isActualTransactionActive()
+        && TransactionSynchronizationManager.isSynchronizationActive()
+        && !TransactionSynchronizationManager.getSynchronizations().contains(COMMITTED);
+  }
 
   /** Spring commits after a checked exception, such as that of an interrupt. The job runs again. */
   static void checkRollback(BeanFactory beans, Class<?> type, Method method) {

@@ -28,6 +28,7 @@ import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.EnableTransactionManagement;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -162,6 +163,35 @@ class OutboxTest extends Fixture {
     assertThatThrownBy(() -> outbox.send(queue, "x", o -> o.key("k")))
         .hasMessageContaining("no column for");
     assertThat(column("SELECT body FROM fastqueue_outbox")).isEmpty();
+  }
+
+  @Test
+  void callbackAfterTheCommitNeedsItsOwnTransaction() {
+    var context = start(Database.class);
+    var outbox = context.getBean(FastQueueOutbox.class);
+    var own = transactions(context);
+    own.setPropagationBehavior(TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+    var callbacks =
+        new TransactionSynchronization() {
+          @Override
+          public void beforeCommit(boolean isReadOnly) {
+            outbox.send(queue, "before");
+          }
+
+          @Override
+          public void afterCommit() {
+            own.executeWithoutResult(status -> outbox.send(queue, "own"));
+            outbox.send(queue, "late");
+          }
+        };
+    Throwable error =
+        catchThrowable(
+            () ->
+                own.executeWithoutResult(
+                    status ->
+                        TransactionSynchronizationManager.registerSynchronization(callbacks)));
+    assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("before", "own");
+    assertThat(error).isInstanceOf(IllegalTransactionStateException.class);
   }
 
   static class SlowWriter {

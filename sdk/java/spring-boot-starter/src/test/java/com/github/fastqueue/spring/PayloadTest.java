@@ -13,6 +13,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
+import org.springframework.validation.Errors;
+import org.springframework.validation.SmartValidator;
+import org.springframework.validation.annotation.Validated;
 
 /** The application's mapper reads payloads, but they never choose a class. */
 class PayloadTest extends Fixture {
@@ -129,5 +132,40 @@ class PayloadTest extends Fixture {
     }
     assertThat(HAS_LOADED).isFalse();
     assertThat(run("{}")).isEmpty();
+  }
+
+  static class Widths implements SmartValidator {
+    @Override
+    public boolean supports(Class<?> type) {
+      return type == Image.class;
+    }
+
+    @Override
+    public void validate(Object image, Errors errors, Object... groups) {
+      validate(image, errors);
+    }
+
+    @Override
+    public void validate(Object image, Errors errors) {
+      if (((Image) image).width() < 1) {
+        errors.rejectValue("width", "min", "must be positive");
+      }
+    }
+  }
+
+  static class Albums {
+    @FastQueueListener(queue = "${q}")
+    int count(@Validated List<Image> images) {
+      return images.size();
+    }
+  }
+
+  @Test
+  void payloadThatFailsItsValidationIsDead() {
+    start(Widths.class, Albums.class);
+    assertThat(run("[{\"width\":1}]")).isEqualTo("1");
+    assertThat(reasonOfDeath(queue.send("[{\"width\":0}]")))
+        .isEqualTo("invalid_payload: width must be positive");
+    assertThat(startFails(Albums.class)).contains("spring-boot-starter-validation");
   }
 }

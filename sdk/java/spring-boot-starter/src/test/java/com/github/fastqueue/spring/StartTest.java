@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.FastQueueException;
+import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
 import com.jayway.jsonpath.JsonPath;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
@@ -56,6 +59,20 @@ class StartTest extends Fixture {
     void run(Image image) {}
   }
 
+  static class UnknownItems<T> {
+    @FastQueueListener(queue = "${q}")
+    void run(List<T> items) {}
+  }
+
+  @Retention(RetentionPolicy.RUNTIME)
+  @interface Retryable {}
+
+  static class IsRetried {
+    @Retryable
+    @FastQueueListener(queue = "${q}")
+    void run(Job job) {}
+  }
+
   static class OnlySchedule {
     @FastQueueSchedule(cron = "@daily")
     void run() {}
@@ -73,6 +90,8 @@ class StartTest extends Fixture {
             ReturnsFuture.class, "returns before its work is done",
             IsAsync.class, "@Async would finish the job",
             TextWithRecord.class, "are strings",
+            UnknownItems.class, "Name the whole type",
+            IsRetried.class, "Let the queue retry it",
             OnlySchedule.class, "also needs @FastQueueListener",
             MissingProperty.class, "${missing}")
         .forEach(

@@ -2,15 +2,20 @@ package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
+import com.github.fastqueue.JobQueue;
 import com.github.fastqueue.JobStatus;
+import java.time.Duration;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 import org.springframework.context.support.DefaultLifecycleProcessor;
@@ -124,5 +129,37 @@ class StopTest extends Fixture {
     assertThat(run("0")).isEqualTo("1");
     assertThat(create(other.name(), 1).send("0").result(PATIENCE)).isEqualTo("2");
     eventually(() -> assertThat(listeners.troubles()).isEmpty());
+  }
+
+  static class Cache {
+    final Semaphore cleared = new Semaphore(0);
+
+    @Bean
+    JobQueue<String, String> own(FastQueue client) {
+      return client
+          .textQueue("cache." + UUID.randomUUID())
+          .create(s -> s.topics("prices").deleteWhenIdle(Duration.ofMinutes(1)));
+    }
+
+    @FastQueueListener(queue = "#{@own.name()}")
+    void clear() {
+      cleared.release();
+    }
+  }
+
+  @Test
+  @Tag("slow")
+  void temporaryQueueSubscribesAgain() {
+    var prices = NODE.client().textQueue("prices").create(s -> s.topic(true));
+    var context = start(Cache.class);
+    assertThat(context.getBean(JobQueue.class).delete()).isTrue();
+    eventually(
+        () -> {
+          prices.send("1");
+          assertThat(context.getBean(Cache.class).cleared.tryAcquire()).isTrue();
+        });
+    context.stop();
+    assertThat(context.getBean(JobQueue.class).delete()).isTrue();
+    context.start();
   }
 }

@@ -3,10 +3,12 @@ package com.github.fastqueue.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.github.fastqueue.Job;
+import com.github.fastqueue.JobStatus;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -90,6 +92,51 @@ class TransactionTest extends Fixture {
   void stepsHaveTheirOwnTransactions() {
     start(Manager.class, Steps.class);
     assertThat(run("0")).isEqualTo("[\"commit\",\"commit\"]");
+  }
+
+  static class Bookings {
+    static final Semaphore BEGAN = new Semaphore(0);
+
+    @Transactional
+    void book(boolean catches) throws InterruptedException {
+      BEGAN.release();
+      try {
+        Thread.sleep(600_000);
+      } catch (InterruptedException e) {
+        if (!catches) {
+          throw e;
+        }
+        Thread.currentThread().interrupt();
+      }
+    }
+
+    @Transactional
+    void cleanUp() {}
+  }
+
+  static class Booker {
+    @Autowired Bookings bookings;
+
+    @FastQueueListener(queue = "${q}")
+    void run(boolean catches, Job job) {
+      try {
+        job.step("book", () -> bookings.book(catches));
+      } finally {
+        bookings.cleanUp();
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"true", "false"})
+  void interruptRollsBackOnlyTheOpenTransaction(String catches) throws Exception {
+    set("fastqueue.listeners.drain-time=100ms");
+    var context = start(Subclasses.class, Manager.class, Bookings.class, Booker.class);
+    var job = queue.send(catches);
+    Bookings.BEGAN.acquire();
+    context.stop();
+    assertThat(job.status().state()).isEqualTo(JobStatus.State.READY);
+    assertThat(context.getBean(Manager.class).ends).containsExactly("rollback", "commit");
   }
 
   static class ImageFunction implements Function<Image, Boolean> {
