@@ -17,6 +17,7 @@ var snippetLanguages = []string{"python", "ts", "go"}
 
 // snippet is one example of a guide: a block in each of the snippetLanguages, and then a block of text with what each of them
 // prints. If they print nothing, a block of commands comes before the text, and shows what they have done.
+// A block of Java can follow that of Go.
 type snippet struct {
 	page     string
 	code     map[string]string // by language
@@ -39,6 +40,9 @@ func snippets(t *testing.T) (all []snippet) {
 						page, language, blocks[0].language, snippetLanguages)
 				}
 				s.code[language], blocks = blocks[0].text, blocks[1:]
+			}
+			if blocks[0].language == "java" {
+				s.code["java"], blocks = blocks[0].text, blocks[1:]
 			}
 			if blocks[0].language == "sh" {
 				s.commands, blocks = blocks[0].text, blocks[1:]
