@@ -1,5 +1,6 @@
 """Keys, if_exists, the search, and the settings of existing queues."""
 
+import asyncio
 import threading
 import time
 from datetime import timedelta
@@ -8,7 +9,7 @@ from uuid import uuid4
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import AuthError, InvalidError, JobFailedError, Message, NotFoundError
+from fastqueue import AsyncClient, AuthError, InvalidError, JobFailedError, Message, NotFoundError
 from fastqueue.testing import working
 
 
@@ -137,3 +138,22 @@ def test_update_changes_only_the_given_settings(connect):
     assert wanted.items() <= queue.details().items()
     with pytest.raises(NotFoundError, match='"missing"'):
         connect().queue("missing").update(paused=True)
+
+
+@pytest.mark.parametrize("if_exists", ["replace", "update"])
+def test_newest_of_overlapping_replacements_wins(queue, monkeypatch, if_exists):
+    sender = AsyncClient().queue(queue.name)
+    run, delays, ran = type(sender._api).run_async, [0, 0.05, 0.1], []
+
+    async def slowly(api, call):
+        await asyncio.sleep(delays.pop())
+        return await run(api, call)
+
+    async def send_all():
+        await asyncio.gather(*(sender.send(version, key="k", if_exists=if_exists) for version in range(3)))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(type(sender._api), "run_async", slowly)
+        asyncio.run(send_all())
+    queue.work(lambda job: ran.append(job.data), until_empty=True)
+    assert ran == [2]

@@ -8,6 +8,7 @@ import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
+import { newestLast } from "./newest-last.js";
 import {
   checkTopics,
   differences,
@@ -114,7 +115,8 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return this.#traced(async (trace) => {
       const entry = await toEntry(this.payload, data, options);
       trace?.inject(entry);
-      const [job] = await sendEntries<Out>(this.#source, [entry]);
+      const send = () => sendEntries<Out>(this.#source, [entry]);
+      const [job] = await (entry.IfExists && entry.IfExists !== "ignore" ? newestLast(this.#source, entry, send) : send());
       if (!(job instanceof JobHandle)) throw job;
       trace?.set("messaging.message.id", job.id);
       return job;

@@ -127,3 +127,14 @@ test("update changes only the given settings", async ({ expect }) => {
   expect(await queue.details()).toMatchObject({ ...first, ...later });
   expect(await failure(client.queue("missing").update({ paused: true }))).toBeInstanceOf(NotFoundError);
 });
+
+test("the newest of overlapping replacements wins", async ({ expect }) => {
+  const queue = await newQueue();
+  const ran = [];
+  for (const ifExists of ["replace", "update"]) {
+    const versions = ["x".repeat(200_000), ...Array(10).keys()]; // a large request is overtaken
+    await Promise.all(versions.map((version) => queue.send(version, { key: ifExists, ifExists })));
+  }
+  await queue.work((job) => void ran.push(Number(job.data)), { untilEmpty: true });
+  expect(ran).toEqual([9, 9]);
+});

@@ -5,6 +5,7 @@ from typing import Any, Literal, Self, Unpack, overload
 
 from ._calls import Api
 from ._message import Message, SendOptions
+from ._newest_last import newest_last
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find
@@ -118,6 +119,9 @@ class AsyncQueue(QueueCalls[In, Out]):
         SendOptions say when it runs (`delay`, `at`, `priority`, `group`), make it unique (`key`, `if_exists`), and
         add it to a `set`. It has a result only with `keep`, or in a queue with `keep_finished`.
         """
+        if options.get("if_exists") in ("replace", "update"):
+            async with newest_last(self._api, self.name, str(options.get("key"))):
+                return AsyncJobHandle(self, *await self._api.run_async(self._send(data, options)))
         return AsyncJobHandle(self, *await self._api.run_async(self._send(data, options)))
 
     async def send_many(self, items: Iterable[In | Message[In]], **options: Unpack[SendOptions]) -> list[AsyncJobHandle[Out]]:
