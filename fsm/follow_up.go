@@ -36,11 +36,16 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if i, err := s.checkFollowUps(by, q, &m, c); err != nil {
 		return followUpRejected(i, err)
 	}
+	h, err := s.handOver(q, &m, c)
+	if err != nil {
+		return followUpRejected(0, err)
+	}
 	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 	for _, f := range c.Send {
 		result.Sent = append(result.Sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, &m).GetSend())
 	}
+	s.signalSuccessor(q, h)
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}
 }
@@ -161,7 +166,7 @@ func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, s
 		return true, nil
 	case n.IfExists == byWindow:
 		k := s.takenKey(q, one.text)
-		exists = k.number != 0 && (k.number != parent.number || k.until != 0)
+		exists = k.number != 0 && (k.number != parent.number || k.until != 0 && !parent.hasSteps())
 	default:
 		older := s.openJob(q, one.text, parent.number)
 		exists, err = older != nil, irreplaceable(older, n)

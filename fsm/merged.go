@@ -95,7 +95,7 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 	case isDelivery(o.Delete):
 		result = s.applyDeleteMessage(by, &fsmpb.DeleteMessage{
 			Queue: queue, Receipts: []*fsmpb.Receipt{o.Delete}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,
-			Overflow: o.Overflow,
+			Overflow: o.Overflow, UnreadSignals: o.UnreadSignals,
 		})
 		failed, out.Sent = only(result.GetDelete().GetErrors()), result.GetDelete().GetSent()
 	case isDelivery(o.Change.GetReceipt()):

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
@@ -45,6 +47,16 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 	if err := m.cannotCall(by, q, to, x, w.Children, n); err != nil {
 		return err
 	}
+	bytes := 0
+	for i := range w.Children {
+		if _, old := m.deadChild(to, known, i); old != nil && len(old.entries) > 0 {
+			bytes += old.weight()
+		}
+	}
+	if bytes > m.budget.copiesBytes {
+		return &fsmpb.Error{Code: invalidStep}
+	}
+	m.moved += bytes
 	e := &fsmpb.Step{Kind: callEntry, Name: w.Name, By: x.worker, Queue: w.Queue}
 	for i, item := range w.Children {
 		number := succeeded[uint32(i)].GetChild()
@@ -53,11 +65,42 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 			child := m.push(by.id, to, item, "", set, nil)
 			number, child.parent = child.number, &modelParent{queue: m.nameOf(q), number: x.number, index: uint32(i)}
 			m.childArrives(to, child)
+			if in, old := m.deadChild(to, known, i); old != nil {
+				m.continueChild(old, child)
+				m.finish(in, old, "cancelled", "")
+			}
 		}
 		e.Children = append(e.Children, number)
 	}
 	m.addEntry(x, e)
 	return nil
+}
+
+// deadChild finds the child of an item if it is dead, or rests in the dead-letter queue. call can be nil.
+func (m *model) deadChild(to *modelQueue, call *fsmpb.Step, i int) (*modelQueue, *modelMessage) {
+	if call.GetKind() != callEntry {
+		return nil, nil
+	}
+	if x := to.find(call.Children[i]); x != nil && x.place == "dead" {
+		return to, x
+	}
+	if letters := m.queues[to.settings.DeadLetterQueue]; letters != nil {
+		if x := letters.find(call.Children[i]); x != nil && x.place != "leased" && x.wait == nil {
+			return letters, x
+		}
+	}
+	return nil, nil
+}
+
+// continueChild gives a new child the entries of a dead one, as after a retry. With entries, it also gets the payload.
+func (m *model) continueChild(old, child *modelMessage) {
+	for i, e := range old.entries {
+		child.content, child.progress = old.content, min(old.progress, 1)
+		if child.entries = append(child.entries, proto.CloneOf(e)); e == old.cause {
+			child.cause = child.entries[i]
+		}
+	}
+	m.voidCause(child)
 }
 
 // cannotCall returns why the queue to takes no n of the items.

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
@@ -25,6 +27,18 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			err.FollowUp = uint32(i + 1)
 			return &fsmpb.Result{Error: err}, false
 		}
+		if signals, _ := x.used(true); signals > 0 && x.key != "" {
+			if m.copied >= m.budget.copiesBytes {
+				return &fsmpb.Result{Error: &fsmpb.Error{Code: "busy", FollowUp: 1}}, false
+			}
+			m.copied += x.weight() - len(x.content)
+		}
+		for _, f := range c.Send {
+			if to := m.queues[f.Queue]; x.hasSteps() && f.Message.IfExists == byWindow {
+				m.freeKeys(to, func(k *modelKey) bool { return k.number == x.number && k.text == to.keyOf(f.Message) })
+			}
+		}
+		defer m.signalSuccessor(q, x, m.sent, c.UnreadSignals)
 		m.deleteAll(q, c.Receipts, c.Results)
 		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 		for _, f := range c.Send {
@@ -32,6 +46,18 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 		}
 		return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}, true
 	})
+}
+
+// signalSuccessor gives the unread signals of x to the job with its key, if that was sent after the message with the number last.
+func (m *model) signalSuccessor(q *modelQueue, x *modelMessage, last uint64, unread []uint32) {
+	for i, e := range x.entries {
+		if x.key == "" || e.Kind != signalEntry || e.VoidMs != 0 || i < x.delivered && !slices.Contains(unread, uint32(i+1)) {
+			continue
+		}
+		if next := q.takenBy(m, q.inGroup(x.group, x.key)); next > last {
+			m.addEntry(q.find(next), proto.CloneOf(e))
+		}
+	}
 }
 
 // cannotSend returns the first follow-up job that cannot be sent after the message x of q is deleted. With overflow, a
@@ -54,6 +80,9 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *f
 		}
 		key := to.keyOf(f.Message)
 		first, older := m.existing(to, f.Message, x)
+		if first == x.number && x.hasSteps() {
+			first = 0
+		}
 		isSecond := key != "" && keys[f.Queue+" "+key]
 		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate

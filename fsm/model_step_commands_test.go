@@ -26,6 +26,9 @@ func (c *comparison) runFlows(t *rapid.T) {
 		c.say(t, deleteQueue(q[0]))
 		c.say(t, create)
 	}
+	if rapid.Bool().Draw(t, "retried call") {
+		c.retryCall(t)
+	}
 	for range draw(t, "steps", 30, 90) {
 		command := s.flowCommand(t, one(t, "queue", []string{"a", "a", "b"}))
 		if r := command.GetReturnMessage(); r != nil && draw(t, "with deaths", 0, 3) == 3 { // they share the budget of an entry
@@ -34,6 +37,40 @@ func (c *comparison) runFlows(t *rapid.T) {
 		c.say(t, command)
 	}
 	c.compare(t, c.any(t))
+}
+
+// retryCall lets a child in a die, retries its parent in b, and repeats its call. Random commands rarely get that far.
+func (c *comparison) retryCall(t *rapid.T) {
+	work := func(queue string, do func(*fsmpb.Receipt)) {
+		c.say(t, receive(queue, 10))
+		q := c.model.queues[queue]
+		for _, x := range slices.Backward(slices.Clone(q.all())) { // a dead letter before its parent
+			if x.place == "leased" && x.source == "" {
+				do(&fsmpb.Receipt{Queue: q.id, Number: x.number, Delivery: x.deliveries})
+			} else if x.place == "leased" && rapid.Bool().Draw(t, "return dead letter") {
+				c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Queue: q.id, Number: x.number, Delivery: x.deliveries}}))
+			}
+		}
+	}
+	call := func(r *fsmpb.Receipt) {
+		child := &fsmpb.NewMessage{Content: []byte{byte('0' + r.Delivery)}, Group: "child"}
+		w := &fsmpb.Wait{Kind: callEntry, Name: "x", Queue: "a", Children: []*fsmpb.NewMessage{child}}
+		c.say(t, returnJobs("b", &fsmpb.MessageReturn{Receipt: r, Wait: w}))
+	}
+	c.say(t, sendAll("b", &fsmpb.NewMessage{Content: []byte("parent"), Group: "parent"}))
+	work("b", call)
+	work("a", func(r *fsmpb.Receipt) {
+		steps := []*fsmpb.Step{{Name: "y", Value: c.speaker.stepValue(t)}, {Name: "x", Error: "refused"}}
+		for _, step := range steps[draw(t, "skipped steps", 0, 2):] {
+			c.say(t, saveStep("a", r, step))
+		}
+		c.say(t, returnJobs("a", &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: "x"}))
+	})
+	work("b", func(r *fsmpb.Receipt) {
+		c.say(t, returnJobs("b", &fsmpb.MessageReturn{Receipt: r, Dead: true, FailedStep: "x"}))
+		c.say(t, returnJobs("b", &fsmpb.MessageReturn{Receipt: &fsmpb.Receipt{Number: r.Number}}))
+	})
+	work("b", call)
 }
 
 // flowCommand mostly does what a worker or an operator would do with a job in its state.
@@ -138,10 +175,19 @@ func (s *speaker) workOn(t *rapid.T, x *modelMessage, r *fsmpb.Receipt) *fsmpb.O
 	if x.isAwaited() && draw(t, "child with steps", 0, 4) < 4 {
 		work = []string{"finish", "fail"}
 	}
+	if x.key != "" && x.hasSteps() {
+		work = append(work, "continue", "continue")
+	}
 	wait := &fsmpb.MessageReturn{Receipt: r, Wait: &fsmpb.Wait{Name: s.stepName(t)}}
 	switch one(t, "work", work) {
 	case "finish":
 		return &fsmpb.Operation{Delete: r, Result: s.stepValue(t)}
+	case "continue":
+		to := one(t, "to", []string{"a", "a", "b"})
+		next := s.message(t, to, []byte("next"))
+		next.Key, next.Group = x.key, x.group
+		unread := rapid.SliceOfN(rapid.Uint32Range(0, 4), 0, 3).Draw(t, "unread signals")
+		return &fsmpb.Operation{Delete: r, FollowUps: []*fsmpb.QueuedMessage{{Queue: to, Message: next}}, UnreadSignals: unread}
 	case "fail":
 		c := s.returns(t, "").Returns[0]
 		c.Receipt, c.Dead, c.FailedStep = r, rapid.Bool().Draw(t, "dead"), s.stepName(t)

@@ -134,6 +134,9 @@ func (s *scenario) listSchedules() string {
 func (s *scenario) deleteAndSend(queue, name string, jobs []string, a arguments) string {
 	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named([]string{name}), Results: s.results(a)}
 	c.Overflow = a.options["overflow"] == "true"
+	if position := s.number(a, "unread", 0); position != 0 {
+		c.UnreadSignals = []uint32{uint32(position)}
+	}
 	for _, job := range jobs {
 		to, body, _ := strings.Cut(job, ":")
 		c.Send = append(c.Send, &fsmpb.QueuedMessage{Queue: to, Message: s.message(body, a)})

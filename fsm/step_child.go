@@ -46,13 +46,23 @@ func (s *state) call(by *caller, q *queue, m *message, w *fsmpb.Wait) *fsmpb.Err
 	if err := s.checkChildren(by, q, to, m, w, uint64(open)); err != nil {
 		return err
 	}
+	replaced, bytes := s.deadChildren(q, to, m, w.Name)
+	if bytes > s.budget.copiesBytes {
+		return limitReached(CodeRetryTooLarge, bytes, s.budget.copiesBytes).Error
+	}
+	s.moved += bytes
 	for i, n := range w.Children {
 		if children[i] == 0 {
 			set, _ := s.setToJoin(by, n.Set, m)
 			parent := &fsmpb.Parent{Queue: q.rec.Name, Number: m.number, Index: uint32(i)}
 			children[i] = s.nextNumber
 			s.listChild(to, children[i], s.encode(parent))
-			s.push(by.id, to, n, admission{set: set, parent: parent})
+			a := admission{set: set, parent: parent}
+			if old, ok := replaced[i]; ok {
+				s.replaceChild(by, to, n, a, old)
+			} else {
+				s.push(by.id, to, n, a)
+			}
 		}
 	}
 	s.appendStep(q, m, &fsmpb.Step{Kind: fsmpb.StepKind_CALL, Name: w.Name, By: m.worker, Queue: w.Queue, Children: children})

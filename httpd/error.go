@@ -181,6 +181,8 @@ var explanations = map[string]explanation{
 		"Store large values elsewhere, and save their addresses."},
 	fsm.CodeOtherItems: {http.StatusBadRequest, "The call has {count} items, but had {limit} before the retry. " +
 		"Compute the items in a step, so that each run has the same ones."},
+	fsm.CodeRetryTooLarge: {http.StatusBadRequest, "The dead children of the call have {count} bytes with their steps, and a retry " +
+		"can continue {limit}. Delete some of them, which then begin again, or delete this job and retry the children."},
 	fsm.CodeChildInOwnGroup: {http.StatusBadRequest, "The child is in the FIFO group of its parent, so each would wait for the other. " +
 		"Use another group or queue."},
 	fsm.CodeChildrenNeverFit: {http.StatusBadRequest, "The queue {name} can never take these {count} children, because it holds at most {limit} jobs, " +

@@ -31,6 +31,14 @@ func (l *followUps) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return readList(d, (*[]followUp)(l), fsm.MaxFollowUps)
 }
 
+// positions is a JSON array with positions of signals among the entries of a job.
+type positions []uint32
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (l *positions) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return readList(d, (*[]uint32)(l), fsm.MaxSteps)
+}
+
 // encode validates the jobs that follow the message with this name and result.
 func (l followUps) encode(name messageName, result string, clock Node) (*outgoing, error) {
 	o, size := &outgoing{}, 0
@@ -87,6 +95,7 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *deletion) (a
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
 		DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: r.queue, Receipts: receipts, Results: resultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
+			UnreadSignals: in.Unread,
 		},
 	}})
 	if err != nil {

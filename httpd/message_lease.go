@@ -128,6 +128,7 @@ type deletion struct {
 	jobResult
 	Send     followUps `json:"Send"`
 	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
+	Unread   positions `json:"UnreadSignals,case:strict"`
 }
 
 // jobResult is what a worker stores with a job that it deletes.

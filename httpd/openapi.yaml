@@ -25,7 +25,7 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Result`, `Ended`, `Overflow`, `History` and `sqs` must match exactly.
+    `IfExists`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History` and `sqs` must match exactly.
     Every path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
@@ -3153,6 +3153,13 @@ components:
           description: Follow-up jobs, with 1 MiB in all. The message is deleted and all of them are sent, or nothing changes.
           items: {$ref: '#/components/schemas/FollowUp'}
         Overflow: {type: boolean, description: 'With `true`, the follow-up jobs may fill a queue to twice its `max_length`.'}
+        UnreadSignals:
+          type: array
+          maxItems: 1000
+          description: |
+            The positions in `Steps`, counted from 1, of the signals that no wait has taken. A follow-up job with the queue and the key of
+            this job gets them, and those that have come since the delivery.
+          items: {type: integer}
     FollowUp:
       type: object
       additionalProperties: false

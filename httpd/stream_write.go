@@ -59,6 +59,7 @@ type streamDelete struct {
 	Handle         string    `json:"ReceiptHandle"`
 	Send           followUps `json:"Send"`
 	Overflow       bool      `json:"Overflow"`
+	Unread         positions `json:"UnreadSignals"`
 	IdempotencyKey *string   `json:"IdempotencyKey"`
 }
 
@@ -73,7 +74,7 @@ func (in *streamDelete) encode(w *writes, o *fsmpb.Operation) (err error) {
 		if err != nil {
 			return err
 		}
-		o.FollowUps, o.Overflow = in.Send.queued(jobs), in.Overflow
+		o.FollowUps, o.Overflow, o.UnreadSignals = in.Send.queued(jobs), in.Overflow, in.Unread
 		if o.IdempotencyKey, err = jobs.seal(listOf(in.IdempotencyKey), "DeleteMessage", w.st.server.node); err != nil {
 			return err
 		}

@@ -152,6 +152,7 @@ type Operation struct {
 	Queue          string                 `protobuf:"bytes,10,opt,name=queue,proto3" json:"queue,omitempty"`                                        // empty: that of the part
 	Overflow       bool                   `protobuf:"varint,11,opt,name=overflow,proto3" json:"overflow,omitempty"`                                 // of delete with follow_ups
 	Signal         *SignalMessage         `protobuf:"bytes,12,opt,name=signal,proto3" json:"signal,omitempty"`
+	UnreadSignals  []uint32               `protobuf:"varint,13,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // of delete with follow_ups
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -266,6 +267,13 @@ func (x *Operation) GetOverflow() bool {
 func (x *Operation) GetSignal() *SignalMessage {
 	if x != nil {
 		return x.Signal
+	}
+	return nil
+}
+
+func (x *Operation) GetUnreadSignals() []uint32 {
+	if x != nil {
+		return x.UnreadSignals
 	}
 	return nil
 }
@@ -513,7 +521,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\x9b\x04\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xc8\x04\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
@@ -528,7 +536,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\x05queue\x18\n" +
 	" \x01(\tR\x05queue\x12 \n" +
 	"\boverflow\x18\v \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12:\n" +
-	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03R\x06signal\"H\n" +
+	"\x06signal\x18\f \x01(\v2\x1c.fastqueue.fsm.SignalMessageB\x04\x88\xb5\x18\x03R\x06signal\x12+\n" +
+	"\x0eunread_signals\x18\r \x03(\rB\x04\x88\xb5\x18\x03R\runreadSignals\"H\n" +
 	"\fMergedResult\x128\n" +
 	"\aresults\x18\x01 \x03(\v2\x1e.fastqueue.fsm.OperationResultR\aresults\"\x98\x02\n" +
 	"\x0fOperationResult\x12*\n" +

@@ -801,10 +801,11 @@ type DeleteMessage struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Queue          string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	Receipts       []*Receipt             `protobuf:"bytes,2,rep,name=receipts,proto3" json:"receipts,omitempty"`
-	Send           []*QueuedMessage       `protobuf:"bytes,3,rep,name=send,proto3" json:"send,omitempty"`                                           // follow-up jobs of the only receipt. All of them are sent, or nothing changes
-	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,4,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // only with follow-up jobs. Absent: the client does not retry the request
-	Results        []string               `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`                                     // one for each receipt, or none
-	Overflow       bool                   `protobuf:"varint,6,opt,name=overflow,proto3" json:"overflow,omitempty"`                                  // follow-up jobs may fill a queue to twice its max_length
+	Send           []*QueuedMessage       `protobuf:"bytes,3,rep,name=send,proto3" json:"send,omitempty"`                                                // follow-up jobs of the only receipt. All of them are sent, or nothing changes
+	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,4,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`      // only with follow-up jobs. Absent: the client does not retry the request
+	Results        []string               `protobuf:"bytes,5,rep,name=results,proto3" json:"results,omitempty"`                                          // one for each receipt, or none
+	Overflow       bool                   `protobuf:"varint,6,opt,name=overflow,proto3" json:"overflow,omitempty"`                                       // follow-up jobs may fill a queue to twice its max_length
+	UnreadSignals  []uint32               `protobuf:"varint,7,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // positions from 1, for a successor (fsm/step_successor.go)
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -879,6 +880,13 @@ func (x *DeleteMessage) GetOverflow() bool {
 		return x.Overflow
 	}
 	return false
+}
+
+func (x *DeleteMessage) GetUnreadSignals() []uint32 {
+	if x != nil {
+		return x.UnreadSignals
+	}
+	return nil
 }
 
 // ChangeVisibility changes when leases expire.
@@ -3944,14 +3952,15 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x1c\n" +
 	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushed\x12\x1e\n" +
 	"\ahistory\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\ahistoryB\x17\n" +
-	"\x15_visibility_timeout_s\"\x95\x02\n" +
+	"\x15_visibility_timeout_s\"\xc2\x02\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
 	"\x04send\x18\x03 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12F\n" +
 	"\x0fidempotency_key\x18\x04 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x1e\n" +
 	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\x12 \n" +
-	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\"c\n" +
+	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12+\n" +
+	"\x0eunread_signals\x18\a \x03(\rB\x04\x88\xb5\x18\x03R\runreadSignals\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
 	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xf9\x01\n" +

@@ -15,7 +15,7 @@ var (
 	// Message has the options of a message.
 	Message = Fields{"KeepSeconds": 2, "Set": 2, "IfExists": 3}
 	// Delete has the fields of DeleteMessage.
-	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3}
+	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3, "UnreadSignals": 3}
 	// Receive has the fields of ReceiveMessage.
 	Receive = Fields{"History": 3}
 )

@@ -1,0 +1,82 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A long loop continues in a successor: a follow-up job with the queue and the key of its job. Producers know only that key, so the
+// successor gets the signals that no wait has taken.
+
+// handover is what a job leaves to its successor.
+type handover struct {
+	key     string // see keyText
+	first   uint64 // the number of its first follow-up job
+	signals []*fsmpb.Step
+}
+
+// handOver runs before the end of a job whose follow-up jobs have been checked. With an error, nothing changes.
+func (s *state) handOver(q *queue, m *message, c *fsmpb.DeleteMessage) (h handover, err *fsmpb.Error) {
+	if !m.hasSteps() {
+		return h, nil
+	}
+	if key := s.content(q, m.number).Key; key != "" && m.signals > 0 {
+		if s.hasCopiedEnough() {
+			return h, reject(CodeTooManyCopies)
+		}
+		s.copied += m.stepWeight()
+		h = handover{keyText(q.rec.Settings, m.group, key), s.nextNumber, s.unreadSignals(q, m, c.UnreadSignals)}
+	}
+	for _, f := range c.Send { // the window of a job with steps must not end its own loop
+		to := s.queues[f.Queue]
+		if key := to.keyOf(f.Message); key != "" && f.Message.IfExists == byWindow {
+			text := keyText(to.rec.Settings, f.Message.Group, key)
+			if k := s.takenKey(to, text); k.number == m.number && k.until != 0 {
+				s.endWindow(to, k.moment(), text)
+			}
+		}
+	}
+	return h, nil
+}
+
+// unreadSignals returns the signals at some positions, counted from 1, and those that have come since the delivery.
+func (s *state) unreadSignals(q *queue, m *message, positions []uint32) (unread []*fsmpb.Step) {
+	var signals uint16
+	for position := range m.entries {
+		e := s.step(q, m, position)
+		if e.Kind != fsmpb.StepKind_SIGNAL {
+			continue
+		}
+		if signals++; e.VoidMs == 0 && (signals > m.seen || slices.Contains(positions, uint32(position)+1)) {
+			unread = append(unread, e)
+		}
+	}
+	return unread
+}
+
+// signalSuccessor runs after all follow-up jobs are sent, because one of them can replace another.
+func (s *state) signalSuccessor(q *queue, h handover) {
+	if len(h.signals) == 0 {
+		return
+	}
+	if next := s.openJob(q, h.key, 0); next != nil && next.number >= h.first {
+		s.giveEntries(q, next, func() {
+			for _, e := range h.signals {
+				s.appendStep(q, next, e)
+			}
+		})
+	}
+}
+
+// giveEntries lets add append entries to a job that this command has sent, and stores its state.
+func (s *state) giveEntries(q *queue, m *message, add func()) {
+	if m.stored {
+		add()
+		s.storeState(q, m)
+		return
+	}
+	s.leave(q, m) // its item among the ready messages must say that it has a state now
+	add()
+	s.enter(q, m, ready, 0)
+}
