@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"slices"
 	"time"
@@ -134,6 +135,10 @@ func (c *Client) delete(ctx context.Context, queue, receiptHandle string, with *
 	}
 	if e, err = e.withFollowUps(with.followUps); err != nil {
 		return err
+	}
+	if len(with.unread) > 0 {
+		list, _ := json.Marshal(with.unread) // numbers cannot fail
+		e = append(append(e, `,"UnreadSignals":`...), list...)
 	}
 	if with.overflow {
 		e = append(e, `,"Overflow":true`...)

@@ -22,6 +22,7 @@ type ending struct {
 	result    string
 	wait      *ReturnOptions // nil: the job has succeeded
 	followUps []FollowUp     // or the children of the wait
+	unread    []int          // positions of the signals that no wait has taken
 	overflow  bool           // the follow-up messages may fill a queue to twice its maximum length
 	isTooOld  bool           // the cluster, for overflow
 	full      string         // the queue for which the job waits

@@ -28,6 +28,7 @@ func (w *worker) deleteSoon(j *job, result string) {
 func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool) {
 	e := &ending{result: result, followUps: followUps}
 	if len(followUps) > 0 {
+		e.unread = j.unreadSignals()
 		w.finishAndSend(j, e)
 		return
 	}

@@ -133,6 +133,22 @@ func (f *flow) wait(ctx context.Context, key waitKey, delay *time.Duration) (*St
 	return nil, f.beginWait(ReturnOptions{Wait: &JobWait{Kind: key.kind, Name: key.name}, Delay: delay}, entries)
 }
 
+// unreadSignals returns the positions of the signals that no wait of this run has taken, counted from 1.
+func (d *Delivery) unreadSignals() (positions []int) {
+	if len(d.Steps) == 0 {
+		return nil
+	}
+	f := d.flow()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range f.delivered {
+		if e := &f.delivered[i]; e.Kind == KindSignal && slices.Contains(f.waits[waitKey{KindSignal, e.Name}], e) {
+			positions = append(positions, i+1)
+		}
+	}
+	return positions
+}
+
 // call returns the entries of the children of a call in their order, or begins to wait for them.
 func (f *flow) call(ctx context.Context, w *JobWait) ([]*StepEntry, error) {
 	f.mu.Lock()
@@ -145,6 +161,8 @@ func (f *flow) call(ctx context.Context, w *JobWait) ([]*StepEntry, error) {
 	case e != nil && e.Voided == nil:
 		slices.SortFunc(ends, func(a, b *StepEntry) int { return *a.Index - *b.Index })
 		return ends, nil
+	case len(w.Children) == 0 && e != nil && e.Kind == KindCall:
+		return nil, f.end(invalidStep("call %q has no items, but had some before the retry. Compute the items in a step", w.Name))
 	case len(w.Children) == 0:
 		return nil, nil
 	case len(w.Children) > MaxChildren:

@@ -35,6 +35,7 @@
 //	large N      succeed with a result of N times "x"
 //	binary       succeed with a result that is not UTF-8: the byte 0xff, or a lone surrogate if strings cannot have it
 //	follow TEXT  like result, and send the follow-up job "NAME-next ok" to the first QUEUE; only for a kind with isLibrary
+//	continue     succeed, and send that follow-up job with the key NAME; likewise
 //	send TO N    succeed, and send the follow-up jobs "NAME-1 ok" to "NAME-N ok" to the queue TO; likewise
 //	history      print "history NAME LAST COUNT DIED_IN ERROR", and fail with "failure-" and COUNT plus 1; likewise.
 //	             LAST is true or false, COUNT the number of failures, and ERROR the "failure-" and number in the newest one.

@@ -15,6 +15,8 @@ func TestSystemWorkerStepsWait(t *testing.T) {
 		check{name: "a wait takes its time", run: waitTakesItsTime},
 		check{name: "a late signal goes to the next wait", run: lateSignalIsKept},
 		check{name: "follow-up jobs are sent once", run: followUpsWaitForTheEnd},
+		check{name: "a successor gets unread signals", run: successorGetsSignals},
+		check{name: "a retry without items is a mistake", run: retryNeedsItems},
 		check{name: "children fail", run: childrenFail},
 		check{name: "a retry sends only failed children", run: retrySendsFailedChildren},
 		check{name: "children wait for room", run: childrenWaitForRoom},
@@ -60,6 +62,36 @@ func followUpsWaitForTheEnd(s *scene) {
 	if sent := target.details().MessageCount; early != 0 || sent != 1 {
 		s.Errorf("%d follow-up jobs during the wait, and %d after the end", early, sent)
 	}
+}
+
+func successorGetsSignals(s *scene) {
+	s.createForSteps(1)
+	s.allow("send", s)
+	results, err := s.admin.SendBatch(s.Context(), s.queue, []client.Message{{Body: flow("job", waitFor("add"), "continue"), Key: "job"}})
+	must(s.T, err)
+	must(s.T, results[0].Err)
+	s.ids["job"] = results[0].MessageID
+	s.signal("job", "other", "1")
+	s.signal("job", "add", "2")
+	s.signal("job", "add", "3")
+	s.start(options{})
+	s.begins("job-next")
+	next, err := s.admin.PeekOne(s.Context(), s.queue, client.ByKey("job").OrEnded())
+	must(s.T, err)
+	if e := next.Steps; len(e) != 2 || e[0].Value != "1" || e[1].Value != "3" {
+		s.Errorf("the follow-up job has the entries %+v", e)
+	}
+}
+
+func retryNeedsItems(s *scene) {
+	s.createForSteps(0)
+	children := s.childQueue()
+	s.send(flow("job", s.released(children.callMany("labels")).orElse(children.callMany("labels", "bad fail boom"))))
+	s.start(options{more: []*scene{children}})
+	s.dies(nodes.Timeout, "job", "labels")
+	s.release()
+	s.retry("job")
+	s.dies(nodes.Timeout, "job", "before the retry")
 }
 
 func childrenFail(s *scene) {

@@ -59,6 +59,8 @@ def steps(job, name, action, argument):
         case "follow":
             job.send(queues[0], f"{name}-next ok")
             return argument
+        case "continue":
+            job.send(queues[0], f"{name}-next ok", key=name)
         case "send":
             to, count = argument.split()
             for i in range(int(count)):

@@ -230,3 +230,8 @@ def test_retry_drops_a_signal_that_does_not_fit(queue, was_further):
         assert "does not fit" in job.status().reason
     else:
         assert job.result(PATIENCE) is True
+
+
+def test_items_without_an_order_make_the_job_dead():
+    run = testing.run(lambda job: job.call_many("mails", "mails", set(job.data)), ["ada", "bob"], children={"mails": [1, 2]})
+    assert "sorted(items)" in str(run.error)

@@ -1,5 +1,6 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Codec } from "./codec.js";
+import { unreadSignals } from "./entries.js";
 import { FastQueueError, InvalidError, invalid } from "./errors.js";
 import { type End, Flow } from "./flow.js";
 import { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
@@ -246,7 +247,8 @@ export class Attempt implements Job {
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       if (!hasResult && !this.#followUps) return undefined;
       const Result = hasResult ? await this.#encodeResult(value) : undefined;
-      return { action: "DeleteMessage", fields: { Result, Send: await this.#encodeFollowUps() } };
+      const Send = await this.#encodeFollowUps();
+      return { action: "DeleteMessage", fields: { Result, Send, ...(Send && unreadSignals(this.#message.Steps)) } };
     } catch (thrown) {
       this.#hasReturned = true;
       return this.#flow ? await this.#endSteps(this.#flow, thrown) : this.#return({ error: thrown });

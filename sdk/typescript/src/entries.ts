@@ -7,6 +7,15 @@ const maxEntries = 1000;
 const maxBytes = 1 << 20;
 const maxValueBytes = 256 << 10;
 
+/** The entries that waits have taken. Each delivery has its own objects. */
+const taken = new WeakSet<WireEntry>();
+
+/** Returns the field of a delete that passes signals on to the follow-up job with the same key. */
+export function unreadSignals(entries: readonly WireEntry[] = []): { UnreadSignals?: number[] } {
+  const positions = entries.flatMap((entry, i) => (entry.Kind === "signal" && !entry.Voided && !taken.has(entry) ? [i + 1] : []));
+  return positions.length > 0 ? { UnreadSignals: positions } : {};
+}
+
 /** The entries of a delivery by name, and the room that the job has left. */
 export class Entries {
   /** The names of all entries that are not void. */
@@ -49,7 +58,9 @@ export class Entries {
 
   /** Returns the oldest end of a wait that this run has not taken. */
   takeWait(kind: "sleep" | "signal", name: string): WireEntry | undefined {
-    return this.#list(kind, name).pop();
+    const entry = this.#list(kind, name).pop();
+    if (entry) taken.add(entry);
+    return entry;
   }
 
   /** Returns the fields that let a retry void a signal. A job with a step or call that this run has not reached is past that wait. */

@@ -111,6 +111,9 @@ func act(ctx context.Context, d client.Delivery, name, text string) error {
 		d.Send(queues()[0], client.Message{Body: name + "-next ok"})
 		d.SetResult(argument)
 		return nil
+	case "continue":
+		d.Send(queues()[0], client.Message{Body: name + "-next ok", Key: name})
+		return nil
 	case "send":
 		queue, count, _ := strings.Cut(argument, " ")
 		for i := range number(count) {

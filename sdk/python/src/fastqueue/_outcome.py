@@ -51,9 +51,17 @@ def failure(reason: str, **fields: Any) -> Outcome:
     return Outcome("ReturnMessage", as_fields({"Error": shortened(reason), **fields}))
 
 
+def _unread_signals(job: "Job[Any]") -> list[int]:
+    """Returns the positions of the signals that no wait of this run has taken."""
+    left = {id(entry) for entries in job._steps().waits.values() for entry in entries if entry["Kind"] == "signal"}
+    return [position for position, entry in enumerate(job._message["Steps"], 1) if id(entry) in left]
+
+
 def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     fields: dict[str, Any] = {"Send": job._follow_ups} if job._follow_ups else {}
+    if fields and "Steps" in job._message and (unread := _unread_signals(job)):
+        fields["UnreadSignals"] = unread
     if (value is not None or results.has_type) and job._system("KeepSeconds"):
         try:
             text = results.encode(value)

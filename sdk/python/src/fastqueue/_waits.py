@@ -70,6 +70,8 @@ def call(flow: Flow, name: str, queue: QueueCalls[Any, Any] | str, items: Iterab
         except InvalidError as error:
             flow.reject(f'call "{name}" cannot begin: {error}')
         if not children:
+            if flow.named.get(name, {}).get("Kind") == "call":
+                flow.reject(f'call "{name}" has no items, but had some before the retry. Compute the items in a step')
             return []
         flow.codecs = payloads, results
         fields = {"Wait": {"Kind": "call", "Name": name, "Queue": to, "Children": children}}
@@ -79,6 +81,8 @@ def call(flow: Flow, name: str, queue: QueueCalls[Any, Any] | str, items: Iterab
 def _children(flow: Flow, payloads: Codec, items: Iterable[Any], options: SendOptions) -> list[dict[str, Any]]:
     if isinstance(items, str | bytes | dict):
         raise invalid(f"call_many takes a list of payloads, not one {type(items).__name__}. Use call.")
+    if isinstance(items, set | frozenset):
+        raise invalid("A set has another order in each process, so results and retries would mix up its items. Use sorted(items).")
     messages = [item if isinstance(item, Message) else Message(item) for item in items]
     if len(messages) > _MAX_CHILDREN:
         raise invalid(f"It has {len(messages)} children, and the limit is {_MAX_CHILDREN}. Split it into several calls.")

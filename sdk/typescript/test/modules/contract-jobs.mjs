@@ -56,6 +56,7 @@ const actions = {
     job.send(process.env.CONTRACT_QUEUE, `${name}-next ok`);
     return text;
   },
+  continue: (job, name) => job.send(job.queue, `${name}-next ok`, { key: name }),
   send(job, name, argument) {
     const [queue, count] = argument.split(" ");
     for (let i = 1; i <= Number(count); i++) job.send(queue, `${name}-${i} ok`);

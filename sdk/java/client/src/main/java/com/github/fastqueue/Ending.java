@@ -58,6 +58,10 @@ record Ending(
                     return entry;
                   })
               .toList());
+      List<Integer> unread = Waits.takeUnreadSignals(job);
+      if (!unread.isEmpty()) {
+        fields.put("UnreadSignals", unread);
+      }
     }
     return new Ending(
         DELETE.action,

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -42,6 +43,10 @@ final class Waits {
             throw flow.reject("call \"" + name + "\" cannot begin: " + e.getMessage());
           }
           if (children.isEmpty()) {
+            if (hadCall(flow.job, name)) {
+              String problem = "call \"" + name + "\" has no items, but had some before the retry";
+              throw flow.reject(problem + ". Compute the items in a step");
+            }
             return List.of();
           }
           flow.checkRoom("call", name, 1 + children.size() - flow.children(name).size());
@@ -58,6 +63,31 @@ final class Waits {
                   children.stream().map(Outgoing::fields).toList());
           throw begin(flow, Map.of("Wait", wait), List.of(to.name()), "call \"" + name + "\"");
         });
+  }
+
+  /** Returns the positions of the signals that no wait of a finished run has taken, from 1. */
+  static List<Integer> takeUnreadSignals(Job job) {
+    Flow flow = job.usedFlow();
+    List<Fields> entries = job.message.list("Steps");
+    var positions = new ArrayList<Integer>();
+    for (int position = entries.size(); position > 0; position--) { // waits leave the newest ones
+      Fields entry = entries.get(position - 1);
+      boolean isSignal = entry.text("Kind").equals("signal");
+      if (entry.has("Voided") || !(isSignal || entry.text("Kind").equals("timeout"))) {
+        continue;
+      }
+      String name = entry.text("Name");
+      boolean isLeft = flow == null || flow.locked(() -> flow.takeWait("signal", name)) != null;
+      if (isLeft && isSignal) {
+        positions.add(position);
+      }
+    }
+    return positions;
+  }
+
+  private static boolean hadCall(Job job, String name) {
+    return job.message.list("Steps").stream()
+        .anyMatch(entry -> entry.text("Kind").equals("call") && entry.text("Name").equals(name));
   }
 
   private static Fields await(Flow flow, String kind, String name, Duration delay) {

@@ -116,6 +116,7 @@ final class ContractWorker {
         boolean unused = Thread.interrupted(); // the work is done, even if it was told to end
       }
       case "follow" -> job.send(first, name + "-next ok");
+      case "continue" -> job.send(first, name + "-next ok", o -> o.key(name));
       case "send" -> {
         String[] words = argument.split(" ", 2);
         for (int i = 1; i <= Integer.parseInt(words[1]); i++) {
