@@ -35,7 +35,7 @@ interface Current {
   told?: Cause;
   /** The end that its steps have decided, which holds even if the handler hangs. */
   decided?: Ending;
-  /** What the handler has reported, while its process is being killed. */
+  /** What the handler has reported, while its process is being killed or after its exit. */
   reported?: { ending: Ending | undefined };
 }
 
@@ -130,7 +130,10 @@ export class Child {
 
   #handle(message: FromChild | null): void {
     if (message?.fastqueue === "begins") this.#owesBegin = false;
-    if (this.#hasExited) return;
+    if (this.#hasExited) {
+      if (message?.fastqueue === "end" && this.#current) this.#current.reported = { ending: message.ending };
+      return;
+    }
     switch (message?.fastqueue) {
       case "ready":
         if (this.unusable || this.#isDismissed) return;
@@ -194,15 +197,13 @@ export class Child {
     clearTimeout(this.#timer);
     this.#process.stdio?.[lifelineFd]?.destroy();
     const current = this.#current;
-    this.#current = undefined;
     this.#owner.gone(this, current || this.#isDismissed ? undefined : how);
     if (!current) return;
     const cause = takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined);
     const reason = reasonOf(`process_died: The child process ${how}`);
-    if (this.#owesBegin) {
-      await nextTurn();
-      await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
-    }
+    await nextTurn();
+    await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
+    this.#current = undefined;
     if (this.#owesBegin) current.finish(notBegun);
     else if (current.reported) current.finish(current.reported.ending);
     else if (cause) current.finish(current.decided ?? stoppedEnding(cause));

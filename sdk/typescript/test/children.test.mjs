@@ -1,5 +1,6 @@
 // Handlers in child processes.
 
+import { spawn } from "node:child_process";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -113,6 +114,28 @@ test("a last attempt is not lost with a child that dies before it begins", async
   await sleep(500); // for the handover, which nothing shows
   process.kill(idle, "SIGKILL");
   t.expect(await job.result()).not.toBe(idle);
+});
+
+test("a job is done although the exit of its child overtakes its result", async (t) => {
+  const queue = await newQueue({ maxAttempts: 1 });
+  const file = join(newFolder(t), "go");
+  const code = `import { existsSync } from "node:fs";
+    export default (job) => { job.progress(String(process.pid)); while (!existsSync(job.data)); setImmediate(process.exit); return 7; };`;
+  startWorker(t, queue, write(t, "exits.mjs", code));
+  const job = await queue.send(file);
+  const pid = await until(async () => (await job.status()).progress);
+  const blockUntilExit = (id) => {
+    for (const end = Date.now() + 60_000; isRunning(id) && Date.now() < end; );
+  };
+  // Node.js handles the output of this process, and then collects all processes that have ended, without another poll.
+  const other = spawn("echo");
+  other.stdout.once("data", () => {
+    writeFileSync(file, "");
+    blockUntilExit(pid);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100); // for its other threads
+  });
+  blockUntilExit(other.pid);
+  t.expect(await job.result()).toBe(7);
 });
 
 test("a running worker outlasts imports that fail", async (t) => {
