@@ -153,6 +153,56 @@ def test_program_works_or_fails_at_the_start(queue, python, tmp_path, module, sc
         assert job.result(0) != worker.pid and (logged, queue.details()["ready"]) == ("", 1)
 
 
+def test_event_loop_of_a_child_runs_between_jobs(queue, python, tmp_path):
+    handler = "async def handle(job): asyncio.get_running_loop().call_later(0.05, os.mkdir, job.data)"
+    (tmp_path / "app.py").write_text(f"import asyncio\n{HANDLER}{handler}")
+    python("-c", "from app import *; q.work(handle, processes=1)")
+    for name in ("first", "second"):
+        queue.send(name).result(PATIENCE)
+        eventually((tmp_path / name).exists)
+
+
+def test_job_of_a_module_can_spawn_processes(queue, python, tmp_path):
+    imports = "import multiprocessing\nfrom concurrent.futures import ProcessPoolExecutor\nfrom .app import q\n"
+    handler = "def handle(job): return ProcessPoolExecutor(1, multiprocessing.get_context('spawn')).submit(seven).result()\n"
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/app.py").write_text(HANDLER)
+    (tmp_path / "shop/main.py").write_text(f"{imports}def seven(): return 7\n{handler}if __name__ == '__main__': {WORK}")
+    job = queue.send(1)
+    python("-m", "shop.main")
+    assert job.result(PATIENCE) == 7
+
+
+INTERRUPTED = """
+import contextlib, logging, signal
+logging.raiseExceptions = False
+
+def interrupt(*_):
+    logging.error("interrupted")
+    raise TimeoutError
+
+def handle(job):
+    signal.signal(signal.SIGALRM, interrupt)
+    with contextlib.suppress(TimeoutError):
+        logging.error("holds up the worker")
+        logging.error("x" * 1_000_000)
+    return 7
+
+class Alarm(logging.Handler):
+    def emit(self, record):
+        if record.msg == "holds up the worker":
+            time.sleep(0.2)  # until the pipe is full, which nothing shows
+            os.kill(record.process, signal.SIGALRM)
+"""
+
+
+def test_signal_handler_can_interrupt_a_long_log_record(queue, python, tmp_path):
+    (tmp_path / "app.py").write_text(HANDLER + INTERRUPTED)
+    job = queue.send(1)
+    python("-c", f"from app import *; logging.root.addHandler(Alarm()); {WORK}")
+    assert job.result(PATIENCE) == 7
+
+
 def test_running_worker_outlasts_imports_that_fail(queue, python, tmp_path):
     fails = "if 0 < os.path.getsize('starts') < 7: open('starts', 'a').write('.'); 1 / 0\n"
     breaks = "def handle(job): return open('starts', 'a').write('.')\n"

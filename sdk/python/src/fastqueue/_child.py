@@ -81,6 +81,7 @@ class _Child:
         self._numbers = itertools.count(1)
         self._questions: dict[int, Callable[[Any], None]] = {}
         self._runner = asyncio.Runner()  # one for all jobs, because clients and pools belong to an event loop
+        self._loop: asyncio.AbstractEventLoop | None = None  # once a job has used it
         os.set_inheritable(tells, False)
 
     def serve(self) -> None:
@@ -95,12 +96,20 @@ class _Child:
             return
         threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
         self._reports.send("ready", os.getpgrp())
-        while (message := self._jobs.receive())[0] == "job":
+        while (message := self._next_message())[0] == "job":
             number, queue, fields, self.max_attempts = message[1]
             if "Confirm" in fields:
                 self._reports.send("begins", None)
             self._run(handlings[number], Job(queue, fields))
         self._runner.close()
+
+    def _next_message(self) -> tuple[str, Any]:
+        """Background tasks and the heartbeats of connections go on between jobs, as in a worker without children."""
+        if loop := self._loop:
+            loop.add_reader(self._jobs, loop.stop)  # nothing is buffered, because the worker waits for each outcome
+            loop.run_forever()
+            loop.remove_reader(self._jobs)
+        return self._jobs.receive()
 
     def _load(self, start: Start) -> list[Handling]:
         sys.argv[:], _program.is_loading = start.argv, True
@@ -134,6 +143,7 @@ class _Child:
         self._reports.send("outcome", outcome and tuple(outcome))  # a plain tuple is faster
 
     def _wait(self, job: Job[Any], value: Awaitable[Any]) -> Any:
+        self._loop = self._runner.get_loop()
         return self._runner.run(_await(job, value, in_own_loop=True), context=contextvars.copy_context())
 
     def report(self, kind: str, value: object) -> bool:

@@ -4,6 +4,7 @@ import ast
 import sys
 import threading
 import types
+from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,10 +26,12 @@ class Script(NamedTuple):
     source: bytes
     package: str | None
     statements: int
+    name: str | None  # after "python -m". The processes of multiprocessing import the module by it
 
     def load(self) -> None:
         module = types.ModuleType(_NAME_IN_CHILD)
         module.__file__, module.__package__ = self.file, self.package
+        module.__spec__ = ModuleSpec(self.name, None, origin=self.file) if self.name else None
         sys.modules["__main__"] = sys.modules[_NAME_IN_CHILD] = module
         tree = ast.parse(self.source, self.file)
         del tree.body[self.statements :]
@@ -49,7 +52,7 @@ def main_script() -> Script | None:
         before = body
     elif action := next((statement for statement in before if not _only_defines(statement)), None):
         raise invalid(f"Each child process imports {file}, and would run its line {action.lineno} again. {ADVICE}")
-    return Script(file, source, main.__package__, len(before))
+    return Script(file, source, main.__package__, len(before), getattr(getattr(main, "__spec__", None), "name", None))
 
 
 def _current_line(main: types.ModuleType) -> int:
