@@ -137,6 +137,22 @@ def test_revoke_holds_for_a_worker_that_starts_later(node, tmp_path):
     assert not (tmp_path / "runs").exists()
 
 
+def test_revoke_holds_for_a_countdown_that_is_longer_than_workers_remember(node, tmp_path):
+    with make("remind") as app:
+        mark = app.tasks["mark"]
+        app.control.revoke(["reused", "twice"])
+        time.sleep(0.3)
+        app.control.revoke(["other", "other"])
+        ids = ("once", "twice", "reused", "never")
+        *revoked, reused, never = (mark.apply_async([str(tmp_path / id)], task_id=id, countdown=0.1) for id in ids)
+        app.control.revoke(["once", "twice"])
+        node.client().queue("remind.celery.bus._revoked").delete()  # as its retention does
+        with worker(node, "remind", "--pool", "solo", CELERY_WORKER_REVOKE_EXPIRES="0.1"):
+            eventually(lambda: all(result.ready() for result in (*revoked, reused, never)))
+        assert [result.state for result in revoked] == ["REVOKED"] * 2
+    assert sorted(os.listdir(tmp_path)) == ["never", "reused"]
+
+
 def test_key_without_manage_runs_tasks_with_one_warning(node, key_with, tmp_path):
     node.client().queue("plain.celery").create()
     key, log = key_with("send plain.celery*", "receive plain.celery*"), tmp_path / "log"

@@ -180,6 +180,7 @@ class Channel(RoutingChannel):
             self.basic_ack(message.delivery_tag)
         try:
             self.catch_up_on_revokes()
+            _revoked.recall(self._bus, message)
             callback(message)
             if not message.is_watched and message.delivery_tag in self._held:
                 message.claim(deletes=False)
