@@ -270,3 +270,15 @@ def test_what_cannot_work_says_so(node, no_node):
     with make("other") as app, pytest.raises(OperationalError, match="No response"):
         app.conf.update(broker_url=no_node.replace("http", "fastqueue"), broker_transport_options={"retry_timeout": 0})
         app.tasks["now"].delay()
+
+
+@pytest.mark.parametrize("nodes", ["127.0.0.1:1,127.0.0.1:2", "127.0.0.1:1;127.0.0.1:2"])
+def test_wrong_list_of_nodes_is_explained(nodes):
+    with make("list", result_backend=f"fastqueue://{nodes}") as app, pytest.raises(InvalidError, match="n1;fastqueue://n2"):
+        app.AsyncResult("id").forget()
+
+
+def test_settings_of_redis_without_an_effect_get_a_warning(node, caplog):
+    with make("unused", broker_use_ssl={"ssl_ca_certs": "ca.pem"}, result_backend_transport_options={"master_name": "x"}) as app:
+        app.tasks["now"].delay()
+    assert "broker_use_ssl has no effect" in caplog.text and '"master_name" has no effect' in caplog.text

@@ -46,6 +46,7 @@ class Backend(ChordBackend, BaseBackend):
     def __init__(self, app: Any, url: str | None = None, **options: Any) -> None:
         super().__init__(app=app, url=url, **options)
         own = app.conf.result_backend_transport_options or {}
+        _cluster.warn_of_options(own, set())
         self._cluster = _cluster.Cluster((url or "fastqueue://").split(";"), own)
         self.thread_safe = True  # or else each thread and greenlet would connect and check the queue again
         self._retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0

@@ -47,6 +47,12 @@ def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
         log.warning('The transport option "%s" has no effect with FastQueue.', name)
 
 
+def warn_of_ssl() -> None:
+    if "broker_use_ssl" not in _warned:
+        _warned.add("broker_use_ssl")
+        log.warning("broker_use_ssl has no effect with FastQueue. For TLS, use fastqueues://HOST:PORT and the transport option ca_file.")
+
+
 class Cluster:
     """Reads URLs like fastqueue://:KEY@HOST:PORT/PREFIX. Without a host or a key, the variables of the library apply."""
 
@@ -57,14 +63,15 @@ class Cluster:
         self._prefix, addresses = "", []
         for url in urls:
             parts = urlsplit(url.strip())
-            if parts.scheme not in SCHEMES or parts.query or (parts.username and not parts.password):
+            host = parts.netloc.rpartition("@")[2]
+            if parts.scheme not in SCHEMES or "," in host or parts.query or (parts.username and not parts.password):
                 raise invalid(
-                    "The URL must look like fastqueue://HOST:PORT or fastqueue://:KEY@HOST:PORT/PREFIX, with a colon before the key."
+                    "The URL must look like fastqueue://HOST:PORT or fastqueue://:KEY@HOST:PORT/PREFIX, with a colon before the key. "
+                    "Several nodes look like fastqueue://n1;fastqueue://n2."
                 )
             if parts.password:
                 own.setdefault("api_key", unquote(parts.password))
             if parts.hostname:
-                host = parts.netloc.rpartition("@")[2]
                 addresses.append(f"{SCHEMES[parts.scheme]}://{host}" + ("" if parts.port or parts.scheme == "fastqueues" else ":9080"))
             if prefix := parts.path.strip("/"):
                 self._prefix = prefix + "."

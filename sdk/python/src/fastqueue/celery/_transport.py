@@ -58,6 +58,8 @@ class Transport(virtual.Transport):
     def establish_connection(self) -> Any:
         """Only ensure_connection asks a node. A send has its own retries, and those of kombu would multiply them."""
         _cluster.warn_of_options(self.client.transport_options, _OWN_OPTIONS | _KOMBU_OPTIONS)
+        if self.client.ssl:
+            _cluster.warn_of_ssl()
         if any(frame.f_code.co_name == "ensure_connection" for frame, _ in traceback.walk_stack(sys._getframe())):
             self.cluster.check()
         return super().establish_connection()
