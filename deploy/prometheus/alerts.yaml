@@ -204,7 +204,7 @@ groups:
     rules:
       # Nobody receives the results and chords of Celery. Results become ready just before they expire.
       - alert: FastQueueQueueOldestMessage
-        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds{queue!~".*celery[.](results|chords|bus[.]_revoked)"}) > 3600
+        expr: max by (job, queue) (fastqueue_queue_oldest_message_age_seconds{queue!~".*celery[.](results|chords|bus[.]_revoked(_ids)?)"}) > 3600
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -226,7 +226,7 @@ groups:
       # If all workers are busy, the queue has leased messages and no long polls. A subscription with a free slot counts as a long poll.
       - alert: FastQueueNoConsumers
         expr: |
-          max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.](results|chords|bus[.]_revoked)"}) > 0
+          max by (job, queue) (fastqueue_queue_messages{state="ready",queue!~".*celery[.](results|chords|bus[.]_revoked(_ids)?)"}) > 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_messages{state="leased"}) == 0
             and on (job, queue) max by (job, queue) (fastqueue_queue_long_polls) == 0
         for: 10m
@@ -268,7 +268,7 @@ groups:
 
       # The results and chords of Celery are meant to expire.
       - alert: FastQueueMessagesExpired
-        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total{queue!~".*celery[.](results|chords|bus[.]_revoked)"}[15m])) > 0
+        expr: max by (job, queue) (increase(fastqueue_queue_expired_messages_total{queue!~".*celery[.](results|chords|bus[.]_revoked(_ids)?)"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} messages in {{ $labels.queue }} expired within 15 minutes"
