@@ -24,7 +24,7 @@ const (
 	CodeScheduleNotFound   = "schedule_not_found"
 	CodeSetExists          = "set_exists"
 	CodeSetNotFound        = "set_not_found"
-	CodeSetSealed          = "set_sealed"  // only follow-up jobs of its members can join
+	CodeSetSealed          = "set_sealed"  // only follow-up jobs and children of its members can join
 	CodeSetExpired         = "set_expired" // it got neither a member nor its seal for a day
 	CodeUserExists         = "user_exists"
 	CodeUserNotFound       = "user_not_found"

@@ -134,7 +134,7 @@ var explanations = map[string]explanation{
 	fsm.CodeScheduleExists:     {http.StatusConflict, "A schedule with this name already exists. Update it, or choose another name."},
 	fsm.CodeScheduleChanged:    {http.StatusConflict, "Another request has changed the schedule at the same time. Retry the request."},
 	fsm.CodeSetExists:          {http.StatusConflict, "A set with this name already exists. Delete it, or choose another name."},
-	fsm.CodeSetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs of its members can join it. Use another set."},
+	fsm.CodeSetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs and children of its members can join it. Use another set."},
 	fsm.CodeSetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},
 	fsm.CodeTooManySets:        {http.StatusConflict, "The cluster has {count} sets that have not ended, and the limit is {limit}. Seal or delete a set first."},
 	fsm.CodeTooManyOwnSets:     {http.StatusConflict, "You have {count} sets that have not ended, and the limit for one caller is {limit}. Seal or delete one of them first."},

@@ -1381,7 +1381,7 @@ paths:
       operationId: sealSet
       tags: [Sets]
       summary: Seal a set
-      description: From now on, only follow-up jobs of its members can join the set. A second seal changes nothing.
+      description: From now on, only follow-up jobs and children of its members can join the set. A second seal changes nothing.
       responses:
         '200':
           description: The set. It has ended if no member was open.
@@ -1643,7 +1643,7 @@ paths:
             - `job_waits`: The job waits for its children, so it cannot be returned or moved.
             - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
-            - `set_sealed`: The `Set` is sealed, so only follow-up jobs of its members can join it.
+            - `set_sealed`: The `Set` is sealed, so only follow-up jobs and children of its members can join it.
             - `set_expired`: The `Set` got neither a member nor its seal for a day.
             - `limit_reached`: The cluster has 100,000 long polls, 100,000 waits, or 1,000 tasks that have not ended. Or the job
               has no room for the signal.

@@ -125,7 +125,7 @@ func oneSet(p *page) (any, error) {
 func sealSet(a *action) error {
 	name := a.in.Get("set")
 	a.Title, a.Button, a.done.Text = "Seal "+name+"?", "Seal "+name, name+" is sealed"
-	a.Text = "After the seal, only follow-up jobs of its members can join. The set ends when no member is open, which can be at once. Nobody can undo a seal."
+	a.Text = "After the seal, only follow-up jobs and children of its members can join. The set ends when no member is open, which can be at once. Nobody can undo a seal."
 	a.sends(http.MethodPost, apiPath("sets", name)+"/seal", nil, "set", "seal", name)
 	return nil
 }

@@ -116,7 +116,7 @@ func newSetSealCommand() *cobra.Command {
 	return cli.NewAPICommand(&cobra.Command{
 		Use:     "seal SET",
 		Short:   "Seal a set, so that it ends after its last member",
-		Long:    "Seal a set, so that it ends after its last member. Afterwards, only follow-up jobs of its members can join. It is safe to seal a set twice.",
+		Long:    "Seal a set, so that it ends after its last member. Afterwards, only follow-up jobs and children of its members can join. It is safe to seal a set twice.",
 		Example: "  fastqueue set seal import-17",
 		Args:    cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {

@@ -83,7 +83,7 @@ export class JobSet {
     this.#http.sealedSets.add(this.name);
   }
 
-  /** Lets the set end. From now on, only follow-up jobs of its members can join. A second seal changes nothing. */
+  /** Lets the set end. From now on, only follow-up jobs and children of its members can join. A second seal changes nothing. */
   async seal(): Promise<SetStatus> {
     if (this.#existOk && [...awaited].some(([attempt, sets]) => !attempt.hasReturned && sets.has(this.name))) {
       const why = `Set ${this.name} would end without the jobs of job.send, which are sent only when the handler returns.`;

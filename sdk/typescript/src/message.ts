@@ -49,7 +49,7 @@ export interface SendOptions {
    */
   keep?: number | undefined;
   /**
-   * The set that counts the job, or its name. After its seal, only follow-up jobs of its members can join.
+   * The set that counts the job, or its name. After its seal, only follow-up jobs and children of its members can join.
    * Default: none, also for a follow-up job of a member.
    */
   set?: string | { readonly name: string } | undefined;

@@ -51,7 +51,7 @@ class SendOptions(TypedDict, total=False):
     """Seconds for which the job stays after its end, up to 30 days. `result()` works only for a kept job.
     Default: keep_finished of the queue, which is 0 unless you set it."""
     set: str | Named | None
-    """The set that counts the job, or its name. After its seal, only follow-up jobs of its members can join.
+    """The set that counts the job, or its name. After its seal, only follow-up jobs and children of its members can join.
     Default: none, also for a follow-up job of a member."""
 
 
