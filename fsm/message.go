@@ -109,6 +109,7 @@ func (s *state) deliver(m *message, worker string, until int64) *fsmpb.Delivery 
 	m.deliveries++
 	m.attempts++
 	m.received, m.worker, m.unconfirmed, m.seen = s.now, worker, false, m.signals
+	m.cleanedUp = m.child != noChild && m.source != ""
 	if m.first == 0 {
 		m.first = s.now
 	}

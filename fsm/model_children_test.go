@@ -78,14 +78,14 @@ func (m *model) call(by *modelCaller, q *modelQueue, x *modelMessage, w *fsmpb.W
 
 // deadChild finds the child of an item if it is dead, or rests in the dead-letter queue. call can be nil.
 func (m *model) deadChild(to *modelQueue, call *fsmpb.Step, i int) (*modelQueue, *modelMessage) {
-	if call.GetKind() != callEntry {
+	if call.GetKind() != callEntry || call.Queue != m.nameOf(to) {
 		return nil, nil
 	}
-	if x := to.find(call.Children[i]); x != nil && x.place == "dead" {
+	if x := to.find(call.Children[i]); x != nil && x.place == "dead" && !x.cleanedUp {
 		return to, x
 	}
 	if letters := m.queues[to.settings.DeadLetterQueue]; letters != nil {
-		if x := letters.find(call.Children[i]); x != nil && x.place != "leased" && x.wait == nil {
+		if x := letters.find(call.Children[i]); x != nil && x.source == call.Queue && !x.cleanedUp {
 			return letters, x
 		}
 	}

@@ -27,18 +27,18 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			err.FollowUp = uint32(i + 1)
 			return &fsmpb.Result{Error: err}, false
 		}
-		if signals, _ := x.used(true); signals > 0 && x.key != "" {
+		if signals, _ := x.used(true); signals > 0 && x.key != "" && c.Receipts[0].Delivery != 0 {
 			if m.copied >= m.budget.copiesBytes {
 				return &fsmpb.Result{Error: &fsmpb.Error{Code: "busy", FollowUp: 1}}, false
 			}
 			m.copied += x.weight() - len(x.content)
+			defer m.signalSuccessor(q, x, m.sent, c.UnreadSignals)
 		}
 		for _, f := range c.Send {
 			if to := m.queues[f.Queue]; x.hasSteps() && f.Message.IfExists == byWindow {
 				m.freeKeys(to, func(k *modelKey) bool { return k.number == x.number && k.text == to.keyOf(f.Message) })
 			}
 		}
-		defer m.signalSuccessor(q, x, m.sent, c.UnreadSignals)
 		m.deleteAll(q, c.Receipts, c.Results)
 		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 		for _, f := range c.Send {

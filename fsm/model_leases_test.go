@@ -55,6 +55,7 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		q.served[x.group], x.place = q.turn, "leased"
 		bytes += size
 		x.deliveries++
+		x.cleanedUp = x.source != ""
 		x.attempts++
 		x.receivedMS, x.worker, x.unconfirmed, x.delivered = m.now, c.Worker, c.Pushed, len(x.entries)
 		if x.firstMS == 0 {

@@ -16,6 +16,7 @@ type modelFlow struct {
 	cause     *fsmpb.Step // of its death, if a retry can void it
 	wait      *modelWait  // nil: it does not wait
 	parent    *modelParent
+	cleanedUp bool // its latest delivery was that of a dead letter
 }
 
 type modelWait struct {

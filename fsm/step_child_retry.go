@@ -17,16 +17,20 @@ type deadChild struct {
 }
 
 // deadChildren returns the dead children of the void call with a name by their index, and the bytes that the new ones get from them.
-// It includes those in the dead-letter queue, unless a worker there is running them or lets them wait.
+// It includes those in the dead-letter queue, unless a worker there has had them, because it may have undone their steps.
 func (s *state) deadChildren(q, to *queue, m *message, name string) (all map[int]deadChild, bytes int) {
+	void := s.stepNamed(q, m, name)
+	if void.GetQueue() != to.rec.Name { // the caller may have no right to read their entries
+		return nil, 0
+	}
 	all = map[int]deadChild{}
-	for i, number := range s.stepNamed(q, m, name).GetChildren() {
+	for i, number := range void.Children {
 		for _, in := range []*queue{to, s.queues[to.rec.Settings.GetDeadLetterQueue()]} {
 			if in == nil {
 				continue
 			}
 			old, ok := s.stored(in, number)
-			if !ok || old.state != dead && (in == to || old.state == leased || old.waitsOn != noWait) {
+			if !ok || old.cleanedUp || in == to && old.state != dead || in != to && old.source != to.rec.Name {
 				continue
 			}
 			if all[i] = (deadChild{in, number}); old.entries > 0 {

@@ -15,6 +15,8 @@ type workflow struct {
 
 	began bool // it has saved a step or has waited, so it never expires
 	child childState
+	// cleanedUp is set for a child whose latest delivery was in a dead-letter queue (see step_child_retry.go).
+	cleanedUp bool
 
 	entries uint16 // with the signals
 	signals uint16
@@ -86,6 +88,9 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 	if w.began {
 		flags |= 1
 	}
+	if w.cleanedUp {
+		flags |= 1 << 6
+	}
 	for _, v := range [...]uint64{
 		flags, uint64(w.entries), uint64(w.signals), uint64(w.seen), uint64(w.buckets), uint64(w.cause), uint64(w.items), uint64(w.open),
 		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn), uint64(w.waitMS),
@@ -102,7 +107,7 @@ func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
 		return nil, false
 	}
 	*w = workflow{
-		began: v[0]&1 != 0, child: childState(v[0] >> 1 & 3), waitsOn: waitKind(v[0] >> 3),
+		began: v[0]&1 != 0, child: childState(v[0] >> 1 & 3), waitsOn: waitKind(v[0] >> 3 & 7), cleanedUp: v[0]>>6 != 0,
 		entries: uint16(v[1]), signals: uint16(v[2]), seen: uint16(v[3]), buckets: uint16(v[4]), cause: uint16(v[5]),
 		items: uint16(v[6]), open: uint16(v[7]), stepBytes: uint32(v[8]), signalBytes: uint32(v[9]), progressIn: uint32(v[10]),
 		waitMS: int64(v[11]),

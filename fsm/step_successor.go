@@ -21,7 +21,7 @@ func (s *state) handOver(q *queue, m *message, c *fsmpb.DeleteMessage) (h handov
 	if !m.hasSteps() {
 		return h, nil
 	}
-	if key := s.content(q, m.number).Key; key != "" && m.signals > 0 {
+	if key := s.content(q, m.number).Key; key != "" && m.signals > 0 && isDelivery(c.Receipts[0]) { // a cancel must not reuse an approval
 		if s.hasCopiedEnough() {
 			return h, reject(CodeTooManyCopies)
 		}
