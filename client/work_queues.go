@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -96,7 +97,16 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 		}
 		return err
 	}
-	return func(ctx context.Context, d Delivery) error { return m(ctx, queue, d, next) }
+	return func(ctx context.Context, d Delivery) error {
+		kept := math.MaxInt // follow-up messages from before the first call of next
+		return m(ctx, queue, d, func(ctx context.Context, inner Delivery) error {
+			d.output.mu.Lock()
+			kept = min(kept, len(d.output.followUps))
+			d.output.followUps = d.output.followUps[:kept]
+			d.output.mu.Unlock()
+			return next(ctx, inner)
+		})
+	}
 }
 
 // withoutPanic returns a job that returns a *PanicError instead.

@@ -18,6 +18,7 @@ func TestSeveralQueues(t *testing.T) {
 	runScenes(t, map[string]func(*scene){
 		"shared": slotsAreShared, "order": queuesGoInOrder, "own": queueHasItsOwnLimit, "rate": waitingUsesNoRate,
 		"missing": missingQueueEndsAll, "middleware": middlewareSeesEachEnd, "listed": processIsListedOnce,
+		"again": middlewareRunsAJobAgain,
 	})
 }
 
@@ -132,6 +133,22 @@ func middlewareSeesEachEnd(s *scene) {
 	}, 1, 1)...)
 	if slices.Sort(seen); !slices.Equal(seen, []string{"-0 false", "-1 true"}) {
 		s.Errorf("the middleware has seen %q", seen)
+	}
+}
+
+func middlewareRunsAJobAgain(s *scene) {
+	o := client.WorkerOptions{Middleware: func(ctx context.Context, _ string, d client.Delivery, next func(context.Context, client.Delivery) error) error {
+		d.Send(s.q, client.Message{Body: "own"})
+		return errors.Join(next(ctx, d), next(ctx, d))
+	}}
+	runs := 0
+	s.runUntilEmpty(o, s.handlers(client.QueueSettings{}, func(_ context.Context, d client.Delivery) error {
+		runs++
+		d.Send(s.q, client.Message{Body: fmt.Sprint("run ", runs)})
+		return nil
+	}, 1)...)
+	if first, second := s.receive().Body, s.receive().Body; first != "own" || second != "run 2" {
+		s.Errorf("the follow-up messages are %q and %q", first, second)
 	}
 }
 

@@ -169,6 +169,12 @@ export class Attempt implements Job {
     return this.#steps().has;
   }
 
+  /** Drops all but the first follow-up jobs, and returns how many remain. */
+  keepFollowUps(most: number): number {
+    this.#followUps = most > 0 ? this.#followUps?.slice(0, most) : undefined;
+    return this.#followUps?.length ?? 0;
+  }
+
   /** Undefined until the handler uses steps. */
   get flow(): Flow | undefined {
     return this.#flow;

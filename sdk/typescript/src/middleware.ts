@@ -16,7 +16,9 @@ export function wrap(handler: (job: Job) => unknown, middleware: Middleware | un
   if (!middleware) return handler;
   return async (job) => {
     let next: { outcome: Promise<unknown>; isAwaited?: true; hasFailed?: true } | undefined;
+    let kept = Number.POSITIVE_INFINITY; // follow-up jobs from before the first call of next
     const begin = () => {
+      kept = (job as Attempt).keepFollowUps(kept);
       const run: typeof next = { outcome: runHandler(handler, job as Attempt) };
       next = run;
       run.outcome.catch(() => (run.hasFailed = true));

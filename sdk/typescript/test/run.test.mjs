@@ -52,6 +52,17 @@ test("middleware can skip a handler and replace its error, but cannot lose its r
   expect((await run(() => Promise.reject("failed"), 0, { middleware })).state).toBe("dead");
 });
 
+test("only the last run of a handler that middleware repeats sends follow-up jobs", async ({ expect }) => {
+  let runs = 0;
+  async function middleware(job, next) {
+    job.send("mails", "own");
+    await next();
+    await next();
+  }
+  const { followUps } = await run((job) => job.send("mails", ++runs), 0, { middleware });
+  expect(followUps.map((sent) => sent.data)).toEqual(["own", 2]);
+});
+
 test("a job is done if middleware catches its error, but not if it forgets to await it", async ({ expect }) => {
   const handler = (job) => {
     job.send("mails", 1);

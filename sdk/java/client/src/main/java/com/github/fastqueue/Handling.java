@@ -64,7 +64,13 @@ final class Handling<I, O> {
   private Object call(Job job, I data, int depth) throws Exception {
     if (depth < outer.size() + inner.size()) {
       Middleware next = depth < outer.size() ? outer.get(depth) : inner.get(depth - outer.size());
-      return next.around(job, () -> call(job, data, depth + 1));
+      int[] kept = {Integer.MAX_VALUE}; // follow-up jobs from before the first call of the handler
+      return next.around(
+          job,
+          () -> {
+            kept[0] = job.keepFollowUps(kept[0]);
+            return call(job, data, depth + 1);
+          });
     }
     Object value = null;
     try {

@@ -358,6 +358,16 @@ public final class Job {
     return flow != null && flow.close();
   }
 
+  /** Drops all but the first follow-up jobs, and returns how many remain. */
+  int keepFollowUps(int most) {
+    synchronized (lock) {
+      while (followUps.size() > most) {
+        followUpBytes -= followUps.remove(followUps.size() - 1).size();
+      }
+      return followUps.size();
+    }
+  }
+
   List<Outgoing> followUps() {
     synchronized (lock) {
       return List.copyOf(followUps);

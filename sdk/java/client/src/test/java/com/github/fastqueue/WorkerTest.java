@@ -109,6 +109,25 @@ class WorkerTest {
   }
 
   @Test
+  void onlyTheLastRunInsideMiddlewareSendsFollowUps(FastQueue client) {
+    var jobs = client.textQueue("jobs");
+    var runs = new AtomicInteger();
+    Handler<String, String> handler =
+        (text, job) -> {
+          job.send(jobs, "run " + runs.incrementAndGet());
+          return text;
+        };
+    Middleware twice =
+        (job, next) -> {
+          job.send(jobs, "own");
+          next.call();
+          return next.call();
+        };
+    var sent = TestRun.of(jobs, handler).middleware(twice).run("a").followUps();
+    assertEquals(List.of("own", "run 2"), sent.stream().map(TestRun.Sent::data).toList());
+  }
+
+  @Test
   void jobsRunTogetherInThreadsOfTheFactory(FastQueue client) {
     var jobs = client.textQueue("jobs").create();
     var sent = jobs.sendMany(List.of("a", "b", "c"), Support::keep);
