@@ -118,6 +118,21 @@ def test_job_is_dead_if_the_cluster_is_too_old_for_its_follow_ups(detail, featur
     assert fields["Dead"] and f"too old for {feature}." in str(fields)
 
 
+def test_invalid_follow_up_job_does_not_repeat_the_handler(fastqueue_client: Client) -> None:
+    queue = fastqueue_client.queue("jobs").create(max_attempts=2, retry_delay=0)
+    mistakes = {
+        "dealy": lambda job: job.send(queue, 1, dealy=5),
+        "JSON": lambda job: job.send(queue, object()),
+        "name of a queue": lambda job: job.send("two words", 1),
+        "500 follow-up jobs": lambda job: [job.send(queue, i) for i in range(501)],
+    }
+    jobs = queue.send_many(list(mistakes))
+    queue.work(lambda job: mistakes[job.data](job), until_empty=True)
+    for reason, job in zip(mistakes, jobs, strict=True):
+        status = job.status()
+        assert (status.state, status.attempts) == ("dead", 1) and reason in status.reason
+
+
 def test_job_knows_its_history(fastqueue_client):
     refunds = fastqueue_client.queue("refunds").create()
     queue = fastqueue_client.queue("jobs").create(max_attempts=2, retry_delay=0, dead_letter_queue="refunds")

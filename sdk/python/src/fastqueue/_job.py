@@ -9,8 +9,8 @@ from typing import Any, Generic, Literal, TypeVar, TypeVarTuple, Unpack, overloa
 
 from . import _step, _tracing, _waits
 from ._codec import Codec
-from ._endings import ChildFailed, JobCancelled
-from ._errors import invalid
+from ._endings import ChildFailed, GiveUp, JobCancelled
+from ._errors import InvalidError, invalid
 from ._flow import Flow
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._operations import QueueCalls, checked_name
@@ -174,17 +174,20 @@ class Job(Generic[In]):
         """
         if self._flow:
             self._flow.check_outside("job.send")
-        if isinstance(queue, str):
-            own = getattr(self, "_payloads", None) if queue == self.queue else None
-            codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
-            fields = {"Queue": checked_name("queue", queue), **entry(codec.encode(data), options)}
-        else:
-            codec = queue._payloads
-            fields = {"Queue": queue.name, **queue._entry(data, options)}
-        if "Set" in fields and fields["Set"] != self.set:
-            note_follow_up(fields["Set"])
-        _tracing.inject([fields])
-        self._add_follow_up(fields, codec, options)
+        try:
+            if isinstance(queue, str):
+                own = getattr(self, "_payloads", None) if queue == self.queue else None
+                codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
+                fields = {"Queue": checked_name("queue", queue), **entry(codec.encode(data), options)}
+            else:
+                codec = queue._payloads
+                fields = {"Queue": queue.name, **queue._entry(data, options)}
+            if "Set" in fields and fields["Set"] != self.set:
+                note_follow_up(fields["Set"])
+            _tracing.inject([fields])
+            self._add_follow_up(fields, codec, options)
+        except InvalidError as error:  # unless the handler catches it, a retry would only repeat its work
+            raise error from GiveUp(f"follow_up_rejected: {error}")
 
     @overload
     def step(
