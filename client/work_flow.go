@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 	"unicode/utf8"
 )
 
 // maxStepsBytes limits the names, values and errors of the entries of a job, without its signals.
 const maxStepsBytes = 1 << 20
+
+// errAwaitUpgrade is no failure, because failures would use up the attempts before the level rises.
+var errAwaitUpgrade = fmt.Errorf("the cluster is too old for steps. Upgrade all nodes, and wait until its level has risen: %w", RetryAfter(time.Minute, nil))
 
 // stepHost is the worker or the dry run in which the steps of a job run. Its errors end the run.
 type stepHost interface {
@@ -135,7 +139,7 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 func (f *flow) checkRoom(kind StepKind, name string, entries int) error {
 	switch {
 	case f.maxAttempts == nil:
-		return f.end(fmt.Errorf("%s %q: the cluster is too old for steps. Install version 0.4 on all nodes", nounOf(kind), name))
+		return f.end(errAwaitUpgrade)
 	case f.entries+entries > MaxSteps:
 		return f.end(invalidStep("with %s %q, the job would have %d entries, and the limit is %d. Continue a long loop in a follow-up job",
 			nounOf(kind), name, f.entries+entries, MaxSteps))

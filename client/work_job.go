@@ -313,7 +313,7 @@ func (w *worker) failed(j *job, err, cause error) {
 		err = fmt.Errorf("%w: %w", ErrTimeLimit, err)
 	}
 	o := w.o.withBackoff(returnAfter(err), &j.Delivery)
-	if o.Error != "" {
+	if o.Error != "" || errors.Is(err, errAwaitUpgrade) {
 		w.o.OnError(fmt.Errorf("job of message %s: %w", j.MessageID, err))
 	}
 	if !o.Dead && (cause == ErrDrained || cause == nil && w.isSharedStop(err)) {

@@ -22,7 +22,7 @@ type proxy struct {
 	stop      func() // closes the port and all connections
 
 	silent     atomic.Bool // drop all bytes
-	hidesSteps atomic.Bool // deliveries look like those of version 0.3
+	hidesSteps atomic.Bool // deliveries of a queue with one attempt look like those of version 0.3
 	streams    atomic.Int64
 	receives   atomic.Int64 // requests
 
@@ -81,7 +81,7 @@ func (p *proxy) copy(to, from net.Conn, number int64, fromNode bool) {
 		if fromNode {
 			time.Sleep(time.Duration(p.pause.Load()))
 			if p.hidesSteps.Load() { // a frame keeps its length
-				b = bytes.ReplaceAll(b, []byte(`,"MaxAttempts":0`), []byte(`                `))
+				b = bytes.ReplaceAll(b, []byte(`,"MaxAttempts":1`), []byte(`                `))
 			}
 		} else if !isUsed && n > 0 && b[0] == textFrame {
 			isUsed = true

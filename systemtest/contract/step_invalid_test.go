@@ -166,17 +166,20 @@ func fullJobRunsNoStep(s *scene) {
 }
 
 func oldClusterRunsNoStep(s *scene) {
-	s.create(client.QueueSettings{RetryDelay: 3600})
+	s.create(client.QueueSettings{MaxAttempts: 1}) // the job must outlast the upgrade
 	s.allow("send", s)
 	s.proxy.hidesSteps.Store(true)
 	jobs := map[string]op{"step": step("a"), "wait": waitFor("a"), "call": s.call("a", "c ok")}
 	for name, o := range jobs {
 		s.send(flow(name, swallow(o)))
 	}
-	s.start(options{})
+	s.logs(s.start(options{}), "too old for steps")
 	for name := range jobs {
-		within(s.T, nodes.Timeout, "job "+name+" has failed", func() bool { return len(s.message(name).Failures) > 0 })
-		if m := s.message(name); m.State != client.Delayed || time.Until(*m.Until) < time.Minute || !strings.Contains(m.Failures[0].Error, "too old") {
+		within(s.T, nodes.Timeout, "job "+name+" is returned", func() bool {
+			state := s.message(name).State
+			return state == client.Delayed || state == client.Dead
+		})
+		if m := s.message(name); m.State != client.Delayed || time.Until(*m.Until) < 30*time.Second || m.Attempts > 0 || len(m.Failures) > 0 {
 			s.Errorf("job %s is %s after %+v", name, m.State, m.Failures)
 		}
 		s.hasEntries(name, "")

@@ -301,6 +301,7 @@ export class Dispatcher {
       if (call.type === "isStopping") return runner.isStopping;
       if (call.type === "save") return this.#save(offer, call);
       if (call.type === "decided") return this.#post({ ...call, worker: runner.id, id });
+      if (call.type === "log") return this.#post({ ...call, worker: runner.id });
       if (call.type !== "progress") return undefined;
       if (!progress) {
         progress = new Progress();

@@ -52,6 +52,8 @@ interface Inside {
 const inside = new AsyncLocalStorage<Inside>();
 
 const stopping: End = { fields: { DelaySeconds: 0 } };
+/** Failures would use up the attempts before the level rises. */
+const awaitUpgrade: End = { fields: { DelaySeconds: 60 } };
 
 /** The steps, waits and calls of one run of a job. */
 export class Flow {
@@ -223,7 +225,10 @@ export class Flow {
   }
 
   #reserve(name: string, count: number): void {
-    if (this.#host.message.MaxAttempts === undefined) throw tooOld("steps");
+    if (this.#host.message.MaxAttempts === undefined) {
+      this.#host.channel({ type: "log", text: `job ${this.#host.job.id} is delayed for a minute: ${tooOld("steps").message}` });
+      throw this.#finish(awaitUpgrade);
+    }
     this.#entries.reserve(name, count);
   }
 

@@ -122,6 +122,7 @@ export interface Sharing {
 /** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
 export type Call =
   | { type: "progress"; text: string }
+  | { type: "log"; text: string }
   | { type: "isStopping" }
   | { type: "decided"; ending: Ending }
   | { type: "save"; step: StepOutcome; isUnexpected: boolean }

@@ -10,6 +10,7 @@ from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from ._calls import log
 from ._codec import Codec
 from ._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed
 from ._errors import InvalidError, too_old
@@ -25,6 +26,7 @@ End = Outcome | BaseException  # a return that uses no attempt, or what takes th
 MAX_ENTRIES = 1000
 _MAX_NAME_BYTES = 128
 _NO_CALL = Codec("payload"), Codec("result")
+_AWAIT_UPGRADE = Outcome("ReturnMessage", ',"DelaySeconds":60')  # failures would use up the attempts before the level rises
 
 inside: ContextVar[object] = ContextVar("fastqueue_step", default=None)
 """The step whose function runs."""
@@ -132,7 +134,8 @@ class Flow:
 
     def check_room(self, noun: str, name: str, entries: int) -> None:
         if self.max_attempts is None:
-            self.leave(too_old("steps"))
+            log.warning("Job %s in %s is delayed for a minute. %s", self.job.id, self.job.queue, too_old("steps").detail)
+            self.leave(_AWAIT_UPGRADE)
         if (count := self.count + entries) > MAX_ENTRIES:
             advice = "Continue a long loop in a follow-up job"
             self.reject(f'with {noun} "{name}", the job would have {count} entries, and the limit is {MAX_ENTRIES}. {advice}')

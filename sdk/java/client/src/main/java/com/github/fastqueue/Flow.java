@@ -159,7 +159,9 @@ final class Flow {
   /** Needs the lock, like the next three methods. */
   void checkRoom(String noun, String name, int more) {
     if (maxAttempts == Host.NO_STEPS) {
-      throw leave(End.of(Errors.tooOld("steps")));
+      // Failures would use up the attempts before the level rises.
+      Log.warn(job + " is delayed for a minute. " + Errors.tooOld("steps").detail);
+      throw leave(new End(Ending.returned(Map.of("DelaySeconds", 60)), null));
     }
     if (count + more > MAX_ENTRIES) {
       throw reject(
