@@ -188,7 +188,7 @@ step_race_slow() {
 }
 
 # The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
-library_users=(systemtest/compatibility/testdata systemtest/libraries/testdata scripts/compare/libraries)
+library_users=(systemtest/compatibility/testdata systemtest/libraries/testdata scripts/compare/libraries docs/examples/shop)
 
 step_python() {
   need_python
@@ -235,6 +235,7 @@ step_typescript() {
   for folder in "${library_users[@]}"; do
     (cd "$folder" && biome ci --error-on-warnings)
   done
+  tsc --project docs/examples
 }
 
 step_java() {

@@ -20,7 +20,7 @@ var (
 // TestDocumentsNameExistingFiles follows the links in all documents, and looks for the files and folders that they name.
 func TestDocumentsNameExistingFiles(t *testing.T) {
 	var documents []string
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/*/README.md", "client/*.md", "cmd/*/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/decisions/*.md", "docs/examples/*/*.md", "deploy/*.md", "scripts/*/*.md", "sdk/*/README.md", "client/*.md", "cmd/*/*.md"} {
 		found, err := filepath.Glob(filepath.Join("..", pattern))
 		if err != nil {
 			t.Fatal(err)
