@@ -300,6 +300,9 @@ export class Flow {
     const ends = this.#entries.children(name);
     if (!this.#entries.take("call", name)) {
       const messages = checkChildren(children, options);
+      if (messages.length === 0 && this.#host.message.Steps?.some((entry) => entry.Kind === "call" && entry.Name === name)) {
+        throw invalid("It has no items, but had some before the retry. Compute the items in a step.");
+      }
       if (messages.length === 0) return [];
       this.#reserve(name, 1 + messages.length - ends.length);
       await this.#track("call", name, this.#beginCall(name, target, messages));
