@@ -198,7 +198,12 @@ public final class Job {
     if (flow != null) {
       flow.checkOutside("job.send");
     }
-    Outgoing next = to.outgoing(data, options).to(to);
+    Outgoing next;
+    try {
+      next = to.outgoing(data, options).to(to);
+    } catch (FastQueueException.Invalid e) {
+      throw new GiveUp(e); // a retry would only repeat the handler's work
+    }
     JobSet.noteFollowUp(this, next);
     settings.tracing.inject(List.of(next));
     synchronized (lock) {
@@ -206,7 +211,7 @@ public final class Job {
         throw Errors.invalid("The handler has ended, so job.send comes too late. Use queue.send.");
       }
       if (followUps.size() == MAX_FOLLOW_UPS || followUpBytes + next.size() > Outgoing.MAX_BYTES) {
-        throw Errors.invalid(
+        throw new GiveUp(
             "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany.");
       }
       followUps.add(next);

@@ -36,6 +36,23 @@ class TestRunTest {
   }
 
   @Test
+  void invalidFollowUpDoesNotRepeatTheHandler() {
+    for (String key : List.of("k", "k".repeat(200))) {
+      var run =
+          TestRun.of(
+                  resize,
+                  (data, job) -> {
+                    for (int i = 0; i <= 500; i++) {
+                      job.send(resize, data, o -> o.key(key));
+                    }
+                    return "sent";
+                  })
+              .run(image);
+      assertInstanceOf(GiveUp.class, run.error().orElseThrow());
+    }
+  }
+
+  @Test
   void errorDropsTheFollowUps() {
     var run =
         TestRun.of(
