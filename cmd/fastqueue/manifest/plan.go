@@ -212,7 +212,7 @@ func (p *planner) require(at position, verb fsmpb.Verb, queue string) bool {
 func (p *planner) requireLevel(level uint32, at position, what string) {
 	if p.level < level {
 		p.problems.TooOld = true
-		p.problems.add(at, "%s needs an upgrade of the cluster: install this version on all nodes", what)
+		p.problems.add(at, "%s needs an upgrade of the cluster: install this version on all nodes, and wait until the level has risen", what)
 	}
 }
 

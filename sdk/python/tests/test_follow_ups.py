@@ -5,7 +5,7 @@ import pytest
 from conftest import PATIENCE, eventually
 from test_worker import reason_of
 
-from fastqueue import Client, Job, Worker
+from fastqueue import Client, GiveUp, Job, RetryAfter, Worker
 from fastqueue._errors import from_fields
 from fastqueue._follow_ups import WaitingDelete, after_rejection, explained
 from fastqueue._outcome import Outcome
@@ -131,6 +131,13 @@ def test_invalid_follow_up_job_does_not_repeat_the_handler(fastqueue_client: Cli
     for reason, job in zip(mistakes, jobs, strict=True):
         status = job.status()
         assert (status.state, status.attempts) == ("dead", 1) and reason in status.reason
+
+
+def test_returned_verdict_does_not_finish_the_job(fastqueue_client):
+    queue = fastqueue_client.queue("jobs").create()
+    jobs = queue.send_many([True, False])
+    queue.work(lambda job: GiveUp("no") if job.data else RetryAfter(3600), until_empty=True)
+    assert [job.status().state for job in jobs] == ["dead", "delayed"]
 
 
 def test_job_knows_its_history(fastqueue_client):

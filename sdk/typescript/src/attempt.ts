@@ -248,6 +248,7 @@ export class Attempt implements Job {
         throw final(error);
       }
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
+      if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;

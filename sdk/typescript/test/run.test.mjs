@@ -52,6 +52,10 @@ test("middleware can skip a handler and replace its error, but cannot lose its r
   expect((await run(() => Promise.reject("failed"), 0, { middleware })).state).toBe("dead");
 });
 
+test("a returned verdict does not finish the job", async ({ expect }) => {
+  expect((await run(() => new GiveUp("no"), 0)).state).toBe("dead");
+});
+
 test("only the last run of a handler that middleware repeats sends follow-up jobs", async ({ expect }) => {
   let runs = 0;
   async function middleware(job, next) {

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._calls import log
 from ._codec import Codec, utf8_size
-from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp
+from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
 from ._errors import InvalidError
 from ._reason import MAX_REASON_BYTES, decision_of, describe
 
@@ -59,6 +59,8 @@ def _unread_signals(job: "Job[Any]") -> list[int]:
 
 def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
+    if isinstance(value, (GiveUp, RetryAfter)):  # returned instead of raised
+        raise value
     fields: dict[str, Any] = {"Send": job._follow_ups} if job._follow_ups else {}
     if fields and "Steps" in job._message and (unread := _unread_signals(job)):
         fields["UnreadSignals"] = unread

@@ -75,6 +75,9 @@ final class Handling<I, O> {
     Object value = null;
     try {
       value = handler.handle(data, job);
+      if (value instanceof GiveUp || value instanceof RetryAfter) {
+        throw (RuntimeException) value; // returned instead of thrown
+      }
       job.cancellation.checkReturn();
     } catch (Throwable error) {
       if (job.usedFlow() == null || !job.usedFlow().hasEnded()) {

@@ -109,6 +109,14 @@ class WorkerTest {
   }
 
   @Test
+  void returnedVerdictDoesNotFinishTheJob(FastQueue client) {
+    var jobs = client.queue("jobs", String.class).create();
+    var job = jobs.send("a");
+    new Worker().untilEmpty().add(jobs, (text, running) -> new GiveUp("no")).run();
+    assertEquals(State.DEAD, job.status().state());
+  }
+
+  @Test
   void onlyTheLastRunInsideMiddlewareSendsFollowUps(FastQueue client) {
     var jobs = client.textQueue("jobs");
     var runs = new AtomicInteger();
