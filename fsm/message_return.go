@@ -1,0 +1,107 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// applyReturnMessage returns messages to their queue. A node does so without a principal if the
+// response to a receive did not reach the client.
+func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Result {
+	var by *caller
+	if p != nil {
+		known, err := s.caller(p)
+		if by = &known; err == nil {
+			err = s.mayReturn(by, c)
+		}
+		if err != nil {
+			return &fsmpb.Result{Error: err}
+		}
+	}
+	result := &fsmpb.ReturnResult{}
+	for _, r := range c.Returns {
+		q := s.queues[c.Queue]
+		if p == nil {
+			q, r.NotBegun = s.byID[r.GetReceipt().GetQueue()], s.hasLevel(JobsLevel)
+		}
+		if q == nil {
+			result.Messages = append(result.Messages, &fsmpb.ReturnedMessage{Error: reject(CodeMessageNotFound)})
+			continue
+		}
+		returned := s.returnMessage(by, q, r)
+		if returned.Error.GetCode() == CodeLeaseExpired && s.returnLate(q, r, p == nil) {
+			returned = &fsmpb.ReturnedMessage{State: ready}
+		}
+		result.Messages = append(result.Messages, returned)
+	}
+	return &fsmpb.Result{Value: &fsmpb.Result_Return{Return: result}}
+}
+
+// mayReturn checks the rights on the queue, and on those to which messages should move.
+func (s *state) mayReturn(by *caller, c *fsmpb.ReturnMessage) *fsmpb.Error {
+	verb := fsmpb.Verb_RECEIVE
+	for _, r := range c.Returns {
+		verb = max(verb, verbToReturn(r.Receipt))
+	}
+	if _, err := s.queueFor(by, verb, c.Queue); err != nil {
+		return err
+	}
+	for _, r := range c.Returns {
+		if err := by.lacksTarget(r.Queue); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// returnMessage ends an attempt, or the wait for one. If a consumer has returned the message before, or
+// if it is in the other queue already, it only reports the state, so that clients can retry the request. by is nil for
+// nodes and tasks.
+func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
+	id, err := s.withoutKey(q, r.Receipt)
+	if err != nil {
+		return &fsmpb.ReturnedMessage{Error: err}
+	}
+	r.Receipt = id
+	m, err := s.named(q, r.Receipt)
+	to, byID, first, searched := q, isID(r.Receipt), s.nextNumber, 0
+	if err == nil && s.searchesSteps(q, &m, r) {
+		searched = m.stepWeight()
+	}
+	switch {
+	case byID && r.Wait != nil:
+		err = reject(CodeInvalid)
+	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
+		err = reject(CodeTooManyMoves)
+	case err == nil && r.Wait != nil && m.received != 0:
+		err = s.beginWait(by, q, &m, r)
+	case err != nil && byID && s.queues[r.Queue] != nil:
+		to = s.queues[r.Queue]
+		m, err = s.named(to, r.Receipt)
+	case err == nil && (byID || m.received != 0):
+		if to, err = s.destination(q, &m, r); err == nil && !byID && !dies(q, &m, r) && !m.isReplaced() && !m.began {
+			err = tooLateFor(to.rec.Settings, r.GetDelayS())
+		}
+		if err != nil {
+			break
+		}
+		if byID {
+			err = s.returnByID(q, to, &m, r)
+		} else {
+			s.refundRates(q, &m, r)
+			s.leave(q, &m)
+			s.settle(q, to, &m, r)
+		}
+	}
+	if err.GetCode() != CodeTooManyMoves {
+		s.moved += searched
+	}
+	if err != nil {
+		return &fsmpb.ReturnedMessage{Error: err}
+	}
+	returned := &fsmpb.ReturnedMessage{State: m.state, Children: uint32(s.nextNumber - first)}
+	if to != q {
+		returned.Queue = to.rec.Name
+	}
+	if m.state == delayed && !m.isEndless() {
+		returned.UntilMs = m.at
+	}
+	return returned
+}
