@@ -131,7 +131,7 @@ func TestSystemKubernetesChart(t *testing.T) {
 		maps.Copy(all, k.secret("fastqueue-tls"))
 		return all
 	}
-	k.waitPods("the pods exist", "0:fastqueue 1:fastqueue 2:fastqueue")
+	k.waitPods("the pods exist", "0:default 1:default 2:default")
 	first := secrets()
 	checkCertificate(t, first, "fastqueue", "fastqueue.default.svc", "fastqueue.default.svc.cluster.local", "fastqueue-4.fastqueue-peers")
 
@@ -158,7 +158,7 @@ func TestSystemKubernetesChart(t *testing.T) {
 	}
 
 	k.Helm(upgrade("replicas=5")...)
-	k.waitPods("the cluster grows", "0:fastqueue 1:fastqueue 2:fastqueue 3:fastqueue 4:fastqueue")
+	k.waitPods("the cluster grows", "0:default 1:default 2:default 3:default 4:default")
 	k.setReady(4, true)
 	rejects("cluster remove fastqueue-3", upgrade("replicas=3")...)
 	rejects("cluster remove fastqueue-4", upgrade("replicas=3,removedNodes={fastqueue-3}")...)

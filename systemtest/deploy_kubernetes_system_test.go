@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/internal/version"
 	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
@@ -22,29 +23,29 @@ func TestSystemKubernetesUpdateKeepsTheQuorum(t *testing.T) {
 	k.Kubectl("delete", "statefulset/fastqueue")
 	k.Kubectl("delete", "pods", "--all")
 	k.Kubectl("apply", "--filename", "../deploy/kubernetes.yaml")
-	k.waitPods("pods are created although none is ready", "0:fastqueue 1:fastqueue 2:fastqueue")
+	k.waitPods("pods are created although none is ready", "0:default 1:default 2:default")
 	k.Kubectl("delete", "pods", "--all", "--wait=false")
-	k.waitPods("pods return although none is ready", "0:fastqueue 1:fastqueue 2:fastqueue")
+	k.waitPods("pods return although none is ready", "0:default 1:default 2:default")
 	k.setReady(0, false)
 	k.setReady(1, true)
 	k.setReady(2, true)
 	k.Kubectl("wait", "statefulset/fastqueue", "--for=jsonpath={.status.availableReplicas}=2", "--timeout=1m")
 
 	k.Kubectl("set", "image", "statefulset/fastqueue", "fastqueue=broken")
-	k.staysAt("a new image alone stops no pod", "0:fastqueue 1:fastqueue 2:fastqueue")
+	k.staysAt("a new image alone stops no pod", "0:default 1:default 2:default")
 	k.setReady(1, false)
 	k.Kubectl("wait", "poddisruptionbudget/fastqueue", "--for=jsonpath={.status.currentHealthy}=1", "--timeout=1m")
 	update := startProcess(t, "update", "../deploy/kubernetes_update.sh", k.Env, nil)
 	update.says("would violate the pod's disruption budget")
 	k.setReady(1, true)
-	k.waitPods("the pod that is down comes first", "0:broken 1:fastqueue 2:fastqueue")
+	k.waitPods("the pod that is down comes first", "0:broken 1:default 2:default")
 	k.setReady(0, false)
-	k.staysAt("an image that does not work stops no other pod", "0:broken 1:fastqueue 2:fastqueue")
+	k.staysAt("an image that does not work stops no other pod", "0:broken 1:default 2:default")
 	must(t, update.Kill())
 
 	k.Kubectl("set", "image", "statefulset/fastqueue", "fastqueue=new")
 	update = startProcess(t, "update", "../deploy/kubernetes_update.sh", k.Env, []string{"--namespace", "default"})
-	for pod, want := range []string{"0:new 1:fastqueue 2:fastqueue", "0:new 1:new 2:fastqueue", "0:new 1:new 2:new"} {
+	for pod, want := range []string{"0:new 1:default 2:default", "0:new 1:new 2:default", "0:new 1:new 2:new"} {
 		k.waitPods("the next pod is replaced", want)
 		k.staysAt("the update waits for the new pod", want)
 		k.setReady(pod, true)
@@ -65,10 +66,11 @@ func startKubernetes(t *testing.T, controllers ...string) controlPlane {
 	return controlPlane{kubernetes.Start(t, append(controllers, "statefulset", "disruption", "job")...), t}
 }
 
-// pods returns the number and the image of each pod.
+// pods returns the number and the image of each pod. That of this version is "default".
 func (k controlPlane) pods() string {
 	k.t.Helper()
 	list := k.Kubectl("get", "pods", "--selector=app=fastqueue", "--output", `jsonpath={range .items[*]}{.metadata.name}:{.spec.containers[0].image} {end}`)
+	list = strings.ReplaceAll(list+" ", ":fastqueue:v"+version.Number+" ", ":default ")
 	return strings.Join(slices.Sorted(strings.FieldsSeq(strings.ReplaceAll(list, "fastqueue-", ""))), " ")
 }
 
