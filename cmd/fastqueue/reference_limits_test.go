@@ -38,6 +38,7 @@ var limitRows = map[string]string{
 	"Signals of":                "MaxSteps MaxSignalsBytes",
 	"Name of a step":            "MaxStepNameBytes MaxStepBytes",
 	"Children of a call":        "MaxChildren MaxMessageBytes",
+	"Payloads and entries":      "MaxCopiesBytes stepOverhead",
 	"Children of a batch":       "MaxBatchEntries MaxMessageBytes",
 	"Messages in a queue":       "max_length.Default max_length.Max",
 	"Leased messages":           "MaxLeasesPerQueue",
