@@ -1,14 +1,16 @@
 #!/usr/bin/env bash
 # Runs the checks, and installs the programs that they need on Debian and Ubuntu.
 #
-#   scripts/check.sh              the quick steps: at most 14 minutes on two CPUs with a warm cache
-#   scripts/check.sh all          the quick and the slow steps; some need root
+#   scripts/check.sh              the quick steps
+#   scripts/check.sh slow         the slow steps; some need root
+#   scripts/check.sh all          both
 #   scripts/check.sh vet race     only these two steps
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test model race python typescript java system)
-slow_steps=(relay release java_slow spring django console seeded_bugs kubernetes sdk fuzz race_slow system_slow) # the shortest first
+# The first step in quotes leaves a CPU free, so the others run beside it. java_slow replaces classes that system_slow uses.
+quick_steps=(gofmt shellcheck vet staticcheck imports licenses layout determinism generated test race 'model python' typescript java system)
+slow_steps=(java_slow 'system_slow release fuzz console race_slow seeded_bugs spring django relay sdk kubernetes')
 other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -21,8 +23,9 @@ need() {
   done
   ((${#missing[@]} > 0)) || return 0
   ((EUID == 0)) || sudo=(sudo)
-  "${sudo[@]}" apt-get update
-  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}"
+  # apt fails while another step uses it.
+  flock --close scripts "${sudo[@]}" apt-get update
+  flock --close scripts "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends "${missing[@]}"
   # These packages start a server, but the tests start their own.
   for service in haproxy prometheus; do
     if [[ -d /run/systemd/system && " ${missing[*]} " == *" $service "* ]]; then
@@ -266,7 +269,7 @@ system_tests() {
   ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }
   mapfile -t packages < <(grep -lE "^func ($(IFS='|' && echo "${names[*]}"))\(" "${files[@]}" | xargs dirname | sort -u | sed 's|^|./|')
   log=$(mktemp)
-  go test -tags system -vet=off -count 1 -p 1 -run "^($(IFS='|' && echo "${names[*]}"))\$" -timeout 30m -v "${packages[@]}" >"$log" 2>&1 || status=1
+  go test -tags system -vet=off -count 1 -p 1 -run "^($(IFS='|' && echo "${names[*]}"))\$" -timeout 1h -v "${packages[@]}" >"$log" 2>&1 || status=1
   ((status == 0)) || cat "$log"
   for name in "${names[@]}"; do
     grep -E "^--- (PASS|FAIL|SKIP): $name " "$log" || { echo "$name did not run" >&2; status=1; }
@@ -305,7 +308,7 @@ step_relay() {
   system_tests '^TestSystemRelay' '^$'
 }
 
-# The browser runs alone, because it would take the CPUs from the clusters of other tests.
+# Uses the console in a browser.
 step_console() {
   command -v google-chrome >/dev/null || need chromium
   system_tests '^TestSystemJourneys$' '^$'
@@ -366,30 +369,43 @@ run_step() {
   set -e
   if ((status != 0)); then
     echo "==> $1 FAILED after $((SECONDS - began)) s" >&2
-    failed+=("$1")
+    echo "$1" >>"$results/failed"
   else
     echo "==> $1 passed in $((SECONDS - began)) s"
   fi
 }
 
+# Runs the first step, and at the same time the others in turn, with a lower priority. Unlike "&", a pipeline ends on Ctrl-C.
+run_beside() {
+  { run_step "$1" >"$results/output" 2>&1; } | {
+    renice -n 5 -p "$BASHPID" >/dev/null || true
+    for name in "${@:2}"; do run_step "$name" </dev/null; done
+  }
+  cat "$results/output"
+}
+
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
 case $* in
   '') steps=("${quick_steps[@]}") ;;
+  slow) steps=("${slow_steps[@]}") ;;
   all) steps=("${quick_steps[@]}" "${slow_steps[@]}") ;;
   *) steps=("$@") ;;
 esac
-for name in "${steps[@]}"; do
+read -ra all_names <<<"${steps[*]}"
+for name in "${all_names[@]}"; do
   if [[ $(type -t "step_$name") != function ]]; then
-    echo "unknown step \"$name\"; use \"all\" or some of: ${quick_steps[*]} ${slow_steps[*]}" >&2
+    echo "unknown step \"$name\"; use \"slow\", \"all\" or some of: ${quick_steps[*]} ${slow_steps[*]}" >&2
     exit 2
   fi
 done
 need git curl
 # Some steps build the released commits.
 [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch --quiet --unshallow
-failed=()
-for name in "${steps[@]}"; do
-  run_step "$name" # a failure does not hide the results of the later steps
+results=$(mktemp -d)
+trap 'rm -rf "$results"' EXIT
+for step in "${steps[@]}"; do # a failure does not hide the results of the later steps
+  read -ra group <<<"$step"
+  if ((${#group[@]} > 1)); then run_beside "${group[@]}"; else run_step "$step"; fi
 done
-((${#failed[@]} == 0)) || { echo "==> these steps failed: ${failed[*]}" >&2; exit 1; }
-echo "==> ${#steps[@]} steps passed in $SECONDS s"
+[[ ! -e $results/failed ]] || { echo "==> these steps failed: $(xargs <"$results/failed")" >&2; exit 1; }
+echo "==> ${#all_names[@]} steps passed in $SECONDS s"
