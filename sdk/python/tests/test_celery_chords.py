@@ -14,9 +14,11 @@ from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery_app import make
 from conftest import PATIENCE, eventually
 from kombu import Message
+from kombu.exceptions import OperationalError
 from test_celery import action, app, node, worker  # noqa: F401
 
-from fastqueue.celery import _envelope
+from fastqueue._errors import too_old
+from fastqueue.celery import _cluster, _envelope
 from fastqueue.celery._chord_log import Tally
 
 # ruff: noqa: F811
@@ -186,6 +188,27 @@ def test_task_of_a_long_chord_reads_few_events(node, monkeypatch):
         one.end(index)
     assert len(counted) < 120 * 4
     assert (one.sent(), one.stored()) == ([list(range(120))], 0)
+
+
+def test_long_chord_on_a_cluster_without_if_exists(node, monkeypatch):
+    store = _cluster.store
+
+    def store_in_old_cluster(queue, entry, settings):
+        if "IfExists" in entry:
+            raise too_old("if_exists")
+        return store(queue, entry, settings)
+
+    monkeypatch.setattr(_cluster, "store", store_in_old_cluster)
+    one = Chord(node, 40, is_taken_over=False)
+    for index in range(40):
+        one.end(index)
+    assert (one.unlock(), one.sent(), one.stored()) == (None, [list(range(40))], 0)
+
+
+def test_chord_fails_like_other_sends_in_an_outage(node, no_node):
+    app = make("down", result_backend=no_node.replace("http", "fastqueue"), result_backend_transport_options={"retry_timeout": 0})
+    with app, pytest.raises(OperationalError, match="No response"):
+        chord([app.tasks["add"].s(1, 2)], app.tasks["total"].s()).delay()
 
 
 def test_header_that_fits_into_no_message(node):

@@ -15,7 +15,7 @@ from typing import Any
 from kombu.utils.functional import LRUCache
 
 from .._client import Queue
-from .._errors import NotFoundError
+from .._errors import NotFoundError, UpgradeError
 from .._message import entry
 from .._queue_settings import QueueSettings
 from . import _cluster
@@ -80,7 +80,12 @@ class ChordLog:
             for i, name in enumerate(_parts(event)):
                 self._send(name, text[i * _PART : (i + 1) * _PART])
         if_exists = "replace" if kind == CHECKPOINT else None  # one that replaces a newer one is still correct
-        return self._send(event["name"], json.dumps(event, separators=(",", ":")), group=self._group, if_exists=if_exists)
+        body = json.dumps(event, separators=(",", ":"))
+        try:
+            return self._send(event["name"], body, group=self._group, if_exists=if_exists)
+        except UpgradeError:  # a cluster of 0.3 cannot replace. A reader that finds no checkpoint counts from the start
+            self.delete([{"kind": CHECKPOINT, "name": CHECKPOINT}])
+            return self._send(event["name"], body, group=self._group)
 
     def end_task(self, task_id: object, value: object, is_long: bool) -> list[Event] | None:
         """Returns all events if this task has closed the chord. is_long saves a request if the chord has a checkpoint."""

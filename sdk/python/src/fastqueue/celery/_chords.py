@@ -8,7 +8,7 @@ The check names a result that never exists, so a worker that cannot count only p
 
 import base64
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from typing import Any
 from weakref import WeakValueDictionary
 
@@ -16,10 +16,10 @@ from celery import states, uuid
 from celery._state import _get_active_apps, connect_on_app_finalize
 from celery.canvas import maybe_signature
 from celery.exceptions import ChordError
-from kombu.exceptions import EncodeError
+from kombu.exceptions import EncodeError, OperationalError
 
 from .._calls import log
-from .._errors import AuthError, FastQueueError
+from .._errors import AuthError, FastQueueError, UnavailableError
 from .._message import MAX_MESSAGE_BYTES
 from . import _cluster
 from ._chord_generator import LazyHeader
@@ -91,7 +91,7 @@ class ChordBackend(WaitingBackend):
     def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
         group_id, results = header_result_args
         chord = self._log(group_id)
-        with suppress(AuthError):  # a producer needs only the right send
+        with _as_send(), suppress(AuthError):  # a producer needs only the right send
             chord.delete(chord.events())  # of an earlier run of a frozen chord
         if lazy := LazyHeader.of(results, lambda frozen: self._start(group_id, frozen, body, options)):
             _lazy_headers[group_id] = lazy
@@ -109,7 +109,8 @@ class ChordBackend(WaitingBackend):
         except FastQueueError as error:
             if error.code != "message_too_long":
                 raise
-            _take_over(self._log(group_id), [one.as_tuple() for one in results])
+            with _as_send():
+                _take_over(self._log(group_id), [one.as_tuple() for one in results])
             never = self.app.GroupResult(group_id, [self.app.AsyncResult(_NEVER)])
             self.fallback_chord_unlock(never, body, countdown=_FIRST_PAUSE, pause=_FIRST_PAUSE)
 
@@ -204,6 +205,15 @@ class ChordBackend(WaitingBackend):
 
     def _unpack(self, packed: str) -> Any:
         return self.decode(packed[1:] if packed[0] == "t" else base64.b64decode(packed[1:]))
+
+
+@contextmanager
+def _as_send() -> Iterator[None]:
+    """Reports an outage with the error that producers get from the broker."""
+    try:
+        yield
+    except UnavailableError as error:
+        raise OperationalError(str(error)) from error
 
 
 def _take_over(chord: ChordLog, results: Any) -> None:
