@@ -59,6 +59,7 @@ def test_bad_results_and_errors(site, cases):
         result = ended(cases.misbehave.enqueue(how))
         assert (result.status, result.errors[-1].exception_class.__name__, result.attempts) == ("FAILED", kind, attempts), how
         assert text in result.errors[-1].traceback and "task_finished FAILED" in notes(result.id), how
+        assert {error.exception_class.__name__ for error in result.errors} == {kind}, how
 
 
 def test_time_limit(site, cases):
@@ -67,6 +68,13 @@ def test_time_limit(site, cases):
     for result, kind in [(hung, JobFailedError), (cancelled, TimeoutError)]:
         assert (ended(result).status, result.attempts, result.errors[0].exception_class) == ("FAILED", 1, kind)
         assert "time limit" in result.errors[0].traceback
+
+
+def test_task_that_returns_after_it_has_failed_reports_no_success(site, cases):
+    site.worker("--time-limit", "0.1")
+    result = ended(cases.wait_for_file.enqueue(site.prefix))
+    Path(site.prefix).touch()
+    assert eventually(lambda: [note for note in notes(result.id) if "finished" in note]) == ["task_finished FAILED"]
 
 
 @pytest.mark.parametrize("has_limit", [True, False])

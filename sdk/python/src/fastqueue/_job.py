@@ -48,6 +48,7 @@ class Job(Generic[In]):
         "_follow_ups",
         "_host",
         "_interrupt",
+        "_is_abandoned",
         "_is_final",
         "_link",
         "_message",
@@ -68,6 +69,7 @@ class Job(Generic[In]):
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
         self._interrupt: Callable[[], object] | None = None
+        self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
         self._progress: str | None = None
         self._follow_ups: list[dict[str, Any]] = []

@@ -346,6 +346,7 @@ class Slots:
                 self._is_stalled |= lease in self._confirmed
                 self._return_unbegun(lease)
         elif now > lease.give_up_at and not lease.kill:
+            job._is_abandoned = True
             self.runner.abandon()
             self._note(job, f"has not returned, and loses its slot: {job._cause}", is_failure=job._cause == TIME_LIMIT)
             hung = job._decided or failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)

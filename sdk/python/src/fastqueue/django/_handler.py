@@ -64,6 +64,8 @@ def _run(backend: Backend, result: TaskResult, job: Job[Any]) -> object:
     task_started.send_robust(type(backend), task_result=result)
     try:
         value = _storable(job, _call(result, job))
+        if job._is_abandoned and job._cause == TIME_LIMIT:  # after a lost lease, a late success can still count
+            job.check()
     except BaseException as error:
         decision = decision_of(error)
         if job._cause in (LEASE_LOST, DRAINED) or (decision and not decision.is_failure):

@@ -45,6 +45,8 @@ def reason_of(error: BaseException) -> str:
 def error_of(reason: str) -> TaskError:
     if match := re.match(r"(\w+(?:\.[\w<>]+)+)(?:: .*)?\n", reason):
         return TaskError(exception_class_path=match[1], traceback=reason[match.end() :])
+    if match := re.match(r"(\w+(?:\.[\w<>]+)+): ", reason):  # the cluster has shortened it within its first line
+        return TaskError(exception_class_path=match[1], traceback=reason)
     return TaskError(exception_class_path=_NO_EXCEPTION, traceback=reason)
 
 
