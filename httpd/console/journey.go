@@ -72,7 +72,7 @@ func journey(p *page) (any, error) {
 	if m.State == fsmpb.MessageState_DEAD || m.IsFinished() { // the time since then would squeeze the attempts
 		end = m.SinceMs + max(1, (m.SinceMs-m.Message.SentMs)/18)
 	}
-	if m.IsFinished() && death != nil {
+	if m.IsFinished() && (death != nil || slices.ContainsFunc(steps, func(s step) bool { return s.state == "dead" })) {
 		states = append(states, m.StateName())
 	} else if m.IsFinished() {
 		states[3] = m.StateName()

@@ -73,6 +73,10 @@ func TestEntriesStandBetweenAttempts(t *testing.T) {
 		"Sent ready, delayed, Timed out ready, Attempt leased, Died dead, Retried ready, Ready ready": {
 			State: ready, SinceMs: 30, Failures: failures("a"), Steps: []*fsmpb.Step{{Kind: kindTimeout, BeganMs: 2, AtMs: 10, VoidMs: 30}},
 		},
+		"Sent ready, delayed, Timed out ready, Attempt leased, Died dead, Retried ready, Attempt leased, Done done": {
+			State: done, SinceMs: 60, ReceivedMs: 50, Attempts: 1, Failures: failures("a"),
+			Steps: []*fsmpb.Step{{Kind: kindTimeout, BeganMs: 2, AtMs: 10, VoidMs: 30}},
+		},
 	} {
 		data, err := journey(pageOfJob(job, fsmpb.Verb_MANAGE))
 		if err != nil {
