@@ -237,7 +237,8 @@ func (b *browser) plainClient(user string) *http.Client {
 	jar, err := cookiejar.New(nil)
 	b.must(err)
 	c := &http.Client{Jar: jar}
-	b.request(c, "/console/login", url.Values{"username": {user}, "password": {password}}.Encode())
+	response, page := b.request(c, "/console/login", url.Values{"username": {user}, "password": {password}}.Encode())
+	b.check(response.StatusCode == http.StatusOK && response.Request.URL.Path != "/console/login", page)
 	return c
 }
 
