@@ -189,7 +189,9 @@ func newWorkerGetsJobs(s *scene) {
 	s.send(slices.Concat(short("before", 40), []string{s.waiting("slow")}, short("after", 3))...)
 	s.start(options{visibility: 120})
 	s.begins("slow")
+	connections := s.proxy.connections.Load()
 	s.start(options{visibility: 120})
+	within(s.T, nodes.Timeout, "the new worker connects", func() bool { return s.proxy.connections.Load() > connections })
 	s.prints(time.Second+margin, "begin after0")
 	s.leaves(1)
 }
