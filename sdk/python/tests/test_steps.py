@@ -235,3 +235,13 @@ def test_retry_drops_a_signal_that_does_not_fit(queue, was_further):
 def test_items_without_an_order_make_the_job_dead():
     run = testing.run(lambda job: job.call_many("mails", "mails", set(job.data)), ["ada", "bob"], children={"mails": [1, 2]})
     assert "sorted(items)" in str(run.error)
+
+
+def test_signal_with_an_idempotency_key_is_stored_once(queue):
+    job = queue.send(1)
+    for key in "vote/ада", "vote/ада", "vote/bob":
+        job.signal("vote", "yes", idempotency_key=key)
+    for key in "", " a", "a\r\nb: c", "я" * 65, "\ud800", 17:
+        with pytest.raises(InvalidError, match="idempotency_key"):
+            job.signal("vote", "yes", idempotency_key=key)
+    assert entries(job.status()) == ["signal:vote"] * 2

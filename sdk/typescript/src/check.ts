@@ -33,6 +33,12 @@ export function checkKey(key: string): string {
   return checkName("key", key, " It must have 1 to 128 bytes.");
 }
 
+export function checkIdempotencyKey(key: string): void {
+  if (Buffer.byteLength(checkText("idempotencyKey", key)) > 128 || /^$|^ | $|\p{Cc}/u.test(key)) {
+    throw invalid("idempotencyKey must have 1 to 128 bytes of printable text, without spaces at its ends.");
+  }
+}
+
 export function checkStepName(name: string): string {
   const size = Buffer.byteLength(checkText("The name", name));
   if (size < 1 || size > 128) throw invalid(`The name must have 1 to 128 bytes, but has ${size}.`);

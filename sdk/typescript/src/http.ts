@@ -20,6 +20,8 @@ export interface Call {
   expect?: string;
   isRead?: boolean;
   hasIdempotencyKey?: boolean;
+  /** Replaces the random one. */
+  idempotencyKey?: string | undefined;
   /** Is called after an attempt that may have had an effect. */
   onDoubt?: () => void;
   /** The seconds for which the node may wait. */
@@ -82,7 +84,8 @@ export class Http {
     const { urls, retryMs } = this.#settings;
     const body = call.body && JSON.stringify(call.body);
     const headers: Record<string, string> = body ? { "Content-Type": "application/json" } : {};
-    if (call.hasIdempotencyKey) headers["Idempotency-Key"] = randomUUID();
+    if (call.hasIdempotencyKey)
+      headers["Idempotency-Key"] = call.idempotencyKey ? Buffer.from(call.idempotencyKey).toString("latin1") : randomUUID();
     let retryUntil = Infinity;
     let deadline = call.deadline ?? Infinity;
     let hasDoubt = false;
@@ -199,7 +202,7 @@ export class Http {
           resolve(isSuccess ? { value: value ?? {} } : { failure: responseFailure(url, response, value) });
         }, fail);
       });
-      request.end(body);
+      request.end(body && Buffer.from(body)); // with a string, Node.js can encode the bytes of a header again
     });
   }
 }

@@ -1,4 +1,4 @@
-import { checkStepName } from "./check.js";
+import { checkIdempotencyKey, checkOptions, checkStepName } from "./check.js";
 import { Codec } from "./codec.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import type { Http } from "./http.js";
@@ -134,16 +134,20 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
 
   /**
    * Gives a value to `job.waitFor(name)`, as JSON of up to 256 KiB. An early signal is kept, and a retried one is stored once.
+   * So are calls with the same `idempotencyKey` and value, while the cluster remembers it: 2 to 10 minutes.
    * It throws NotFoundError if the job is finished or was not sent yet. It needs the right send, and for a handle with an ID
    * also that the job is the caller's own or has its key. The right manage works for all jobs.
    */
-  async signal(name: string, value?: unknown): Promise<void> {
+  async signal(name: string, value?: unknown, options: { idempotencyKey?: string | undefined } = {}): Promise<void> {
+    checkOptions(options, ["idempotencyKey"]);
+    const { idempotencyKey } = options;
+    if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey);
     const { http, path } = this.#source;
     const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: new Codec("value", false).encode(value) || undefined };
     try {
       await this.#byIdOrKey((job) => {
         const body = { ...signal, ...checked(job), Ended: undefined }; // a signal finds a dead job by itself
-        return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true });
+        return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true, idempotencyKey });
       });
     } catch (error) {
       if (!(error instanceof FastQueueError) || error.status !== 400 || error.outcome === "unknown") throw error;

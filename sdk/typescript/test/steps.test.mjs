@@ -210,3 +210,14 @@ test("a producer signals a job once, and sees its entries, its wait and its pare
   t.expect([await order.result(), logs]).toEqual([[{ by: "ada" }, "printed"], []]);
   t.expect(await failure(order.signal("approval"))).toBeInstanceOf(NotFoundError);
 });
+
+test("a signal with an idempotency key is stored once", async ({ expect }) => {
+  const job = await (await newQueue()).send(1);
+  const longest = "я".repeat(64);
+  for (const idempotencyKey of [longest, longest, "bob"]) await job.signal("vote", "yes", { idempotencyKey });
+  expect(namesOf(await job.status())).toBe("signal:vote signal:vote");
+  expect((await failure(job.signal("vote", "no", { idempotencyKey: "bob" }))).code).toBe("idempotency_key_reused");
+  for (const options of [{ key: "a" }, ...["", " a", "a\r\nb: c", `${longest}a`, 17].map((idempotencyKey) => ({ idempotencyKey }))]) {
+    await expect(job.signal("vote", "yes", options)).rejects.toThrow("idempotencyKey");
+  }
+});

@@ -30,13 +30,14 @@ class AsyncJobHandle(JobCalls[Out]):
         """
         return await self._queue._api.run_async(self._result(timeout))
 
-    async def signal(self, name: str, value: object = None) -> None:
+    async def signal(self, name: str, value: object = None, *, idempotency_key: str | None = None) -> None:
         """Stores a signal in the job, for its `job.wait_for`. An early signal stays until a wait takes it.
 
         `value` is JSON of up to 256 KiB, and None by default. A retry at another node never stores it twice.
+        Nor does another call with the same `idempotency_key` and value, while the cluster remembers it: 2 to 10 minutes.
         Raises NotFoundError if the job has finished, or was not sent yet.
         """
-        await self._queue._api.run_async(self._signal(name, value))
+        await self._queue._api.run_async(self._signal(name, value, idempotency_key))
 
     async def cancel(self) -> bool:
         """Cancels the job, also if it is running. Returns False if it has already finished."""

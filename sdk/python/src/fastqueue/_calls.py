@@ -61,6 +61,7 @@ class Api:
         fields: object = None,
         *,
         effect: str = "repeatable",
+        idempotency_key: str | None = None,
         expect: str = "",
         wait: float = 0,
         deadline: float = math.inf,
@@ -75,7 +76,7 @@ class Api:
         except (TypeError, ValueError) as cause:
             raise invalid(f"An option has a value that is not valid: {cause}") from None
         lanes: Lanes = yield None
-        attempts = self._attempts(method, path, body, effect, expect, wait, deadline)
+        attempts = self._attempts(method, path, body, effect, idempotency_key, expect, wait, deadline)
         if wait:  # wait_for has entered the other lane
             return (yield from attempts)
         if not lanes.calls.try_enter():
@@ -101,9 +102,11 @@ class Api:
         detail = "The request was not sent, because no node has processed the calls before it."
         raise UnavailableError(detail, code="no_response")
 
-    def _attempts(self, method: str, path: str, body: bytes, effect: str, expect: str, wait: float, deadline: float) -> Call[Any]:
+    def _attempts(
+        self, method: str, path: str, body: bytes, effect: str, own_key: str | None, expect: str, wait: float, deadline: float
+    ) -> Call[Any]:
         settings = self.settings
-        key = [("Idempotency-Key", os.urandom(16).hex())] if effect == "keyed" else []
+        key = [("Idempotency-Key", own_key or os.urandom(16).hex())] if effect == "keyed" else []
         give_up, forgotten, doubt, rounds = math.inf, math.inf, False, 0
         authorization, was_rejected = "", False
         while True:

@@ -29,13 +29,14 @@ class JobHandle(JobCalls[Out]):
         """
         return self._queue._api.run(self._result(timeout))
 
-    def signal(self, name: str, value: object = None) -> None:
+    def signal(self, name: str, value: object = None, *, idempotency_key: str | None = None) -> None:
         """Stores a signal in the job, for its `job.wait_for`. An early signal stays until a wait takes it.
 
         `value` is JSON of up to 256 KiB, and None by default. A retry at another node never stores it twice.
+        Nor does another call with the same `idempotency_key` and value, while the cluster remembers it: 2 to 10 minutes.
         Raises NotFoundError if the job has finished, or was not sent yet.
         """
-        self._queue._api.run(self._signal(name, value))
+        self._queue._api.run(self._signal(name, value, idempotency_key))
 
     def cancel(self) -> bool:
         """Cancels the job, also if it is running. Returns False if it has already finished."""

@@ -326,14 +326,18 @@ class JobCalls(Generic[Out]):
         result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else self._queue._results.missing()
         return result  # type: ignore[no-any-return]
 
-    def _signal(self, name: str, value: object) -> Call[None]:
+    def _signal(self, name: str, value: object, idempotency_key: str | None) -> Call[None]:
         if not isinstance(name, str) or not 0 < utf8_size(name, "name") <= 128:
             raise invalid(f"The name of a signal must be a str of 1 to 128 bytes, but is {name!r:.200}.")
+        if (key := idempotency_key) is not None and not (
+            isinstance(key, str) and key.isprintable() and key == key.strip() and 0 < len(key.encode()) <= 128
+        ):
+            raise invalid(f"idempotency_key must be a printable str of 1 to 128 bytes without spaces at its ends, but is {key!r:.200}.")
         if not self.id and not self._key["MessageDeduplicationId"]:
             raise invalid(_NOT_STORED)
         utf8_size(text := "" if value is None else Codec("value").encode(value), "value")
         try:
-            yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text})
+            yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text}, key)
         except FastQueueError as error:
             if error.code == "message_not_found":
                 error.detail += " A signal needs a job that was sent, and has not finished."
@@ -341,9 +345,10 @@ class JobCalls(Generic[Out]):
                 yield from require_level_3(self._queue._api, "signals")
             raise
 
-    def _signal_requests(self, fields: dict[str, str]) -> Call[None]:
+    def _signal_requests(self, fields: dict[str, str], idempotency_key: str | None) -> Call[None]:
         """A duplicate send can return the job of another caller, for which the right send is enough only with its key."""
-        request = partial(self._queue._api.request, "POST", f"/v1/queue/{self._queue.name}", effect="keyed", expect="MessageId")
+        path = f"/v1/queue/{self._queue.name}"
+        request = partial(self._queue._api.request, "POST", path, effect="keyed", idempotency_key=idempotency_key, expect="MessageId")
         if self.id:
             try:
                 yield from request(fields | {"MessageId": self.id})
