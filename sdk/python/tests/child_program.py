@@ -62,6 +62,10 @@ def handle(job):
             raise RetryAfter(3600, "slow down")
         case "raise":
             raise ValueError("no paper")
+        case "litter":
+            found = [os.getcwd(), signal.alarm(100)]
+            os.chdir("/")
+            return found
         case "exit":
             os._exit(3)
         case "kill":

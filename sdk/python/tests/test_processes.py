@@ -74,6 +74,12 @@ def test_crash_fails_only_its_own_attempt(queue, work):
     assert worker.wait(PATIENCE) == 0 and not is_alive(last)
 
 
+def test_directory_and_alarm_of_a_job_do_not_reach_the_next_one(queue, work, tmp_path):
+    work()
+    jobs = queue.send_many([{"action": "litter"}] * 2)
+    assert [job.result(PATIENCE) for job in jobs] == [[str(tmp_path), 0]] * 2
+
+
 def test_last_attempt_is_not_lost_with_a_child_that_dies_before_it_begins(queue, work):
     queue.update(max_attempts=1)
     work()

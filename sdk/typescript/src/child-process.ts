@@ -47,6 +47,9 @@ export class Child {
   isReady = false;
   /** Why its modules cannot be used. */
   unusable: string | undefined;
+  /** The uncaught exception that it has survived. */
+  leftover: string | undefined;
+  readonly #spawned = new Set<number>();
   readonly #process: ChildProcess;
   readonly #owner: ChildOwner;
   #current: Current | undefined;
@@ -130,6 +133,8 @@ export class Child {
 
   #handle(message: FromChild | null): void {
     if (message?.fastqueue === "begins") this.#owesBegin = false;
+    if (message?.fastqueue === "spawned") this.#spawned.add(message.pid);
+    if (message?.fastqueue === "reaped") this.#spawned.delete(message.pid);
     if (this.#hasExited) {
       if (message?.fastqueue === "end" && this.#current) this.#current.reported = { ending: message.ending };
       return;
@@ -146,6 +151,9 @@ export class Child {
         break;
       case "uncaught":
         this.#uncaught = message.reason;
+        break;
+      case "leftover":
+        this.leftover ??= message.reason;
         break;
       case "call":
         this.#serve(message.call).then(
@@ -198,11 +206,12 @@ export class Child {
     this.#process.stdio?.[lifelineFd]?.destroy();
     const current = this.#current;
     this.#owner.gone(this, current || this.#isDismissed ? undefined : how);
-    if (!current) return;
-    const cause = takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined);
+    const cause = current && (takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined));
     const reason = reasonOf(`process_died: The child process ${how}`);
     await nextTurn();
     await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
+    if (this.#process.signalCode) for (const pid of this.#spawned) killTree(pid); // otherwise the child has done it
+    if (!current) return;
     this.#current = undefined;
     if (this.#owesBegin) current.finish(notBegun);
     else if (current.reported) current.finish(current.reported.ending);

@@ -39,5 +39,9 @@ export type FromChild =
   | { fastqueue: "begins" }
   | { fastqueue: "unusable"; detail: string }
   | { fastqueue: "uncaught"; reason: string }
+  /** An uncaught exception of an earlier job. The child goes on, but must get no other job. */
+  | { fastqueue: "leftover"; reason: string }
+  /** A process that the child has started itself. */
+  | { fastqueue: "spawned" | "reaped"; pid: number }
   | { fastqueue: "call"; id: number; call: Call }
   | { fastqueue: "end"; ending: Ending | undefined };

@@ -98,7 +98,8 @@ export class Children implements ChildOwner {
   }
 
   idle(child: Child): void {
-    if (child.jobs >= this.#maxJobs) {
+    if (child.leftover) this.#owner.log(`a child process is replaced after an uncaught exception, ${child.leftover}`);
+    if (child.leftover || child.jobs >= this.#maxJobs) {
       child.dismiss();
       this.#replace(child, 0);
       return;

@@ -7,8 +7,12 @@ const yarnFile = /\.pnp\.(c?js|loader\.mjs)"?$/;
 /** These choose the program, or open a port that the worker has. */
 const notForChild = /^"?(-[eipc]|-pe|--(eval|print|interactive|check|run|input[-_]type|(inspect|debug|watch|test)[\w-]*))($|[="\s])/;
 
+const ignore = (): void => {};
+
 /** Starts a thread without the preloads of the application, which would open their ports and exporters again. */
 export function startThread(entry: string): Worker {
+  // A thread is piped to the standard error. console.warn then crashes the process if the reader has gone, as tee has after Ctrl-C.
+  process.stderr.off("error", ignore).on("error", ignore);
   const quoted = process.execArgv.map((word) => `"${word.replace(/["\\]/g, "\\$&")}"`);
   const inherited = flagsOfVariable();
   let flags = [

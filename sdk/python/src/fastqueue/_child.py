@@ -20,8 +20,8 @@ import signal
 import sys
 import threading
 import traceback
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 from typing import Any, NamedTuple
 
@@ -65,6 +65,19 @@ class _LogForwarder(logging.Handler):
                 print(text, file=sys.stderr)
         except Exception:
             self.handleError(record)
+
+
+@contextmanager
+def _tidy() -> Iterator[None]:
+    """Takes back the working directory and the alarm of a job, which would fail later jobs. A repeating timer, as of a profiler, stays."""
+    directory, had_alarm = ".", any(signal.getitimer(signal.ITIMER_REAL))
+    with suppress(OSError):
+        directory = os.getcwd()
+    yield
+    if not had_alarm and not signal.getitimer(signal.ITIMER_REAL)[1]:
+        signal.alarm(0)
+    with suppress(OSError):
+        os.chdir(directory)
 
 
 class _Child:
@@ -133,7 +146,8 @@ class _Child:
         job._host = self
         if self._cause:
             job._tell(self._cause)
-        outcome = contextvars.copy_context().run(handling.run, job, self._wait)
+        with _tidy():
+            outcome = contextvars.copy_context().run(handling.run, job, self._wait)
         for output in (sys.stdout, sys.stderr):
             with suppress(Exception):
                 output.flush()

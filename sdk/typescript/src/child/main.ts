@@ -12,9 +12,9 @@ import { killDescendants } from "../process-tree.js";
 import { Progress } from "../progress.js";
 import type { Call } from "../protocol.js";
 import type { Queue } from "../queue.js";
-import { reasonOf } from "../reason.js";
 import { startThread } from "../start-thread.js";
 import { Trace } from "../trace.js";
+import { keepDirectory, watchErrors, watchProcesses, withOrigin } from "./leftovers.js";
 
 const setup: Setup = JSON.parse(process.argv.splice(2)[0] as string);
 const write = (process.send as (message: FromChild, sent: () => void) => void).bind(process);
@@ -29,9 +29,8 @@ process.send = undefined; // modules would take the worker for a process manager
 Object.assign(globalThis, { [childKey]: (detail: string) => send({ fastqueue: "unusable", detail }) });
 // The worker decides when a job ends, also if a stop signal reaches all processes.
 for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => {});
-process.on("uncaughtExceptionMonitor", (error) => {
-  if (process.listenerCount("uncaughtException") === 0) send({ fastqueue: "uncaught", reason: reasonOf(error) });
-});
+watchErrors(() => attempt, setup.leaseMs, send);
+watchProcesses(send);
 process.on("exit", () => killDescendants(process.pid));
 process.on("disconnect", () => {
   setTimeout(exit, retireMs).unref();
@@ -67,7 +66,7 @@ async function load(one: QueueSetup): Promise<Task> {
   const module = await importFunction<Task["handler"]>(one.module);
   const queue = module.queue as Partial<Queue> | undefined;
   const { payload, result } = (queue?.name === one.queue && queue.parts) || codecsOfWorker(one);
-  const handler = wrap(module.default, middleware?.default);
+  const handler = withOrigin(wrap(module.default, middleware?.default));
   return { queue: one.queue, payload, result, handler, context: new AsyncResource("fastqueue.work") };
 }
 
@@ -82,9 +81,11 @@ function handle(tasks: Task[], message: ToChild): void {
       }
       return progress.write(call.text);
     });
+    const restoreDirectory = keepDirectory();
     const run = () =>
       void next.run().then((ending) => {
         attempt = undefined;
+        restoreDirectory();
         send({ fastqueue: "end", ending });
       });
     attempt = next;

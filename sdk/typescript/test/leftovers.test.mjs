@@ -1,0 +1,57 @@
+// What a job leaves behind in its child process.
+
+import { test } from "vitest";
+import { failure, newQueue, startProcess, startWorker, until } from "./helpers.mjs";
+import { isRunning } from "./modules/actions.mjs";
+
+const leftovers = new URL("./modules/leftovers.mjs", import.meta.url);
+
+/** Runs the actions in this order, with one attempt each. */
+async function start(t, actions, options) {
+  const queue = await newQueue({ maxAttempts: 1 });
+  const jobs = await queue.sendMany(actions.map((data) => ({ data })));
+  return { jobs, ...startWorker(t, queue, leftovers, options) };
+}
+
+test("errors of a finished job let the next one finish, and then the child is replaced", async (t) => {
+  const { jobs, logs } = await start(t, ["leaveErrors", "outlast", "pid"]);
+  const [first, second, third] = await Promise.all(jobs.map((job) => job.result()));
+  t.expect(second).toBe(first);
+  t.expect(third).not.toBe(first);
+  t.expect(logs.join()).toMatch(new RegExp(`${jobs[0].id}.*late`));
+});
+
+test("a job that hangs after the error of a finished job fails", async (t) => {
+  const { jobs } = await start(t, ["leaveErrors", "hang"], { visibilityTimeout: 2 });
+  t.expect((await failure(jobs[1].result())).reason).toMatch(/^process_died: .*late/);
+});
+
+test("a job's own uncaught error fails it in a reused child", async (t) => {
+  const { jobs } = await start(t, ["pid", "reject"]);
+  t.expect((await failure(jobs[1].result())).reason).toMatch(/^process_died: .*own/);
+});
+
+test("a job's working directory does not reach the next one", async (t) => {
+  const { jobs } = await start(t, ["move", "readFile"]);
+  t.expect(await jobs[1].result()).toBe(await jobs[0].result());
+});
+
+test("a worker and its child outlast the reader of their log", async (t) => {
+  const queue = await newQueue({ maxAttempts: 1 });
+  const jobs = await queue.sendMany(["fail", "fail", "warn"].map((data) => ({ data })));
+  const code = `import { Client } from "fastqueue";
+    await new Client({ timeout: 60 }).queue("${queue.name}").work("${leftovers}", { untilEmpty: true });`;
+  const worker = startProcess(t, ["--input-type=module", "-e", code]);
+  worker.child.stderr.destroy();
+  await worker.succeeds();
+  await jobs[2].result();
+});
+
+test("a detached process ends with a child that is killed", async (t) => {
+  const { jobs } = await start(t, ["detach"]);
+  const [child, detached] = JSON.parse(await until(async () => (await jobs[0].status()).progress));
+  t.onTestFinished(() => isRunning(detached) && process.kill(detached, "SIGKILL"));
+  process.kill(child, "SIGKILL");
+  await failure(jobs[0].result());
+  await t.expect.poll(() => isRunning(detached), { timeout: 10_000 }).toBe(false);
+});

@@ -1,0 +1,41 @@
+// A handler for leftovers.test.mjs. The payload is the name of its action.
+
+import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+
+let beginNext;
+
+const actions = {
+  pid() {},
+  leaveErrors() {
+    new Promise((resolve) => (beginNext = resolve)).then(() => {
+      setTimeout(() => {
+        throw new Error("late timer");
+      });
+      throw new Error("late promise");
+    });
+  },
+  move: () => process.chdir("/"),
+  readFile: () => readFileSync("package.json"),
+  async warn() {
+    for (let i = 0; i < 3; i++) await sleep(5, console.warn("warning"));
+  },
+  fail: () => Promise.reject(new Error("jam")),
+  outlast: () => sleep(50),
+  hang: () => new Promise(() => {}),
+  reject() {
+    Promise.reject(new Error("own"));
+    return sleep(50);
+  },
+  detach(job) {
+    job.progress(JSON.stringify([process.pid, spawn("sleep", ["100"], { detached: true, stdio: "ignore" }).pid]));
+    return actions.hang();
+  },
+};
+
+export default async function (job) {
+  beginNext?.();
+  await actions[job.data](job);
+  return process.pid;
+}
