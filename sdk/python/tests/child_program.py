@@ -66,6 +66,8 @@ def handle(job):
             found = [os.getcwd(), signal.alarm(100)]
             os.chdir("/")
             return found
+        case "orphan":
+            raise GiveUp(subprocess.getoutput("sleep 100 >/dev/null 2>&1 & echo $!"))
         case "exit":
             os._exit(3)
         case "kill":

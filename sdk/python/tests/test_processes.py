@@ -80,6 +80,14 @@ def test_directory_and_alarm_of_a_job_do_not_reach_the_next_one(queue, work, tmp
     assert [job.result(PATIENCE) for job in jobs] == [[str(tmp_path), 0]] * 2
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_failed_attempt_ends_with_its_processes_and_keeps_its_child_if_it_has_none(queue, work):
+    work()
+    before, _, after, orphan = queue.send_many([{"action": one} for one in ["ok", "raise", "ok", "orphan"]])
+    assert before.result(PATIENCE) == after.result(PATIENCE)
+    assert not is_alive(reason_of(orphan))
+
+
 def test_last_attempt_is_not_lost_with_a_child_that_dies_before_it_begins(queue, work):
     queue.update(max_attempts=1)
     work()

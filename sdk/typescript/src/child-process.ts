@@ -162,7 +162,7 @@ export class Child {
         );
         break;
       case "end":
-        this.#onEnd(message.ending);
+        this.#onEnd(message.ending, message.wouldOverlap);
     }
   }
 
@@ -185,13 +185,17 @@ export class Child {
   }
 
   /** A job that was told to end may have left timers or processes behind, so its child is not used again. */
-  #onEnd(ending: Ending | undefined): void {
+  #onEnd(ending: Ending | undefined, wouldOverlap: boolean): void {
     const current = this.#current;
     if (!current) return;
     const killedFor = takeBackProcess(current.cell);
     if (killedFor || current.told || this.unusable) {
       current.reported = { ending };
       this.#kill();
+    } else if (wouldOverlap) {
+      current.reported = { ending };
+      if (this.#process.connected) this.#process.disconnect(); // it can still export its spans and errors
+      this.#timer = setTimeout(() => this.#kill(), retireMs / 2);
     } else {
       this.#current = undefined;
       this.#owner.idle(this);

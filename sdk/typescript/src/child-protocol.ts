@@ -44,4 +44,5 @@ export type FromChild =
   /** A process that the child has started itself. */
   | { fastqueue: "spawned" | "reaped"; pid: number }
   | { fastqueue: "call"; id: number; call: Call }
-  | { fastqueue: "end"; ending: Ending | undefined };
+  /** With wouldOverlap, a failed attempt has left a process that would run during the retry. */
+  | { fastqueue: "end"; ending: Ending | undefined; wouldOverlap: boolean };

@@ -3,6 +3,8 @@ import { readdirSync, readFileSync } from "node:fs";
 
 /** A process that forks without a pause must not hold up the caller. */
 const maxRounds = 10;
+const startField = 19;
+const ticksPerSecond = 100;
 
 /**
  * Kills the leader of a process group and what it has started. On Linux, that includes descendants in other groups.
@@ -34,6 +36,16 @@ export function killDescendants(leader: number): void {
   for (const pid of found) signal(pid, "SIGKILL");
 }
 
+/** Reports whether a process still runs that this session leader has started since a value of process.uptime(). Needs /proc. */
+export function hasStartedSince(uptime: number): boolean {
+  const self = String(process.pid);
+  const since = Number(statusOf(process.pid)[startField]) + Math.floor(uptime * ticksPerSecond);
+  return processIds().some((pid) => {
+    const { 0: state, 1: parent, 3: session, [startField]: start } = statusOf(pid);
+    return (parent === self || session === self) && state !== "Z" && Number(start) >= since;
+  });
+}
+
 /** Reports whether Ctrl-Z or SIGSTOP has suspended a process. It is always false without /proc. */
 export function isSuspended(pid: number): boolean {
   return statusOf(pid)[0] === "T";
@@ -47,11 +59,11 @@ function processIds(): number[] {
   }
 }
 
-/** Returns the state, parent, group and session. */
+/** Returns the state, parent, group, session and the other fields up to the start time. */
 function statusOf(pid: number): string[] {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, "latin1");
-    return text.slice(text.lastIndexOf(")") + 2).split(" ", 4);
+    return text.slice(text.lastIndexOf(")") + 2).split(" ", startField + 1);
   } catch {
     return [];
   }

@@ -47,6 +47,14 @@ test("a worker and its child outlast the reader of their log", async (t) => {
   await jobs[2].result();
 });
 
+test("a failed attempt ends with its processes, and keeps its child if it has none", async (t) => {
+  const { jobs } = await start(t, ["pid", "fail", "pid", "orphan"]);
+  t.expect(await jobs[2].result()).toBe(await jobs[0].result());
+  const orphan = Number((await failure(jobs[3].result())).reason);
+  t.expect(orphan).toBeGreaterThan(0);
+  await t.expect.poll(() => isRunning(orphan), { timeout: 10_000 }).toBe(false);
+});
+
 test("a detached process ends with a child that is killed", async (t) => {
   const { jobs } = await start(t, ["detach"]);
   const [child, detached] = JSON.parse(await until(async () => (await jobs[0].status()).progress));

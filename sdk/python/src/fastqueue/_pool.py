@@ -22,6 +22,7 @@ from ._outcome import UNUSED, Outcome, failure, not_begun
 from ._process import Process
 
 _EXIT_TIME = 3  # seconds in which an idle child can send its last spans and errors
+_FAILED_EXIT_TIME = 0.5  # the same, while its failed attempt waits
 _LONGEST_PAUSE = 10  # seconds between the starts of a child that fail
 
 
@@ -136,7 +137,7 @@ class Pool:
         self._add_child()
 
     def run(self, handler: int, lease: Lease) -> Outcome | None:
-        """Runs a job. If the job was told to end or has crashed, this returns only when its processes are gone."""
+        """Runs a job. If the job was told to end or has failed, this returns only when its processes are gone."""
         job = lease.job
         with gate.lock:
             if not self._idle or job._cause:  # a job that runs alone needs no free slot
@@ -150,15 +151,17 @@ class Pool:
                 outcome, has_returned = process.outcome(job), True
         except EOFError:
             has_begun = not process.owes_begin
+        has_failed = outcome is not None and outcome.fields.startswith(',"Error":')
+        would_overlap = has_failed and not job._cause and process.has_leftovers()  # with its retry
         with gate.lock:
-            if has_returned and not job._cause and not self._closed.is_set():
+            if has_returned and not would_overlap and not job._cause and not self._closed.is_set():
                 job._interrupt = lease.kill = None
                 if process.jobs < self._jobs_per_process:
                     self._idle.append(process)
                 else:
                     self._replace(process)
                 return outcome
-        end = process.wait()  # the slots call lease.kill when its time is over
+        end = process.wait(_FAILED_EXIT_TIME if would_overlap else None)  # the slots call lease.kill when its time is over
         with gate.lock:
             self._replace(process)
         if not has_begun:

@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -27,6 +28,7 @@ class Process:
         self.owes_begin = False
         """It has got a last attempt, and has not said yet that it begins."""
         self._end = ""
+        self._began = 0  # the latest job, in the clock ticks of /proc
         self._group = 0  # of the child, from when it is ready until it is gone
         self._lifeline, far_end = socket.socketpair()
         jobs, reports, tells = os.pipe(), os.pipe(), os.pipe()
@@ -61,6 +63,8 @@ class Process:
     def begin(self, handler: int, job: Job[Any]) -> bool:
         """Returns False if the child had ended before, so that the job has not begun."""
         self.jobs += 1
+        if sys.platform == "linux":
+            self._began = int(time.clock_gettime(time.CLOCK_BOOTTIME) * os.sysconf("SC_CLK_TCK"))
         self.owes_begin = "Confirm" in job._message
         return self._jobs.send("job", (handler, job.queue, job._message, job._host.max_attempts))
 
@@ -84,6 +88,15 @@ class Process:
                 self._respond(value[0], job._host.is_stopping(job))
             elif kind == "save":
                 job._host.save(job, value[1], value[2], partial(self._respond, value[0]))
+
+    def has_leftovers(self) -> bool:
+        """Reports whether a process of the latest job still runs. The keeper adopts the orphans. It finds none without /proc."""
+        for pid in (_children_of(self._group) | _children_of(self._keeper.pid)) - {self._group}:
+            with suppress(OSError, IndexError):
+                status = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+                if status[0] != b"Z" and int(status[19]) >= self._began:
+                    return True
+        return False
 
     def tell(self, cause: str) -> None:
         self._respond(0, cause)
@@ -130,6 +143,15 @@ class Process:
     def _close(self) -> None:
         for one in (self._jobs, self._reports, self._tells, self._lifeline):
             one.close()
+
+
+def _children_of(pid: int) -> set[int]:
+    found: set[int] = set()
+    with suppress(OSError):
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            with suppress(OSError):
+                found.update(map(int, (thread / "children").read_bytes().split()))
+    return found
 
 
 def _log(fields: dict[str, Any], was_shown: bool) -> None:

@@ -8,7 +8,7 @@ import { setTimeout } from "../clock.js";
 import { Codec } from "../codec.js";
 import { type Middleware, wrap } from "../middleware.js";
 import { importFunction } from "../module.js";
-import { killDescendants } from "../process-tree.js";
+import { hasStartedSince, killDescendants } from "../process-tree.js";
 import { Progress } from "../progress.js";
 import type { Call } from "../protocol.js";
 import type { Queue } from "../queue.js";
@@ -82,11 +82,13 @@ function handle(tasks: Task[], message: ToChild): void {
       return progress.write(call.text);
     });
     const restoreDirectory = keepDirectory();
+    const began = process.uptime();
     const run = () =>
       void next.run().then((ending) => {
         attempt = undefined;
         restoreDirectory();
-        send({ fastqueue: "end", ending });
+        const hasFailed = ending?.action === "ReturnMessage" && Boolean(ending.fields.Error);
+        send({ fastqueue: "end", ending, wouldOverlap: hasFailed && hasStartedSince(began) });
       });
     attempt = next;
     if (message.message.Confirm) write({ fastqueue: "begins" }, run);

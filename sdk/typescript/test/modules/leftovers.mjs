@@ -1,6 +1,6 @@
 // A handler for leftovers.test.mjs. The payload is the name of its action.
 
-import { spawn } from "node:child_process";
+import { execSync, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -22,6 +22,7 @@ const actions = {
     for (let i = 0; i < 3; i++) await sleep(5, console.warn("warning"));
   },
   fail: () => Promise.reject(new Error("jam")),
+  orphan: () => Promise.reject(String(execSync("sleep 100 >/dev/null 2>&1 & echo $!"))),
   outlast: () => sleep(50),
   hang: () => new Promise(() => {}),
   reject() {
