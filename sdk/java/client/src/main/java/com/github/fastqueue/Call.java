@@ -33,7 +33,8 @@ final class Call {
     this.api = api;
     this.settings = api.settings;
     this.request = request;
-    this.key = request.effect() == Request.Effect.KEYED ? UUID.randomUUID().toString() : null;
+    boolean needsKey = request.effect() == Request.Effect.KEYED && request.key() == null;
+    this.key = needsKey ? UUID.randomUUID().toString() : request.key();
     this.body = request.body() == null ? new byte[0] : Json.write(request.body()).getBytes(UTF_8);
   }
 

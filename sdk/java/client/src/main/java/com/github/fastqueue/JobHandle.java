@@ -86,6 +86,23 @@ public final class JobHandle<O> {
    * @throws FastQueueException.NotFound if the job has finished, or was not sent yet
    */
   public void signal(String name, Object value) {
+    signal(name, value, null);
+  }
+
+  /**
+   * Stores a signal once, even if you repeat the call, as a retried step does.
+   *
+   * @param idempotencyKey has 1 to 128 characters of printable ASCII, and null means a random one.
+   *     The cluster remembers it for 2 to 10 minutes, for this caller and queue
+   * @throws FastQueueException.Conflict if another request has used the key
+   */
+  public void signal(String name, Object value, String idempotencyKey) {
+    if (idempotencyKey != null && !idempotencyKey.matches("(?! )[ -~]{1,128}(?<! )")) {
+      throw Errors.invalid( // Java's HTTP client would change other keys
+          "An idempotency key has 1 to 128 characters of printable ASCII and no space at its ends, but is \""
+              + idempotencyKey
+              + "\".");
+    }
     var format = new Format<Object>("value", Object.class, queue.client.settings.codec);
     var fields =
         Map.<String, Object>of(
@@ -97,13 +114,13 @@ public final class JobHandle<O> {
             value == null ? "" : format.encode(value));
     try {
       try {
-        sendSignal(fields, false);
+        sendSignal(fields, false, idempotencyKey);
       } catch (FastQueueException.Auth e) {
         // A duplicate can be the job of another caller, for which the right send needs the key.
         if (!e.is("forbidden") || !duplicate || key == null) {
           throw e;
         }
-        sendSignal(fields, true);
+        sendSignal(fields, true, idempotencyKey);
       }
     } catch (FastQueueException e) {
       if (e.is("invalid") || e.is("upgrade_unfinished")) {
@@ -125,11 +142,12 @@ public final class JobHandle<O> {
     return "job " + (id.isEmpty() ? key : id) + " in " + queue.name();
   }
 
-  private void sendSignal(Map<String, Object> signal, boolean byKey) {
+  private void sendSignal(Map<String, Object> signal, boolean byKey, String idempotencyKey) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.putAll(signal);
-    api.call(new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId"));
+    var request = new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId");
+    api.call(request.withKey(idempotencyKey));
   }
 
   /** The right send is enough only for a key. That can name a newer job, so it is checked first. */

@@ -11,6 +11,7 @@ import java.net.URLEncoder;
  * @param expect a field that every success of a node has, or null
  * @param waitTime the seconds for which the node may hold it
  * @param deadline ends its retries
+ * @param key the idempotency key of the caller, or null
  */
 record Request(
     String method,
@@ -20,7 +21,8 @@ record Request(
     String expect,
     int waitTime,
     double deadline,
-    boolean isRetried) {
+    boolean isRetried,
+    String key) {
   /** What a second attempt would do. */
   enum Effect {
     NONE,
@@ -32,7 +34,7 @@ record Request(
   }
 
   Request(String method, String path, Object body, Effect effect, String expect) {
-    this(method, path, body, effect, expect, 0, Clock.NEVER, true);
+    this(method, path, body, effect, expect, 0, Clock.NEVER, true, null);
   }
 
   static Request get(String path, String expect) {
@@ -49,10 +51,14 @@ record Request(
   }
 
   Request waiting(int seconds, double until) {
-    return new Request(method, path, body, effect, expect, seconds, until, isRetried);
+    return new Request(method, path, body, effect, expect, seconds, until, isRetried, key);
   }
 
   Request withoutRetry() {
-    return new Request(method, path, body, effect, expect, waitTime, deadline, false);
+    return new Request(method, path, body, effect, expect, waitTime, deadline, false, key);
+  }
+
+  Request withKey(String own) {
+    return new Request(method, path, body, effect, expect, waitTime, deadline, isRetried, own);
   }
 }

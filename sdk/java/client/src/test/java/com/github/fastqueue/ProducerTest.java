@@ -139,4 +139,20 @@ class ProducerTest {
                         job.attributes()))));
     assertEquals(List.of("a", "events", "g", Map.of("kind", "new")), seen);
   }
+
+  @Test
+  void signalWithAnIdempotencyKeyCountsOnce() {
+    var job = jobs.send("x", Support::keep);
+    job.signal("vote", "a", "first");
+    job.signal("vote", "a", "first");
+    job.signal("vote", "b", "second");
+    assertThrows(Conflict.class, () -> job.signal("vote", "c", "first"));
+    assertFails(Invalid.class, () -> job.signal("vote", "c", "ä"), "ASCII");
+    drain(
+        jobs,
+        (text, run) ->
+            run.waitFor("vote", String.class, null) + run.waitFor("vote", String.class, null));
+    assertEquals("ab", job.result(PATIENCE));
+    job.signal("vote", "b", "second"); // also after the end of the job
+  }
 }
