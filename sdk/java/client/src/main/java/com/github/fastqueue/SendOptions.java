@@ -91,8 +91,8 @@ public final class SendOptions {
   }
 
   /**
-   * The name of the set that counts the job. After its seal, only follow-up jobs of its members can
-   * join. Default: none, also for a follow-up job of a member.
+   * The name of the set that counts the job. After its seal, only follow-up jobs and children of
+   * its members can join. Default: none, also for a follow-up job of a member.
    */
   public SendOptions set(String set) {
     return put("Set", set == null ? null : Checks.name("set", set));
