@@ -2,10 +2,14 @@ package com.github.fastqueue;
 
 import java.lang.reflect.GenericArrayType;
 import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.lang.reflect.TypeVariable;
 import java.lang.reflect.WildcardType;
 import java.util.Arrays;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The form of some values: JSON of a type, or plain text if there is no codec.
@@ -13,6 +17,10 @@ import java.util.Arrays;
  * @param what names the values in errors
  */
 record Format<T>(String what, Type type, Codec codec) {
+  private static final String NAME_IT =
+      " does not say what it contains, so records would arrive as maps."
+          + " Name the whole type, such as List<Image> or Map<String, Object>.";
+
   Format {
     if (type == null) {
       throw Errors.invalid(
@@ -24,29 +32,53 @@ record Format<T>(String what, Type type, Codec codec) {
               + type.getTypeName()
               + " of a "
               + what
-              + " does not say what it contains, so records would arrive as maps."
-              + " Name the whole type, such as List<Image> or Map<String, Object>."
+              + NAME_IT
               + " In place of a class, write new TypeRef<List<Image>>() {}.");
     }
+    checkComponents(type, new HashSet<>());
   }
 
   /** Reports whether a type has a variable, or a generic class without its arguments. */
   private static boolean isErased(Type type) {
-    if (type instanceof Class<?> plain) {
-      return plain.isArray()
-          ? isErased(plain.getComponentType())
-          : plain.getTypeParameters().length > 0;
+    return parts(type).anyMatch(part -> isRaw(part) || part instanceof TypeVariable);
+  }
+
+  private static boolean isRaw(Type type) {
+    return type instanceof Class<?> plain && plain.getTypeParameters().length > 0;
+  }
+
+  /** Checks all records in a type. In other classes, only the codec knows which fields count. */
+  private static void checkComponents(Type type, Set<Class<?>> seen) {
+    for (Type part : parts(type).toList()) {
+      Type raw = part instanceof ParameterizedType generic ? generic.getRawType() : part;
+      if (raw instanceof Class<?> owner && owner.isRecord() && seen.add(owner)) {
+        for (RecordComponent component : owner.getRecordComponents()) {
+          if (parts(component.getGenericType()).anyMatch(Format::isRaw)) {
+            throw Errors.invalid(
+                "The type of " + owner.getName() + "." + component.getName() + NAME_IT);
+          }
+          checkComponents(component.getGenericType(), seen);
+        }
+      }
+    }
+  }
+
+  /** Returns a type with all its arguments. Arrays and wildcards stand for what they contain. */
+  private static Stream<Type> parts(Type type) {
+    if (type instanceof Class<?> plain && plain.isArray()) {
+      return parts(plain.getComponentType());
     }
     if (type instanceof ParameterizedType generic) {
-      return Arrays.stream(generic.getActualTypeArguments()).anyMatch(Format::isErased);
+      return Stream.concat(
+          Stream.of(type), Arrays.stream(generic.getActualTypeArguments()).flatMap(Format::parts));
     }
     if (type instanceof GenericArrayType array) {
-      return isErased(array.getGenericComponentType());
+      return parts(array.getGenericComponentType());
     }
     if (type instanceof WildcardType wildcard) {
-      return isErased(wildcard.getUpperBounds()[0]);
+      return parts(wildcard.getUpperBounds()[0]);
     }
-    return type instanceof TypeVariable;
+    return Stream.of(type);
   }
 
   static Format<String> text(String what) {

@@ -2,8 +2,6 @@ package com.github.fastqueue;
 
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Future;
 
 /** A handler with its middleware and its queue. Workers and tests call it. */
 final class Handling<I, O> {
@@ -87,9 +85,8 @@ final class Handling<I, O> {
     if (job.usedFlow() != null) {
       job.usedFlow().ending(); // middleware sees the step's own error instead of RunEnded
     }
-    if (value instanceof Future<?> || value instanceof CompletionStage<?>) {
-      throw new GiveUp(
-          "invalid_result: The handler has returned a future, whose work may not be done. Wait for it with join().");
+    if (Unfinished.is(value)) {
+      throw new GiveUp("invalid_result: The handler" + Unfinished.PROBLEM);
     }
     return value;
   }

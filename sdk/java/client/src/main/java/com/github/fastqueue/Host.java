@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.Map;
+import java.util.concurrent.Callable;
 
 /** What runs a job: a worker, or a test. */
 interface Host {
@@ -16,6 +17,10 @@ interface Host {
   Flow.End save(Job job, Map<String, Object> step, boolean isUnexpected);
 
   default void beforeStep() {}
+
+  default Object callStep(Job job, Callable<Object> function) throws Exception {
+    return function.call();
+  }
 
   default void progressed(String text) {}
 }

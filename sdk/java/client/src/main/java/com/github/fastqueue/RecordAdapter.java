@@ -8,11 +8,13 @@ import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonWriter;
 import java.io.IOException;
 import java.lang.reflect.Constructor;
+import java.lang.reflect.GenericArrayType;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
+import java.lang.reflect.WildcardType;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -109,6 +111,12 @@ final class RecordAdapter extends TypeAdapter<Object> {
               .map(a -> resolve(a, record))
               .toArray(Type[]::new);
       return TypeToken.getParameterized(generic.getRawType(), arguments).getType();
+    }
+    if (component instanceof GenericArrayType array) {
+      return TypeToken.getArray(resolve(array.getGenericComponentType(), record)).getType();
+    }
+    if (component instanceof WildcardType wildcard) {
+      return resolve(wildcard.getUpperBounds()[0], record);
     }
     return component;
   }

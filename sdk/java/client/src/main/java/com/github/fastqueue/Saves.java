@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
@@ -12,13 +13,13 @@ final class Saves implements Host {
 
   private final Shift shift;
   private final Receipts receipts;
-  private final Runnable beforeStep;
+  private final WorkOptions options;
   private final BiConsumer<Job, String> lose;
 
-  Saves(Shift shift, Receipts receipts, Runnable beforeStep, BiConsumer<Job, String> lose) {
+  Saves(Shift shift, Receipts receipts, WorkOptions options, BiConsumer<Job, String> lose) {
     this.shift = shift;
     this.receipts = receipts;
-    this.beforeStep = beforeStep;
+    this.options = options;
     this.lose = lose;
   }
 
@@ -34,7 +35,12 @@ final class Saves implements Host {
 
   @Override
   public void beforeStep() {
-    beforeStep.run();
+    options.beforeStep.run();
+  }
+
+  @Override
+  public Object callStep(Job job, Callable<Object> function) throws Exception {
+    return options.aroundStep.around(job, function);
   }
 
   @Override

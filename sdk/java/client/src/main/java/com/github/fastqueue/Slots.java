@@ -69,7 +69,7 @@ final class Slots {
     handling = assignment.handling();
     options = assignment.options();
     receipts = new Receipts(session, handling.queue.name(), options.visibility);
-    saves = new Saves(shift, receipts, options.beforeStep, this::loseJob);
+    saves = new Saves(shift, receipts, options, this::loseJob);
     threads =
         Executors.newCachedThreadPool(
             Objects.requireNonNullElseGet(

@@ -82,7 +82,7 @@ final class Step<T> {
       return Flow.End.STOPPED;
     }
     fields.put("Name", name);
-    T value;
+    Object value;
     try {
       value = call(function);
     } catch (Throwable error) {
@@ -91,14 +91,14 @@ final class Step<T> {
     return flow.isSpoiled ? flow.ended() : succeed(value);
   }
 
-  private T call(Callable<T> function) throws Exception {
+  private Object call(Callable<T> function) throws Exception {
     checkAttempts();
     Tracer.Span span = job.settings.tracing.step(job, name);
     Throwable failure = null;
     Flow.INSIDE.set(this);
     job.cancellation.enter();
     try {
-      T value = function.call();
+      Object value = job.host.callStep(job, function::call);
       job.cancellation.checkReturn();
       return value;
     } catch (Throwable error) {
@@ -121,7 +121,10 @@ final class Step<T> {
     }
   }
 
-  private Flow.End succeed(T value) {
+  private Flow.End succeed(Object value) {
+    if (Unfinished.is(value)) {
+      return Flow.End.invalid("step \"" + name + "\"" + Unfinished.PROBLEM);
+    }
     if (value != null) {
       String text;
       try {

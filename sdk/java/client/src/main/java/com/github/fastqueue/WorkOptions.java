@@ -15,6 +15,7 @@ public final class WorkOptions {
   boolean untilEmpty;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
+  Middleware aroundStep = (job, next) -> next.call();
   final List<Middleware> middleware = new ArrayList<>();
 
   WorkOptions() {}
@@ -92,6 +93,15 @@ public final class WorkOptions {
    */
   public WorkOptions beforeStep(Runnable check) {
     beforeStep = Objects.requireNonNull(check, "check");
+    return this;
+  }
+
+  /**
+   * Wraps the function of each step, in the thread that runs it. A framework can so follow a job
+   * into other threads. Default: none.
+   */
+  public WorkOptions aroundStep(Middleware wrapper) {
+    aroundStep = Objects.requireNonNull(wrapper, "wrapper");
     return this;
   }
 }

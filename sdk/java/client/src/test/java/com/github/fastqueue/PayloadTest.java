@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
@@ -47,6 +48,14 @@ class PayloadTest {
 
   record Mixed(
       UUID id, BigDecimal price, LocalDate day, Duration time, long large, Set<String> tags) {}
+
+  @SuppressWarnings("rawtypes")
+  record Basket(List items) {}
+
+  record Shelf<T>(T label, List<Basket> baskets) {}
+
+  @SuppressWarnings("ArrayRecordComponent") // users have them
+  record Tree<T>(T[] leaves, List<? extends T> fruit, List<Tree<T>> branches) {}
 
   record Box(Object content) {}
 
@@ -111,6 +120,36 @@ class PayloadTest {
     }
     Type anyValues = new TypeRef<Map<String, ?>>() {}.type();
     assertEquals("q", client.queue("q", anyValues, Order[].class).name());
+  }
+
+  @Test
+  void queueRejectsARawComponentOfARecord() {
+    var client = FastQueue.create();
+    for (Type type :
+        List.of(Basket.class, Basket[].class, new TypeRef<Shelf<String>>() {}.type())) {
+      assertFails(Invalid.class, () -> client.queue("q", type, String.class), "Basket.items");
+    }
+  }
+
+  @Test
+  void argumentOfARecordReachesItsArraysAndWildcards() throws Exception {
+    Type type = new TypeRef<Tree<Circle>>() {}.type();
+    assertEquals("q", FastQueue.create().queue("q", type, String.class).name());
+    var sent = new Tree<Circle>(new Circle[] {new Circle(1)}, List.of(new Circle(2)), List.of());
+    var got = (Tree<?>) passed(sent, type);
+    assertArrayEquals(sent.leaves(), got.leaves());
+    assertEquals(sent.fruit(), got.fruit());
+  }
+
+  @Test
+  void publisherOrFutureIsNoValue(FastQueue client) {
+    var queue = client.queue("jobs", Boolean.class).create(s -> s.maxAttempts(1));
+    var jobs = queue.sendMany(List.of(true, false), Support::keep);
+    java.util.concurrent.Flow.Publisher<String> lazy = subscriber -> {};
+    drain(
+        queue,
+        (isStep, job) -> isStep ? job.step("s", Object.class, CompletableFuture::new) : lazy);
+    jobs.forEach(job -> assertContains(deathOf(job), "whose work may not be done"));
   }
 
   @SuppressWarnings("rawtypes")
