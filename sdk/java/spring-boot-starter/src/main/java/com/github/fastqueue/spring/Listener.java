@@ -16,10 +16,13 @@ import java.lang.reflect.Type;
 import java.time.Duration;
 import java.time.ZoneId;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.slf4j.MDC;
 import org.springframework.beans.factory.config.ConfigurableBeanFactory;
 import org.springframework.beans.factory.config.EmbeddedValueResolver;
 import org.springframework.boot.convert.DurationStyle;
@@ -37,9 +40,8 @@ final class Listener {
       boolean createsQueues,
       Consumer<WorkOptions> options) {}
 
-  /** The job whose listener runs in this thread. */
-  static final ThreadLocal<Job> CURRENT_JOB = new ThreadLocal<>();
-
+  private static final boolean HAS_MDC =
+      ClassUtils.isPresent("org.slf4j.MDC", Listener.class.getClassLoader());
   private static final boolean HAS_TRANSACTIONS =
       ClassUtils.isPresent(
           "org.springframework.transaction.TransactionDefinition", Listener.class.getClassLoader());
@@ -66,7 +68,7 @@ final class Listener {
     method = new ListenerMethod(bean, type, annotated);
     validation = new Validation(shared.beans(), annotated);
     if (HAS_TRANSACTIONS) {
-      Transactions.checkRollback(shared.beans(), type, annotated);
+      RollbackRules.install(shared.beans());
     }
     queue = annotation.text() ? textQueue() : jsonQueue();
     concurrency = parseConcurrency(resolve(annotation.concurrency()));
@@ -147,10 +149,24 @@ final class Listener {
 
   private void configure(WorkOptions options) {
     options.concurrency(concurrency).timeLimit(timeLimit);
+    if (HAS_MDC) {
+      options.middleware(Listener::restoreMdc);
+    }
     if (HAS_TRANSACTIONS) {
+      options.middleware(JobScope::around).aroundStep(JobScope::around);
       options.beforeStep(Transactions::checkOutside);
     }
     shared.options().accept(options);
+  }
+
+  /** The thread runs other jobs afterwards. The IDs of the trace stay until its span ends. */
+  private static Object restoreMdc(Job job, Callable<Object> next) throws Exception {
+    Map<String, String> before = MDC.getCopyOfContextMap();
+    try {
+      return next.call();
+    } finally {
+      MDC.setContextMap(requireNonNullElse(before, Map.of()));
+    }
   }
 
   private Object handle(Object payload, Job job) throws Exception {
@@ -159,11 +175,9 @@ final class Listener {
     }
     validation.check(payload);
     threads.add(Thread.currentThread());
-    CURRENT_JOB.set(job);
     try {
       return method.invoke(payload, job);
     } finally {
-      CURRENT_JOB.remove();
       threads.remove(Thread.currentThread());
     }
   }

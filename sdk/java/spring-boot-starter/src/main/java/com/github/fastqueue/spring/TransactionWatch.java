@@ -2,34 +2,51 @@ package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Job;
 import java.util.ArrayList;
+import java.util.stream.Stream;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionExecutionListener;
+import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.AbstractPlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
 
 /** Follows the transactions of all managers that are beans, for the listeners and the outbox. */
 final class TransactionWatch implements BeanPostProcessor {
+  private static final boolean HAS_POSTGRES =
+      Stream.of(
+              "org.postgresql.core.BaseConnection",
+              "org.springframework.jdbc.datasource.ConnectionHolder")
+          .allMatch(name -> ClassUtils.isPresent(name, TransactionWatch.class.getClassLoader()));
+
   @Override
   public Object postProcessBeforeInitialization(Object bean, String name) {
     if (bean instanceof AbstractPlatformTransactionManager manager) {
       var all = new ArrayList<>(manager.getTransactionExecutionListeners()); // can be immutable
-      all.add(new Events());
+      all.add(new Events(manager));
       manager.setTransactionExecutionListeners(all);
     }
     return bean;
   }
 
-  private static final class Events implements TransactionExecutionListener {
+  private record Events(AbstractPlatformTransactionManager manager)
+      implements TransactionExecutionListener {
     /**
      * An interrupted job runs again, so its open transaction must not commit half of the work. One
      * that begins after the interrupt can still clean up.
      */
     @Override
     public void afterBegin(TransactionExecution transaction, Throwable failure) {
-      Job job = Listener.CURRENT_JOB.get();
-      if (failure == null && job != null && !job.cancelled()) {
+      JobScope scope = JobScope.current();
+      if (failure != null || scope == null) {
+        return;
+      }
+      if (transaction instanceof TransactionStatus status && status.isNewTransaction()) {
+        scope.addTransaction(status::isCompleted, () -> manager.rollback(status));
+      }
+      Job job = scope.job;
+      if (!job.cancelled()) {
         register(
             transaction,
             new TransactionSynchronization() {
@@ -44,6 +61,10 @@ final class TransactionWatch implements BeanPostProcessor {
     /** Spring calls this after the last callback that can still write in the transaction. */
     @Override
     public void beforeCommit(TransactionExecution transaction) {
+      boolean writes = transaction.isNewTransaction() && !transaction.isReadOnly();
+      if (HAS_POSTGRES && writes && JobScope.current() != null) {
+        PostgresCommit.check(manager);
+      }
       register(transaction, Transactions.COMMITTED);
     }
 

@@ -8,12 +8,14 @@ import com.github.fastqueue.Job;
 import com.github.fastqueue.JobStatus;
 import com.github.fastqueue.Middleware;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.logging.Logger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.MDC;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.annotation.Order;
 
@@ -160,5 +162,29 @@ class ListenerTest extends Fixture {
     start(Threads.class);
     assertThat(run("x"))
         .startsWith(Runtime.version().feature() >= 21 ? "VirtualThread[" : "Thread[");
+  }
+
+  static class Tagger {
+    @Bean
+    Middleware tag() {
+      return (job, next) -> {
+        MDC.put("middleware " + job.id(), "x");
+        return next.call();
+      };
+    }
+
+    @FastQueueListener(queue = "${q}")
+    int run(Job job) {
+      MDC.put("listener " + job.id(), "x");
+      return MDC.getCopyOfContextMap().size();
+    }
+  }
+
+  @Test
+  void mdcDoesNotReachTheNextJob() {
+    queue.update(s -> s.maxAttempts(2));
+    var jobs = queue.sendMany(Collections.nCopies(5, "0"));
+    start(Tagger.class);
+    assertThat(jobs).map(job -> job.result(PATIENCE)).containsOnly("2");
   }
 }

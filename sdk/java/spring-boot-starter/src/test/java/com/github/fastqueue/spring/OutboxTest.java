@@ -23,6 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -218,6 +219,38 @@ class OutboxTest extends Fixture {
     assertThat(column("SELECT path FROM images")).containsExactly("after 500");
     assertThat(brief.status().state()).isEqualTo(JobStatus.State.DONE);
     assertThat(endless.status().state()).isEqualTo(JobStatus.State.READY);
+  }
+
+  static class Catcher {
+    @Autowired DataSource dataSource;
+    @Autowired PlatformTransactionManager manager;
+
+    @Transactional
+    @FastQueueListener(queue = "${q}")
+    boolean write(boolean hasSavepoint) {
+      var sql = new JdbcTemplate(dataSource);
+      sql.update("INSERT INTO images VALUES (?)", "savepoint " + hasSavepoint);
+      var nested = new TransactionTemplate(manager);
+      nested.setPropagationBehavior(TransactionDefinition.PROPAGATION_NESTED);
+      try {
+        if (hasSavepoint) {
+          nested.executeWithoutResult(status -> sql.execute("SELECT 1 / 0"));
+        } else {
+          sql.execute("SELECT 1 / 0");
+        }
+        return false;
+      } catch (DataAccessException e) {
+        return true;
+      }
+    }
+  }
+
+  @Test
+  void caughtSqlErrorFailsTheJobUnlessASavepointHasUndoneIt() {
+    start(Database.class, Catcher.class);
+    assertThat(reasonOfDeath(queue.send("false"))).contains("ON CONFLICT");
+    assertThat(run("true")).isEqualTo("true");
+    assertThat(column("SELECT path FROM images")).containsExactly("savepoint true");
   }
 
   private static TransactionTemplate transactions(ConfigurableApplicationContext context) {

@@ -1,17 +1,21 @@
 package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobStatus;
+import java.io.EOFException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.transaction.TransactionDefinition;
@@ -171,21 +175,91 @@ class TransactionTest extends Fixture {
     private void run() {}
   }
 
-  static class CommitsAfterInterrupt {
-    @Transactional
-    @FastQueueListener(queue = "${q}")
-    void run() throws InterruptedException {}
-  }
-
   @Test
-  void methodsThatWouldBypassTheProxyOrCommitHalfAJob() {
-    Map.of(
-            IsFinal.class, "remove final",
-            IsPrivate.class, "Switch its visibility",
-            CommitsAfterInterrupt.class, "rollbackFor = Exception.class")
+  void methodsThatWouldBypassTheProxy() {
+    Map.of(IsFinal.class, "remove final", IsPrivate.class, "Switch its visibility")
         .forEach(
             (type, problem) ->
                 assertThat(startFails(Subclasses.class, Manager.class, type))
                     .contains(".run is not valid", problem));
+  }
+
+  /** Throws a checked exception without declaring it, as Kotlin and Lombok do. */
+  @SuppressWarnings("unchecked")
+  private static <E extends Exception> void sneak(Exception error) throws E {
+    throw (E) error;
+  }
+
+  static class Thrower {
+    @Transactional(noRollbackFor = EOFException.class)
+    @FastQueueListener(queue = "${q}", text = true)
+    void run(String what) throws InterruptedException {
+      if (what.equals("declared")) {
+        throw new InterruptedException(what);
+      }
+      sneak(what.equals("exempt") ? new EOFException(what) : new IOException(what));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"declared, rollback", "undeclared, rollback", "exempt, commit"})
+  void checkedExceptionOfAListenerRollsBack(String what, String end) {
+    var manager = start(Subclasses.class, Manager.class, Thrower.class).getBean(Manager.class);
+    assertThat(reasonOfDeath(queue.send(what))).contains("Exception: " + what);
+    assertThat(manager.ends).containsExactly(end);
+  }
+
+  @Transactional
+  static class Ledger {
+    void undeclared() {
+      sneak(new IOException("no disk"));
+    }
+
+    void declared() throws IOException {
+      throw new IOException("no disk");
+    }
+  }
+
+  static class Caller {
+    @Autowired Ledger ledger;
+    @Autowired Manager manager;
+
+    @FastQueueListener(queue = "${q}", text = true)
+    void run(String what, Job job) throws IOException {
+      switch (what) {
+        case "declared" -> ledger.declared();
+        case "undeclared" -> ledger.undeclared();
+        case "thread" -> CompletableFuture.runAsync(() -> job.step("s", ledger::undeclared)).join();
+        case "open" -> manager.getTransaction(null);
+        case "open in step" -> job.step("s", () -> manager.getTransaction(null));
+        default -> {
+          manager.getTransaction(null);
+          throw new IOException("no disk");
+        }
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "declared, no disk, commit",
+    "undeclared, no disk, rollback",
+    "thread, no disk, rollback",
+    "open, neither committed nor rolled back, rollback",
+    "open in step, neither committed nor rolled back, rollback",
+    "open and throw, no disk, rollback"
+  })
+  void transactionWithinAJob(String what, String reason, String end) {
+    var context = start(Subclasses.class, Manager.class, Ledger.class, Caller.class);
+    assertThat(reasonOfDeath(queue.send(what))).contains(reason);
+    assertThat(context.getBean(Manager.class).ends).containsExactly(end);
+  }
+
+  @Test
+  void codeOutsideJobsKeepsSpringsRules() {
+    var context = start(Subclasses.class, Manager.class, Ledger.class, Caller.class);
+    assertThatThrownBy(context.getBean(Ledger.class)::undeclared)
+        .hasStackTraceContaining("no disk");
+    assertThat(context.getBean(Manager.class).ends).containsExactly("commit");
   }
 }

@@ -1,0 +1,58 @@
+package com.github.fastqueue.spring;
+
+import com.github.fastqueue.Job;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.concurrent.Callable;
+import java.util.function.BooleanSupplier;
+
+/** A listener or step that runs in this thread, with the transactions that it has begun. */
+final class JobScope implements AutoCloseable {
+  /** Names no type of spring-tx, which an application can lack. */
+  private record Transaction(BooleanSupplier hasEnded, Runnable rollBack) {}
+
+  private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
+
+  final Job job;
+
+  private final JobScope outer = CURRENT.get();
+  private final Deque<Transaction> transactions = new ArrayDeque<>(); // the innermost is first
+
+  private JobScope(Job job) {
+    this.job = job;
+  }
+
+  static Object around(Job job, Callable<Object> next) throws Exception {
+    try (var scope = new JobScope(job)) {
+      CURRENT.set(scope);
+      return next.call();
+    }
+  }
+
+  /** Returns null outside jobs. */
+  static JobScope current() {
+    return CURRENT.get();
+  }
+
+  void addTransaction(BooleanSupplier hasEnded, Runnable rollBack) {
+    forgetEnded();
+    transactions.push(new Transaction(hasEnded, rollBack));
+  }
+
+  /** Later jobs of the thread would join an open transaction, and be done without a commit. */
+  @Override
+  public void close() {
+    CURRENT.set(outer);
+    forgetEnded();
+    if (!transactions.isEmpty()) {
+      transactions.forEach(open -> open.rollBack().run());
+      throw new IllegalStateException(
+          "The job has neither committed nor rolled back a transaction, so its writes are undone."
+              + " Use @Transactional or TransactionTemplate.");
+    }
+  }
+
+  private void forgetEnded() {
+    transactions.removeIf(one -> one.hasEnded().getAsBoolean());
+  }
+}
