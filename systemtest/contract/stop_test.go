@@ -3,6 +3,8 @@
 package contract
 
 import (
+	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
@@ -112,6 +114,9 @@ func stopWithoutNodes(s *scene) {
 
 // Rule 7.
 func TestSystemNothingOutlivesTheWorker(t *testing.T) {
+	if signal.Ignored(syscall.SIGHUP) { // under nohup, the workers would ignore it, too
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	runChecks(t,
 		check{name: "SIGHUP", run: func(s *scene) { nothingOutlives(s, syscall.SIGHUP) }, applies: withProcesses},
 		check{name: "a child that keeps the input fails no job", run: childKeepsTheInput, applies: withProcesses},
