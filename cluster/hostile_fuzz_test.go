@@ -63,7 +63,7 @@ func FuzzHandle(f *testing.F) {
 		if p := r.GetPropose(); r.Op != nil && p != nil && !fsm.Known(p, fsm.MaxLevel) {
 			return
 		}
-		if b, c := r.GetReceive().GetCommand(), new(fsmpb.Command); proto.Unmarshal(b, c) == nil && c.GetReceiveMessage() != nil && !fsm.Known(b, fsm.MaxLevel) {
+		if b, c := r.GetReceive().GetCommand(), new(fsmpb.Command); c.UnmarshalVT(b) == nil && c.GetReceiveMessage() != nil && !fsm.Known(b, fsm.MaxLevel) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), answerTime)
