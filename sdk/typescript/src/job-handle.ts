@@ -134,11 +134,17 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
 
   /**
    * Gives a value to `job.waitFor(name)`, as JSON of up to 256 KiB. An early signal is kept, and a retried one is stored once.
-   * So are calls with the same `idempotencyKey` and value, while the cluster remembers it: 2 to 10 minutes.
    * It throws NotFoundError if the job is finished or was not sent yet. It needs the right send, and for a handle with an ID
    * also that the job is the caller's own or has its key. The right manage works for all jobs.
    */
-  async signal(name: string, value?: unknown, options: { idempotencyKey?: string | undefined } = {}): Promise<void> {
+  async signal(
+    name: string,
+    value?: unknown,
+    options: {
+      /** Calls with the same key and value store one signal, while the cluster remembers it: 2 to 10 minutes. Default: a random key. */
+      idempotencyKey?: string | undefined;
+    } = {},
+  ): Promise<void> {
     checkOptions(options, ["idempotencyKey"]);
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey);
