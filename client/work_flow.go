@@ -117,7 +117,7 @@ func nounOf(kind StepKind) string {
 func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
 	switch known := f.named[name]; {
-	case ctx.Value(insideStep{}) == f && f.running > 0:
+	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		f.spoiled = true
 		return f.end(invalidStep("%s %q is inside a step, where a replay would skip it. Move it out of the step", noun, name))
 	case f.ended != nil:

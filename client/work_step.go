@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
+	"runtime"
 	"runtime/debug"
 )
 
@@ -178,6 +180,18 @@ func callStep(ctx context.Context, run func(context.Context) (string, error)) (v
 		_ = err.Error() // that of a nil pointer panics
 	}
 	return value, err
+}
+
+// isCalledByStep reports whether this goroutine is in the function of a step, which may ignore the context that says so.
+func isCalledByStep() bool {
+	var callers [256]uintptr
+	step := runtime.FuncForPC(reflect.ValueOf(callStep).Pointer()).Name()
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for {
+		if frame, more := frames.Next(); frame.Function == step || !more {
+			return frame.Function == step
+		}
+	}
 }
 
 // endThatCaused returns the end of the run if a step has failed only because of it, as when an errgroup cancels the

@@ -150,6 +150,9 @@ func TestRunEndsJobsThatCannotGoOn(t *testing.T) {
 		"its own name": {dead: true, job: func(ctx context.Context, d client.Delivery) error {
 			return errors.Join(d.Do(ctx, "a", nothing), d.Do(ctx, "a", nothing))
 		}},
+		"is inside a step": {dead: true, job: func(ctx context.Context, d client.Delivery) error {
+			return d.Do(ctx, "outer", func(context.Context) error { return d.Do(ctx, "inner", nothing) }) // with the context of the job
+		}},
 		"does not fit its type": {dead: true, job: func(ctx context.Context, d client.Delivery) error {
 			_, err := client.WaitFor[int](ctx, d, "approval", client.Forever)
 			return err
