@@ -125,6 +125,15 @@ def test_schedule_is_created_and_updated(connect, queue, fastqueue_client):
     assert (producer.unschedule("nightly"), producer.unschedule("nightly")) == (True, False)
 
 
+def test_schedule_that_changes_its_queue_is_logged(connect, queue, caplog):
+    other = connect().queue("reports").create()
+    for one in (queue, queue, other, other):
+        one.schedule("nightly", "0 2 * * *", None)
+    assert [message for message in caplog.messages if "nightly" in message] == [
+        "Schedule nightly now sends to queue reports instead of jobs. All queues share the names of schedules."
+    ]
+
+
 def test_create_leaves_an_existing_queue(connect, queue):
     again = connect().queue("jobs").create(max_attempts=7)
     assert again.details()["max_attempts"] == 1

@@ -181,7 +181,11 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
       await this.#source.http.call({ method: "POST", path: "/schedules", body: { name, ...body }, expect: "name" });
     } catch (error) {
       if (!hasCode(error, "schedule_exists")) throw error;
+      const known = await this.#source.http.call<{ queue: string }>({ method: "GET", path, expect: "name", isRead: true });
       await this.#updateSchedule(path, body);
+      if (known.queue === this.name) return;
+      const moved = `schedule ${name} now sends to queue ${this.name} instead of ${known.queue}`;
+      this.#connection.logger.warn(`fastqueue: ${moved}. All queues share the names of schedules.`);
     }
   }
 

@@ -151,6 +151,14 @@ test("a schedule is created, replaced and deleted", async ({ expect }) => {
   expect([await second.unschedule(first.name), await second.unschedule(first.name)]).toEqual([true, false]);
 });
 
+test("a schedule that changes its queue is logged", async ({ expect }) => {
+  const lines = [];
+  const logging = newClient({ logger: { warn: (line) => lines.push(line) } });
+  const [first, second] = [(await newQueue()).name, (await newQueue()).name];
+  for (const name of [first, first, second, second]) await logging.queue(name).schedule(first, "0 1 1 1 *", 1);
+  expect(lines).toEqual([expect.stringContaining(`schedule ${first} now sends to queue ${second} instead of ${first}`)]);
+});
+
 test("a set counts its members", async ({ expect }) => {
   const queue = await newQueue();
   const set = await queue.createSet(queue.name);

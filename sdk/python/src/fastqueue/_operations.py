@@ -199,6 +199,9 @@ class QueueCalls(Generic[In, Out]):
             try:
                 if changes:
                     yield from self._api.request("PATCH", path, changes, expect="name")
+                if "queue" in changes:
+                    moved = f"Schedule {name} now sends to queue {self.name} instead of {known['queue']}."
+                    log.warning("%s All queues share the names of schedules.", moved)
                 return
             except FastQueueError as error:
                 if error.code != "schedule_changed" or not attempts_left:

@@ -40,6 +40,10 @@ final class Schedules {
         if (!changes.isEmpty()) {
           api.call(Request.write("PATCH", path, changes));
         }
+        if (changes.containsKey("queue")) {
+          String moved = "Schedule " + name + " now sends to queue " + queue + " instead of ";
+          Log.warn(moved + known.text("queue") + ". All queues share the names of schedules.");
+        }
         return;
       } catch (FastQueueException e) {
         if (!e.is("schedule_changed") || attempt == ATTEMPTS) {

@@ -23,6 +23,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.logging.Logger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -96,6 +98,24 @@ class ProducerTest {
     assertEquals("b", shown.part("message").orElseThrow().text("MessageBody"));
     assertTrue(jobs.unschedule("nightly"));
     assertFalse(jobs.unschedule("nightly"));
+  }
+
+  @Test
+  void scheduleThatChangesItsQueueIsLogged() {
+    var reports = client.textQueue("reports").create();
+    var lines = new CopyOnWriteArrayList<String>();
+    var logger = Logger.getLogger("fastqueue");
+    logger.setFilter(line -> lines.add(line.getMessage()));
+    try {
+      for (var queue : List.of(jobs, jobs, reports, reports)) {
+        queue.schedule("weekly", "15 2 * * 1", ZoneOffset.UTC, "a");
+      }
+    } finally {
+      logger.setFilter(null);
+    }
+    lines.removeIf(line -> !line.contains("weekly"));
+    assertEquals(1, lines.size(), lines::toString);
+    assertTrue(lines.get(0).contains("to queue reports instead of jobs"), lines::toString);
   }
 
   @Test
