@@ -76,13 +76,23 @@ func hashError(err error) error {
 
 // Login creates tokens for a user whose password VerifyPassword has checked.
 func (a *Authenticator) Login(ctx context.Context, user *fsmpb.Principal) (Tokens, error) {
-	return a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, fsm.AccessTokenLife)
+	return a.login(ctx, user, fsm.AccessTokenLife)
+}
+
+// login signs with the leader's key, because that of this node may have just been revoked. The password was correct, so this read
+// does not wait behind the lookups of unknown credentials.
+func (a *Authenticator) login(ctx context.Context, user *fsmpb.Principal, accessLife time.Duration) (Tokens, error) {
+	result, err := a.read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetKeys{GetKeys: &fsmpb.GetKeys{}}})
+	if err != nil {
+		return Tokens{}, err
+	}
+	return a.createTokens(ctx, result.GetKeys(), &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, accessLife)
 }
 
 // LoginBrowser returns the access token for a login cookie. It lasts as long as its login, because a refresh would need a leader,
 // and people need the console most when there is none.
 func (a *Authenticator) LoginBrowser(ctx context.Context, user *fsmpb.Principal) (string, error) {
-	tokens, err := a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_Login{Login: &fsmpb.Login{User: user}}}, fsm.RefreshTokenLife)
+	tokens, err := a.login(ctx, user, fsm.RefreshTokenLife)
 	return tokens.Access, err
 }
 
@@ -93,12 +103,13 @@ func (c *Caller) Logout(ctx context.Context) error {
 }
 
 // Refresh replaces the tokens of a login. A retry within a few seconds returns the same ones.
+// It signs with the keys that accepted the old token, so a revoked login never gets the key that has replaced them.
 func (a *Authenticator) Refresh(ctx context.Context, refreshToken string) (Tokens, error) {
-	c, err := a.refreshClaims(ctx, refreshToken)
+	c, keys, err := a.refreshClaims(ctx, refreshToken)
 	if err != nil {
 		return Tokens{}, err
 	}
-	return a.createTokens(ctx, &fsmpb.Command{Op: &fsmpb.Command_RefreshToken{
+	return a.createTokens(ctx, keys, &fsmpb.Command{Op: &fsmpb.Command_RefreshToken{
 		RefreshToken: &fsmpb.RefreshToken{User: c.User, Family: c.Family, Generation: c.Generation},
 	}}, fsm.AccessTokenLife)
 }
@@ -106,7 +117,7 @@ func (a *Authenticator) Refresh(ctx context.Context, refreshToken string) (Token
 // Logout revokes the login that a refresh token belongs to, with all of its tokens. Any refresh
 // token of the login will do, even an old one. An expired one has nothing left to revoke.
 func (a *Authenticator) Logout(ctx context.Context, refreshToken string) error {
-	c, err := a.refreshClaims(ctx, refreshToken)
+	c, _, err := a.refreshClaims(ctx, refreshToken)
 	if errors.Is(err, ErrTokenExpired) {
 		return nil
 	}
@@ -120,13 +131,9 @@ func (a *Authenticator) Logout(ctx context.Context, refreshToken string) error {
 
 // createTokens proposes a login or a refresh and signs its tokens. They depend only on the result
 // and the key, so every node returns the same tokens for a retried refresh.
-func (a *Authenticator) createTokens(ctx context.Context, command *fsmpb.Command, accessLife time.Duration) (Tokens, error) {
-	keys, err := a.Keys(ctx) // before the command, which would be useless without a key
-	if err != nil {
-		return Tokens{}, err
-	}
+func (a *Authenticator) createTokens(ctx context.Context, keys *fsmpb.Keys, command *fsmpb.Command, accessLife time.Duration) (Tokens, error) {
 	all := signingKeys(keys)
-	if len(all) == 0 {
+	if len(all) == 0 { // before the command, which would be useless without a key
 		return Tokens{}, &fsm.Error{Code: CodeInternal, Cause: errors.New("the cluster has no signing key")}
 	}
 	key, anyone := all[len(all)-1], a.Anonymous()
@@ -145,19 +152,20 @@ func (a *Authenticator) createTokens(ctx context.Context, command *fsmpb.Command
 	return Tokens{access, refresh}, err
 }
 
-// refreshClaims returns the content of a refresh token. The state machine decides whether it may
+// refreshClaims returns the content of a refresh token, and the keys that accepted it. The state machine decides whether it may
 // still be used.
-func (a *Authenticator) refreshClaims(ctx context.Context, text string) (Claims, error) {
-	c, err := a.withKeys(ctx, func(keys *fsmpb.Keys) (Claims, error) {
+func (a *Authenticator) refreshClaims(ctx context.Context, text string) (c Claims, used *fsmpb.Keys, err error) {
+	c, err = a.withKeys(ctx, func(keys *fsmpb.Keys) (Claims, error) {
+		used = keys
 		return ParseRefresh(signingKeys(keys), text, a.cluster.Now())
 	})
 	switch {
 	case errors.Is(err, ErrTokenExpired):
-		return c, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "The refresh token has expired. Log in again.", Cause: err}
+		return c, nil, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "The refresh token has expired. Log in again.", Cause: err}
 	case errors.Is(err, ErrTokenInvalid), errors.Is(err, ErrTokenKey):
-		return c, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "This cluster did not issue the refresh token. Log in again.", Cause: err}
+		return c, nil, &fsm.Error{Code: fsm.CodeRefreshInvalid, Detail: "This cluster did not issue the refresh token. Log in again.", Cause: err}
 	}
-	return c, err
+	return c, used, err
 }
 
 // withKeys parses a token with the keys of this node. If they do not include the token's key, it

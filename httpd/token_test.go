@@ -174,10 +174,32 @@ func TestRemovedSigningKeys(t *testing.T) {
 // The node must not propose a login that it cannot create tokens for.
 func TestLoginWithoutSigningKey(t *testing.T) {
 	a := register(t)
-	a.node.keys = &fsmpb.Keys{}
+	a.node.keys, a.node.leader = &fsmpb.Keys{}, &fsmpb.Keys{}
 	before := len(a.node.commands)
 	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 500, codeInternal)
 	if len(a.node.commands) != before {
 		t.Error("a login was proposed without a signing key")
+	}
+}
+
+// Right after a rotation, a follower can still have the revoked key.
+func TestNodeWithRevokedKeyIssuesValidTokens(t *testing.T) {
+	a := register(t)
+	revoked, current := a.node.keys, &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k3", Secret: []byte("third secret")}}}
+	refresh := func(pair reply) reply {
+		return a.must("POST", "/v1/auth/refresh", `{"refresh_token":"`+pair.text("refresh_token")+`"}`)
+	}
+	stolen := a.login()
+	a.node.keys, a.node.leader = current, current
+	fresh := a.login()
+
+	a.node.keys = revoked
+	pairs := map[string]reply{"login": a.login(), "refresh": refresh(fresh), "refresh of a revoked login": refresh(stolen)}
+	a.node.keys = current
+	for name, want := range map[string]int{"login": 200, "refresh": 200, "refresh of a revoked login": 401} {
+		a.token = pairs[name].text("access_token")
+		if got := a.do("GET", "/v1/queues", ""); got.status != want {
+			t.Errorf("token of a %s: %d %s, want %d", name, got.status, got.body, want)
+		}
 	}
 }
