@@ -28,6 +28,7 @@ from typing import Any, NamedTuple
 from . import _clock as time
 from . import _program
 from ._channel import Receiver, Sender
+from ._forks import flush_output
 from ._handler import Handling
 from ._job import Job
 from ._reason import headline
@@ -35,6 +36,7 @@ from ._runners import _await
 from ._step import Refusal, Saved
 
 _PROGRESS_PAUSE = 0.2  # seconds between two reports
+_STOPS = (signal.SIGTERM, signal.SIGINT)
 _PLAIN = (str, int, float, bool, type(None))
 _WHERE = 'Define handlers, middleware and types at the top level of a file, outside if __name__ == "__main__"'
 
@@ -44,6 +46,11 @@ class Start(NamedTuple):
     script: _program.Script | None
     handlings: list[bytes]  # they can be read only after the script has run
     log_levels: dict[str, int]
+
+
+def _plain(value: object) -> object:
+    """The worker may be unable to import any other class, even a subclass of str."""
+    return value if type(value) in _PLAIN else str.__str__(str(value))
 
 
 class _LogForwarder(logging.Handler):
@@ -56,8 +63,8 @@ class _LogForwarder(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         try:
             text = self.format(record)  # it also sets message and exc_text
-            fields = {name: v if type(v) in _PLAIN else str(v) for name, v in vars(record).items()}
-            fields |= {"msg": record.message, "args": None, "exc_info": None}
+            fields = {_plain(name): _plain(value) for name, value in vars(record).items()}
+            fields |= {"msg": fields["message"], "args": None, "exc_info": None}
             logger: logging.Logger | None = logging.getLogger(record.name)
             while logger and not any(type(handler) is not logging.NullHandler for handler in logger.handlers):
                 logger = logger.parent
@@ -93,7 +100,8 @@ class _Child:
         self._reported = -math.inf
         self._numbers = itertools.count(1)
         self._questions: dict[int, Callable[[Any], None]] = {}
-        self._runner = asyncio.Runner()  # one for all jobs, because clients and pools belong to an event loop
+        # One for all jobs, because clients and pools belong to an event loop. With a factory, ordinary handlers cannot get and close it.
+        self._runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
         self._loop: asyncio.AbstractEventLoop | None = None  # once a job has used it
         os.set_inheritable(tells, False)
 
@@ -107,6 +115,7 @@ class _Child:
             traceback.print_exc()
             self._reports.send("failed", headline(error))
             return
+        _ignore_stops()  # again, because a handler of the program could end a job
         threading.Thread(target=self._listen, name="fastqueue-child", daemon=True).start()
         self._reports.send("ready", os.getpgrp())
         while (message := self._next_message())[0] == "job":
@@ -148,10 +157,8 @@ class _Child:
             job._tell(self._cause)
         with _tidy():
             outcome = contextvars.copy_context().run(handling.run, job, self._wait)
-        for output in (sys.stdout, sys.stderr):
-            with suppress(Exception):
-                output.flush()
-        if os.getpid() != self._pid:  # a fork of the job has returned from the handler
+        flush_output()
+        if os.getpid() != self._pid:  # middleware has forked
             os._exit(1)
         self._job = job._link = None
         self._reports.send("outcome", outcome and tuple(outcome))  # a plain tuple is faster
@@ -207,19 +214,22 @@ class _Child:
             job._tell(value)
 
 
+def _ignore(*_: object) -> None:
+    """The worker decides on the stop. Unlike SIG_IGN, the programs that a job starts do not inherit this."""
+
+
+def _ignore_stops() -> None:
+    for number in _STOPS:
+        signal.signal(number, _ignore)
+
+
 def main() -> None:
-    stops = (signal.SIGTERM, signal.SIGINT)
-
-    def ignore(*_: object) -> None:
-        """The worker decides on the stop. Unlike SIG_IGN, the programs that a job starts do not inherit this."""
-
     def restore() -> None:
-        for number in stops:
-            if signal.getsignal(number) is ignore:
+        for number in _STOPS:
+            if signal.getsignal(number) is _ignore:
                 signal.signal(number, signal.SIG_DFL)
 
-    for number in stops:
-        signal.signal(number, ignore)
+    _ignore_stops()
     os.register_at_fork(after_in_child=restore)
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(line_buffering=True)  # a kill would lose the buffer

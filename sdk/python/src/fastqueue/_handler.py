@@ -10,6 +10,7 @@ from . import _tracing
 from ._codec import Codec
 from ._endings import GiveUp
 from ._errors import InvalidError, invalid
+from ._forks import EndsForks
 from ._job import Job
 from ._operations import In, Out
 from ._outcome import Outcome, after_error, after_return
@@ -94,7 +95,8 @@ class Handling:
         """A lambda or a decorator around an async function also returns something to wait for."""
         self.decode(job)
         if not self._around:
-            value = self.start(job)
+            with EndsForks():
+                value = self.start(job)
             return wait(job, value) if value is not None and inspect.isawaitable(value) else value
         with ExitStack() as stack:
             for one in self._around:
@@ -103,7 +105,8 @@ class Handling:
                     raise TypeError(f"The middleware {one!r} has returned no context manager. {_ASYNC_MIDDLEWARE}")
                 stack.enter_context(manager)
             try:
-                started = self.start(job)
+                with EndsForks():
+                    started = self.start(job)
                 value = wait(job, started) if inspect.isawaitable(started) else started
             except BaseException:
                 if not (job._flow and job._flow.ended):
@@ -121,7 +124,8 @@ class Handling:
                 else:
                     stack.enter_context(manager)
             try:
-                value = await self._handler(job)
+                with EndsForks():
+                    value = await self._handler(job)
             except BaseException:
                 if not (job._flow and job._flow.ended):
                     raise

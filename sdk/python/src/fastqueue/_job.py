@@ -1,6 +1,7 @@
 """A running job, as its handler sees it."""
 
 import json
+import os
 import threading
 from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass
@@ -46,6 +47,7 @@ class Job(Generic[In]):
         "_flow",
         "_follow_up_bytes",
         "_follow_ups",
+        "_has_returned",
         "_host",
         "_interrupt",
         "_is_abandoned",
@@ -53,6 +55,7 @@ class Job(Generic[In]):
         "_link",
         "_message",
         "_payloads",
+        "_pid",
         "_progress",
         "_told",
         "data",
@@ -66,6 +69,8 @@ class Job(Generic[In]):
     def __init__(self, queue: str, message: dict[str, Any]) -> None:
         self.queue = queue
         self._message = message
+        self._pid = os.getpid()
+        self._has_returned = False  # with success, so its follow-up jobs are on their way
         self._cause: str | None = None  # why the job must end
         self._told: threading.Event | None = None
         self._interrupt: Callable[[], object] | None = None
@@ -174,6 +179,9 @@ class Job(Generic[In]):
         not run the handler again. If the queue is missing or rejects one of them, the job is dead.
         With the name of another queue, the payload is JSON without a type. Inside a step, it makes the job dead.
         """
+        self._check_process()
+        if self._has_returned:
+            raise invalid("job.send works only until the handler returns. Wait for the thread or task that calls it.")
         if self._flow:
             self._flow.check_outside("job.send")
         try:
@@ -311,7 +319,12 @@ class Job(Generic[In]):
         """
         return name in self._steps().names
 
+    def _check_process(self) -> None:
+        if os.getpid() != self._pid:
+            raise invalid("job.send, steps, waits and calls work only in the process of the handler. Return the data to it.")
+
     def _steps(self) -> Flow:
+        self._check_process()
         if self._flow is None:
             with _creating:
                 self._flow = self._flow or Flow(self, self._host.max_attempts)

@@ -61,6 +61,7 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
     """Raises GiveUp for a result that cannot be stored, because another attempt would do the work again for nothing."""
     if isinstance(value, (GiveUp, RetryAfter)):  # returned instead of raised
         raise value
+    job._has_returned = True
     fields: dict[str, Any] = {"Send": job._follow_ups} if job._follow_ups else {}
     if fields and "Steps" in job._message and (unread := _unread_signals(job)):
         fields["UnreadSignals"] = unread

@@ -7,7 +7,7 @@ import pickle
 import sys
 import threading
 from collections.abc import Callable
-from functools import partial
+from queue import SimpleQueue
 
 from . import _clock as time
 from . import _program
@@ -51,7 +51,8 @@ class Pool:
         self._all: set[Process] = set()
         self._idle: list[Process] = []
         self._slots = 0  # the children that are idle or have a job
-        self._threads: set[threading.Thread] = set()
+        self._threads: list[threading.Thread] = []
+        self._retiring: SimpleQueue[Process | None] = SimpleQueue()  # None ends a thread
         self._closed = threading.Event()
 
     def add(self, handling: Handling) -> int:
@@ -71,7 +72,8 @@ class Pool:
         with gate.lock:
             resize(0)
             for _ in range(self.size):
-                self._in_background(self._add_child)
+                (thread := threading.Thread(target=self._keep_child, name="fastqueue-pool", daemon=True)).start()
+                self._threads.append(thread)
 
     def close(self) -> None:
         """Returns when all children are gone."""
@@ -80,16 +82,18 @@ class Pool:
             for process in self._all.difference(self._idle):
                 process.kill()
             while self._idle:
-                self._in_background(partial(self._retire, self._idle.pop()))
-            threads = list(self._threads)
+                self._retiring.put(self._idle.pop())
+            for _ in self._threads:
+                self._retiring.put(None)
         deadline = time.monotonic() + _EXIT_TIME + 2
-        for thread in threads:
+        for thread in self._threads:
             thread.join(deadline - time.monotonic())
 
-    def _in_background(self, target: Callable[[], None]) -> None:
-        self._threads = {thread for thread in self._threads if thread.is_alive()}
-        self._threads.add(thread := threading.Thread(target=target, name="fastqueue-pool", daemon=True))
-        thread.start()
+    def _keep_child(self) -> None:
+        """Each slot has such a thread from the start, because the system may have none left when a job ends."""
+        self._add_child()
+        while process := self._retiring.get():
+            self._retire(process)
 
     def _add_child(self) -> None:
         """A worker that has started goes on with its other children, however long a start fails."""
@@ -113,8 +117,11 @@ class Pool:
                 process.kill()
         deadline, timer = time.monotonic() + self._start_timeout, threading.Timer(self._start_timeout, process.kill)
         timer.daemon = True
-        timer.start()
-        reason = process.start(self._start)
+        try:
+            timer.start()
+            reason = process.start(self._start)
+        except RuntimeError as error:  # the system has no more threads
+            reason = str(error)
         timer.cancel()
         with gate.lock:
             if not reason and not self._closed.is_set():
@@ -134,6 +141,8 @@ class Pool:
 
     def _retire(self, process: Process) -> None:
         process.wait(_EXIT_TIME)
+        if process.has_overstayed:
+            log.warning("A child process was killed, because threads or exit handlers still ran after its last job")
         self._add_child()
 
     def run(self, handler: int, lease: Lease) -> Outcome | None:
@@ -172,7 +181,7 @@ class Pool:
     def _replace(self, process: Process) -> None:
         self._all.remove(process)
         self._count(-1)
-        self._in_background(partial(self._retire, process))
+        self._retiring.put(process)
 
 
 def _after_death(lease: Lease, end: str) -> Outcome | None:

@@ -27,6 +27,8 @@ class Process:
         self.jobs = 0
         self.owes_begin = False
         """It has got a last attempt, and has not said yet that it begins."""
+        self.has_overstayed = False
+        """It was killed at the end of its grace."""
         self._end = ""
         self._began = 0  # the latest job, in the clock ticks of /proc
         self._group = 0  # of the child, from when it is ready until it is gone
@@ -120,6 +122,7 @@ class Process:
             try:
                 self._keeper.wait(grace)
             except subprocess.TimeoutExpired:
+                self.has_overstayed = True
                 self.kill()
                 self._keeper.wait()
             self._end, self._group = self._read_end(), 0

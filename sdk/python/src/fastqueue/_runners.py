@@ -12,6 +12,7 @@ from . import _tracing
 from ._clock import unfreeze_loop
 from ._endings import DRAINED
 from ._event_loop import run_job
+from ._forks import EndsForks
 from ._gate import gate
 from ._handler import Handling, Wait, cancel_when_told
 from ._job import Job
@@ -26,7 +27,8 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
     if task := asyncio.current_task():
         cancel_when_told(job, task)
     try:
-        result = await value
+        with EndsForks():
+            result = await value
         if job._flow:
             job._flow.check_awaited()
         return result
@@ -57,11 +59,15 @@ class ThreadRunner:
 
     def wake(self, times: int) -> None:
         if self._idle <= 0 and self._threads < self._slots.concurrency:
-            threading.Thread(target=self._serve, name=f"fastqueue-{self._slots.queue}", daemon=True).start()
-            self._threads += 1
-        else:
-            self._idle -= 1
-            self._turns.put(True)
+            try:
+                threading.Thread(target=self._serve, name=f"fastqueue-{self._slots.queue}", daemon=True).start()
+                self._threads += 1
+                return
+            except RuntimeError:  # the system has no more threads, so the job waits for a busy one
+                if not self._threads:
+                    raise
+        self._idle -= 1
+        self._turns.put(True)
 
     def abandon(self) -> None:
         self._threads -= 1
@@ -133,7 +139,8 @@ class TaskRunner:
         try:
             with _tracing.processing(job.queue, job._message):
                 try:
-                    value = await self._handling.start(self._handling.decode(job))
+                    with EndsForks():
+                        value = await self._handling.start(self._handling.decode(job))
                     if job._flow:
                         job._flow.check_awaited()
                 except BaseException:

@@ -13,6 +13,7 @@ from ._codec import utf8_size
 from ._endings import LEASE_LOST, TIME_LIMIT, GiveUp, JobCancelled, StepFailed
 from ._errors import InvalidError
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
+from ._forks import EndsForks
 from ._outcome import UNUSED, Failed, shortened
 from ._reason import decision_of, describe
 
@@ -95,7 +96,7 @@ class Step:
             value, failure, token = None, None, inside.set(self)
             try:
                 self._check_attempts()
-                with _tracing.step(flow.job.queue, flow.job.id, self._name):
+                with _tracing.step(flow.job.queue, flow.job.id, self._name), EndsForks():
                     value = self._function(*arguments)
             except BaseException as error:
                 failure = error
@@ -141,7 +142,7 @@ class Step:
         value, failure, token = None, None, inside.set(self)
         try:
             self._check_attempts()
-            with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name):
+            with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name), EndsForks():
                 if inspect.isawaitable(value := self._function(*arguments)):
                     value = await value
         except asyncio.CancelledError:
