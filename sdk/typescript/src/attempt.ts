@@ -26,6 +26,8 @@ export interface Task {
   queue: string;
   payload: Pick<Codec, "decode" | "withoutSchema">;
   result: Pick<Codec, "encode" | "hasSchema">;
+  /** In a child process, the worker applies the schema of the result. */
+  isCheckedByWorker?: boolean;
   handler: (job: Job) => unknown;
   /** The values of each AsyncLocalStorage at the call of work. */
   context: AsyncResource;
@@ -255,7 +257,9 @@ export class Attempt implements Job {
       if (!hasResult && !this.#followUps) return undefined;
       const Result = hasResult ? await this.#encodeResult(value) : undefined;
       const Send = await this.#encodeFollowUps();
-      return { action: "DeleteMessage", fields: { Result, Send, ...(Send && unreadSignals(this.#message.Steps)) } };
+      const ending: Ending = { action: "DeleteMessage", fields: { Result, Send, ...(Send && unreadSignals(this.#message.Steps)) } };
+      if (hasResult && this.#task.isCheckedByWorker) await this.#channel({ type: "checkResult", ending, isMissing: value === undefined });
+      return ending;
     } catch (thrown) {
       this.#hasReturned = true;
       return this.#flow ? await this.#endSteps(this.#flow, thrown) : this.#return({ error: thrown });

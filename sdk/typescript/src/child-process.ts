@@ -5,7 +5,16 @@ import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { deserialize, serialize } from "node:v8";
 import { type Channel, final, type Running, stoppedEnding } from "./attempt.js";
-import { childVariable, type FromChild, lifelineFd, retireMs, type Setup, type ToChild } from "./child-protocol.js";
+import {
+  childVariable,
+  type FromChild,
+  type LastWords,
+  lastWordsFd,
+  lifelineFd,
+  retireMs,
+  type Setup,
+  type ToChild,
+} from "./child-protocol.js";
 import { clearTimeout, nextTurn, setTimeout } from "./clock.js";
 import type { Codec } from "./codec.js";
 import { invalid } from "./errors.js";
@@ -35,6 +44,8 @@ interface Current {
   told?: Cause;
   /** The end that its steps have decided, which holds even if the handler hangs. */
   decided?: Ending;
+  /** The end of a handler that has returned, if its result fits the schema. It holds even if the child has exited in the meantime. */
+  checked?: Promise<Ending | undefined>;
   /** What the handler has reported, while its process is being killed or after its exit. */
   reported?: { ending: Ending | undefined };
 }
@@ -50,6 +61,7 @@ export class Child {
   /** The uncaught exception that it has survived. */
   leftover: string | undefined;
   readonly #spawned = new Set<number>();
+  readonly #lastWords: Buffer[] = [];
   readonly #process: ChildProcess;
   readonly #owner: ChildOwner;
   #current: Current | undefined;
@@ -66,7 +78,7 @@ export class Child {
     const entry = fileURLToPath(new URL("./child/main.js", import.meta.url));
     this.#process = spawn(process.execPath, [...execArgv, entry, JSON.stringify(setup)], {
       env: { ...process.env, NODE_OPTIONS, [childVariable]: "1" },
-      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
+      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe", "pipe"],
       serialization: "advanced",
       detached: true, // a process group of its own, which Ctrl-C does not reach
       windowsHide: true,
@@ -81,6 +93,8 @@ export class Child {
       this.#process.on("error", (error) => this.#process.pid ?? onEnd(`has not started: ${error.message}`));
     });
     this.#process.on("message", (message: FromChild | null) => this.#handle(message));
+    const lastWords = this.#process.stdio?.at(lastWordsFd);
+    lastWords?.on("data", (chunk: Buffer) => this.#lastWords.push(chunk)).on("error", () => {});
     const input = this.#process.stdio?.[lifelineFd] as Readable | undefined;
     if (!input) return;
     const lines = createInterface({ input }).on("error", () => {});
@@ -137,6 +151,8 @@ export class Child {
     if (message?.fastqueue === "reaped") this.#spawned.delete(message.pid);
     if (this.#hasExited) {
       if (message?.fastqueue === "end" && this.#current) this.#current.reported = { ending: message.ending };
+      if (message?.fastqueue === "call" && ["decided", "checkResult"].includes(message.call.type))
+        this.#serve(message.call).catch(() => {});
       return;
     }
     switch (message?.fastqueue) {
@@ -172,7 +188,19 @@ export class Child {
     if (call.type === "decode") return checkCopy(await payload.decode(call.text));
     if (call.type === "decided") this.#current.decided = call.ending;
     if (call.type !== "checkResult") return this.#current.channel(call);
-    await (call.text === undefined ? result.encode(undefined) : result.decode(call.text));
+    const check = async () => (call.isMissing ? result.encode(undefined) : result.decode(call.ending.fields.Result as string));
+    const checked = check().then(() => call.ending);
+    this.#current.checked = checked.catch(() => undefined);
+    await checked;
+  }
+
+  #readLastWords(): void {
+    try {
+      const { number, message }: LastWords = JSON.parse(Buffer.concat(this.#lastWords).toString());
+      if (number === this.jobs) this.#handle(message);
+    } catch {
+      // The child had none, or was killed within them.
+    }
   }
 
   #onProgress(line: string): void {
@@ -215,11 +243,16 @@ export class Child {
     await nextTurn();
     await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
     if (this.#process.signalCode) for (const pid of this.#spawned) killTree(pid); // otherwise the child has done it
+    this.#process.stdio?.at(lastWordsFd)?.destroy();
     if (!current) return;
+    if (!current.reported) this.#readLastWords();
     this.#current = undefined;
+    const decided = (await current.checked) ?? current.decided;
+    if (decided && !current.reported && !cause) current.channel({ type: "log", text: `after the end of its job, a child process ${how}` });
     if (this.#owesBegin) current.finish(notBegun);
     else if (current.reported) current.finish(current.reported.ending);
-    else if (cause) current.finish(current.decided ?? stoppedEnding(cause));
+    else if (decided) current.finish(decided);
+    else if (cause) current.finish(stoppedEnding(cause));
     else current.finish({ action: "ReturnMessage", fields: { Error: reason }, isUnexpected: true });
   }
 }

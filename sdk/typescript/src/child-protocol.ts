@@ -8,6 +8,8 @@ export const childVariable = "FASTQUEUE_CHILD_PROCESS";
 export const childKey = Symbol.for("fastqueue.child");
 /** The child's end of a pipe that closes with the worker. It carries progress, as lines with [job number, text]. */
 export const lifelineFd = 4;
+/** The child's end of a pipe that blocks. It carries LastWords as JSON, because an exit drops the rest of a long message. */
+export const lastWordsFd = 5;
 /** How long a child that is no longer needed can clean up. */
 export const retireMs = 1000;
 
@@ -25,6 +27,12 @@ export interface QueueSetup {
   isText: boolean;
   hasPayloadSchema: boolean;
   hasResultSchema: boolean;
+}
+
+/** The message with the ending of a job, if it was still on its way at the exit. */
+export interface LastWords {
+  number: number;
+  message: FromChild;
 }
 
 export type ToChild =

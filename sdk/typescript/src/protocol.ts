@@ -127,7 +127,7 @@ export type Call =
   | { type: "decided"; ending: Ending }
   | { type: "save"; step: StepOutcome; isUnexpected: boolean }
   | { type: "decode"; text: string }
-  | { type: "checkResult"; text: string | undefined };
+  | { type: "checkResult"; ending: Ending & { action: "DeleteMessage" }; isMissing: boolean };
 
 export interface ReturnFields {
   Error?: string;

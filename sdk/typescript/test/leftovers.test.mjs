@@ -1,6 +1,7 @@
 // What a job leaves behind in its child process.
 
 import { test } from "vitest";
+import { z } from "zod";
 import { failure, newQueue, startProcess, startWorker, until } from "./helpers.mjs";
 import { isRunning } from "./modules/actions.mjs";
 
@@ -62,4 +63,40 @@ test("a detached process ends with a child that is killed", async (t) => {
   process.kill(child, "SIGKILL");
   await failure(jobs[0].result());
   await t.expect.poll(() => isRunning(detached), { timeout: 10_000 }).toBe(false);
+});
+
+for (const [name, result] of Object.entries({ "without a schema": undefined, "with a schema": z.number() })) {
+  test(`a job ${name} is done although its child exits right after the return`, async (t) => {
+    const [queue, next] = [await newQueue({ maxAttempts: 1 }, { result }), await newQueue()];
+    startWorker(t, queue, leftovers);
+    for (const action of ["exitAfter", "exitAfterMuch"]) await (await queue.send(action, { attributes: { next: next.name } })).result();
+    t.expect((await next.details()).ready).toBe(1);
+  });
+
+  test(`a job ${name} that ends in time is done although the worker's event loop is blocked`, async (t) => {
+    const queue = await newQueue({ maxAttempts: 1 });
+    const job = await queue.send("blockWorker");
+    const code = `import { Client } from "fastqueue"; import { z } from "zod";
+      process.on("SIGUSR2", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000));
+      const queue = new Client({ timeout: 60 }).queue("${queue.name}", { result: ${result && "z.number()"} });
+      await queue.work("${leftovers}", { timeLimit: 2, untilEmpty: true });`;
+    await startProcess(t, ["--input-type=module", "-e", code]).succeeds();
+    await job.result();
+  });
+}
+
+test("a result that does not fit is not stored if its child exits right after the return", async (t) => {
+  const queue = await newQueue({ maxAttempts: 1 }, { result: z.string() });
+  startWorker(t, queue, leftovers);
+  await failure((await queue.send("exitAfter")).result());
+});
+
+test("a wait holds although its child then crashes", async (t) => {
+  const { jobs } = await start(t, ["exitInWait"]);
+  await jobs[0].result();
+});
+
+test("a signal handler of the module ends no job", async (t) => {
+  const { jobs } = await start(t, ["terminate"]);
+  await jobs[0].result();
 });

@@ -2,8 +2,19 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { Attempt, type Task } from "../attempt.js";
-import { childKey, childVariable, type FromChild, type QueueSetup, retireMs, type Setup, type ToChild } from "../child-protocol.js";
+import {
+  childKey,
+  childVariable,
+  type FromChild,
+  type LastWords,
+  lastWordsFd,
+  type QueueSetup,
+  retireMs,
+  type Setup,
+  type ToChild,
+} from "../child-protocol.js";
 import { setTimeout } from "../clock.js";
 import { Codec } from "../codec.js";
 import { type Middleware, wrap } from "../middleware.js";
@@ -23,15 +34,18 @@ const exit = process.exit.bind(process);
 const calls = new Map<number, { resolve(value: unknown): void; reject(thrown: unknown): void }>();
 let lastCall = 0;
 let attempt: Attempt | undefined;
+let unsent: LastWords | undefined;
 
 delete process.env[childVariable];
 process.send = undefined; // modules would take the worker for a process manager
 Object.assign(globalThis, { [childKey]: (detail: string) => send({ fastqueue: "unusable", detail }) });
-// The worker decides when a job ends, also if a stop signal reaches all processes.
-for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => {});
+ignoreStops();
 watchErrors(() => attempt, setup.leaseMs, send);
 watchProcesses(send);
-process.on("exit", () => killDescendants(process.pid));
+process.on("exit", () => {
+  killDescendants(process.pid);
+  if (unsent && process.connected) writeFileSync(lastWordsFd, JSON.stringify(unsent));
+});
 process.on("disconnect", () => {
   setTimeout(exit, retireMs).unref();
   Trace.flush();
@@ -40,24 +54,36 @@ process.on("disconnect", () => {
 const watchdog = startThread("./child/watchdog.js");
 watchdog.postMessage(setup);
 
-function ask(call: Call): Promise<unknown> {
+/** The worker decides when a job ends, also if a stop signal reaches all processes. */
+function ignoreStops(): void {
+  for (const name of ["SIGTERM", "SIGINT"] as const) {
+    const others = process.listeners(name);
+    process.on(name, () => {});
+    for (const listener of others) process.off(name, listener);
+  }
+}
+
+function sendEnding(number: number, message: FromChild): void {
+  unsent = { number, message };
+  write(message, () => {
+    if (unsent?.message === message) unsent = undefined;
+  });
+}
+
+function ask(call: Call, post: (message: FromChild) => void = send): Promise<unknown> {
   return new Promise((resolve, reject) => {
     calls.set(++lastCall, { resolve, reject });
-    send({ fastqueue: "call", id: lastCall, call });
+    post({ fastqueue: "call", id: lastCall, call });
   });
 }
 
 /** Schemas cannot pass between processes, so the worker applies them. */
-function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result"> {
+function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "isCheckedByWorker"> {
   const [payload, result] = [new Codec("payload", setup.isText), new Codec("result", setup.isText)];
-  const encode = async (value: unknown) => {
-    const text = await result.encode(value);
-    await ask({ type: "checkResult", text: value === undefined ? undefined : text });
-    return text;
-  };
   return {
     payload: setup.hasPayloadSchema ? { decode: (text) => ask({ type: "decode", text }), withoutSchema: () => payload } : payload,
-    result: setup.hasResultSchema ? { hasSchema: true, encode } : result,
+    result: setup.hasResultSchema ? { hasSchema: true, encode: (value) => result.encode(value) } : result,
+    isCheckedByWorker: setup.hasResultSchema,
   };
 }
 
@@ -65,15 +91,17 @@ async function load(one: QueueSetup): Promise<Task> {
   const middleware = setup.middleware ? await importFunction<Middleware>(setup.middleware) : undefined;
   const module = await importFunction<Task["handler"]>(one.module);
   const queue = module.queue as Partial<Queue> | undefined;
-  const { payload, result } = (queue?.name === one.queue && queue.parts) || codecsOfWorker(one);
+  const codecs: ReturnType<typeof codecsOfWorker> = (queue?.name === one.queue && queue.parts) || codecsOfWorker(one);
+  const { payload, result, isCheckedByWorker = false } = codecs;
   const handler = withOrigin(wrap(module.default, middleware?.default));
-  return { queue: one.queue, payload, result, handler, context: new AsyncResource("fastqueue.work") };
+  return { queue: one.queue, payload, result, isCheckedByWorker, handler, context: new AsyncResource("fastqueue.work") };
 }
 
 function handle(tasks: Task[], message: ToChild): void {
   if (message.fastqueue === "run") {
     let progress: Progress | undefined;
     const next = new Attempt(tasks[message.queue] as Task, message.message, (call) => {
+      if (call.type === "checkResult") return ask(call, (question) => sendEnding(message.number, question));
       if (call.type !== "progress") return ask(call);
       if (!progress) {
         progress = new Progress();
@@ -88,7 +116,7 @@ function handle(tasks: Task[], message: ToChild): void {
         attempt = undefined;
         restoreDirectory();
         const hasFailed = ending?.action === "ReturnMessage" && Boolean(ending.fields.Error);
-        send({ fastqueue: "end", ending, wouldOverlap: hasFailed && hasStartedSince(began) });
+        sendEnding(message.number, { fastqueue: "end", ending, wouldOverlap: hasFailed && hasStartedSince(began) });
       });
     attempt = next;
     if (message.message.Confirm) write({ fastqueue: "begins" }, run);
@@ -106,6 +134,7 @@ function handle(tasks: Task[], message: ToChild): void {
 Promise.all([Promise.all(setup.queues.map(load)), once(watchdog, "message")]).then(
   ([tasks]) => {
     watchdog.unref();
+    ignoreStops(); // again, because a listener of a module could end a job
     process.on("message", (message: ToChild) => handle(tasks, message));
     send({ fastqueue: "ready" });
   },

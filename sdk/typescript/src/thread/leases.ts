@@ -256,7 +256,8 @@ export class Leases {
   #checkRunning(job: Lease, now: number): void {
     job.began ||= now;
     if (this.#plan.children) this.#killIfDue(job, now);
-    const isOverTime = now >= job.began + this.#plan.timeLimitMs + hangMs;
+    // A child is dead by then, but the result of its job can be waiting for a blocked event loop.
+    const isOverTime = now >= job.began + this.#plan.timeLimitMs + Math.max(hangMs, this.#plan.children ? this.#plan.leaseMs : 0);
     if (job.lostAt !== undefined) {
       if (now >= job.lostAt + hangMs) this.#abandon(job);
     } else if (isOverTime || now >= this.#giveUpAt) {

@@ -6,6 +6,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 let beginNext;
 
+process.on("SIGTERM", () => process.exit());
+
 const actions = {
   pid() {},
   leaveErrors() {
@@ -20,6 +22,20 @@ const actions = {
   readFile: () => readFileSync("package.json"),
   async warn() {
     for (let i = 0; i < 3; i++) await sleep(5, console.warn("warning"));
+  },
+  exitAfter: () => setImmediate(process.exit),
+  exitAfterMuch(job) {
+    job.send(job.attributes.next, "x".repeat(900_000));
+    setImmediate(process.exit);
+  },
+  exitInWait: (job) => job.wait("pause", 1).catch(() => process.exit(1)),
+  async blockWorker() {
+    process.kill(process.ppid, "SIGUSR2");
+    await sleep(200);
+  },
+  async terminate() {
+    process.kill(process.pid, "SIGTERM");
+    await sleep(200);
   },
   fail: () => Promise.reject(new Error("jam")),
   orphan: () => Promise.reject(String(execSync("sleep 100 >/dev/null 2>&1 & echo $!"))),
