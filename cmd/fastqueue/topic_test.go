@@ -126,6 +126,8 @@ func (f fieldTest) temporaryQueues() {
 	if got := f.out("queue", "list") + f.out("export"); strings.Contains(got, "temporary.a") {
 		f.Errorf("a temporary queue is in:\n%s", got)
 	}
+	f.wantFailure(cli.ExitUsage, ":2: the queue temporary.a is temporary", f.applying("queues: [{name: temporary.b},\n{name: temporary.a}]")...)
+	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "temporary.b")
 	f.out(f.applying("queues: []", "--prune")...)
 	f.wantFailure(cli.ExitNotFound, "not found", "queue", "show", "temporary")
 	f.wantOutput("deleted after 1h without a consumer", "queue", "show", "temporary.a")

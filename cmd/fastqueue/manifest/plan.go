@@ -146,6 +146,9 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 			return nil, err
 		}
 	}
+	if err := p.checkTemporaryNames(ctx); err != nil {
+		return nil, err
+	}
 	if err := p.checkScheduleNames(ctx); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -62,6 +63,23 @@ func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
 func checkQueue(e *entry) error {
 	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
 	return httpd.CheckQueue(e.json())
+}
+
+// checkTemporaryNames reports new queues whose names temporary queues have. The usual list leaves those out.
+func (p *planner) checkTemporaryNames(ctx context.Context) error {
+	isNew := func(e *entry) bool { return p.find(queues, e.name) == nil }
+	if p.level < since.Setting["delete_when_idle"] || !slices.ContainsFunc(p.sections[queues], isNew) {
+		return nil
+	}
+	for q, err := range p.api.EachQueue(ctx, client.QueueFilter{Temporary: true}) {
+		if err != nil {
+			return fmt.Errorf("list temporary queues: %w", err)
+		}
+		if e := p.byName[queues][q.Name]; e != nil && q.DeleteWhenIdle > 0 {
+			p.problems.add(e.at("name"), "the queue %s is temporary, so it cannot be in a file: use another name, or delete that queue", e.name)
+		}
+	}
+	return nil
 }
 
 // queueAfter returns the settings that a queue will have, or nil if there is no such queue.
