@@ -20,7 +20,7 @@ const jobsLevel = 3
 
 // tooOld turns an error into the one that new nodes return during an upgrade.
 func (e *Error) tooOld(detail string) *Error {
-	e.Status, e.Code, e.Detail = http.StatusConflict, CodeUpgradeUnfinished, detail+". Install the same version on all nodes."
+	e.Status, e.Code, e.Detail = http.StatusConflict, CodeUpgradeUnfinished, detail+". Install the same version on all nodes, and wait until the level has risen."
 	return e
 }
 
