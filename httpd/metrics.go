@@ -82,7 +82,7 @@ func NewMetrics(registry *prometheus.Registry) *Metrics {
 		duplicates:  counter("messages_duplicate_total", "Messages that were not stored, because an earlier one has the same key."),
 		received:    counter("messages_received_total", "Messages received by consumers through this node, including redeliveries."),
 		undelivered: counter("messages_undelivered_total", "Messages returned to their queue because the client did not get the response."),
-		deleted:     counter("messages_deleted_total", "Messages deleted by consumers through this node."),
+		deleted:     counter("messages_deleted_total", "Messages deleted or cancelled through this node."),
 		failed:      counter("messages_failed_total", "Messages returned by consumers through this node with an error or as dead."),
 		redelivered: counter("messages_redelivered_total", "Received messages that had been received before."),
 		empty:       counter("receive_empty_total", "Receives that returned no message."),
