@@ -278,6 +278,12 @@ def test_wrong_list_of_nodes_is_explained(nodes):
         app.AsyncResult("id").forget()
 
 
+def test_query_of_a_redis_url_is_explained():
+    url = "fastqueues://127.0.0.1:1?ssl_cert_reqs=required"
+    with make("query", result_backend=url) as app, pytest.raises(InvalidError, match=r'Remove "\?".*ca_file'):
+        app.AsyncResult("id").forget()
+
+
 def test_settings_of_redis_without_an_effect_get_a_warning(node, caplog):
     with make("unused", broker_use_ssl={"ssl_ca_certs": "ca.pem"}, result_backend_transport_options={"master_name": "x"}) as app:
         app.tasks["now"].delay()

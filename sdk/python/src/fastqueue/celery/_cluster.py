@@ -64,11 +64,13 @@ class Cluster:
         for url in urls:
             parts = urlsplit(url.strip())
             host = parts.netloc.rpartition("@")[2]
-            if parts.scheme not in SCHEMES or "," in host or parts.query or (parts.username and not parts.password):
+            if parts.scheme not in SCHEMES or "," in host or (parts.username and not parts.password):
                 raise invalid(
                     "The URL must look like fastqueue://HOST:PORT or fastqueue://:KEY@HOST:PORT/PREFIX, with a colon before the key. "
                     "Several nodes look like fastqueue://n1;fastqueue://n2."
                 )
+            if parts.query:
+                raise invalid('Remove "?" and what follows it from the URL. Settings such as ca_file belong in the transport options.')
             if parts.password:
                 own.setdefault("api_key", unquote(parts.password))
             if parts.hostname:
