@@ -1,9 +1,13 @@
 """Celery's remote control, events, Broadcast queues and rpc://, on topics and temporary queues."""
 
+import contextlib
 import gc
 import json
 import os
+import re
 import signal
+import socket
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -164,3 +168,57 @@ def test_key_without_manage_runs_tasks_with_one_warning(node, key_with, tmp_path
             with pytest.raises(NotImplementedError, match=r"manage plain\.celery\.bus\.\*"):
                 command()
     assert log.read_text().count("remote control") == 1
+
+
+@pytest.fixture
+def upgraded(serve, node):
+    """Returns the URL of a proxy that reports level 2 until the event is set, and that event."""
+    risen = threading.Event()
+
+    def copy(source: socket.socket, target: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                target.sendall(data if risen.is_set() else data.replace(b'"level":3', b'"level":2'))
+            target.shutdown(socket.SHUT_RDWR)
+
+    def forward(client: socket.socket) -> None:
+        with socket.create_connection(("127.0.0.1", int(node.url.rpartition(":")[2]))) as upstream:
+            threading.Thread(target=copy, args=(client, upstream), daemon=True).start()
+            copy(upstream, client)
+
+    return serve(forward), risen
+
+
+def test_worker_takes_commands_when_the_level_has_risen(node, upgraded, tmp_path):
+    (url, risen), log = upgraded, tmp_path / "log"
+    with make("level") as app, worker(node, "level", "-c", "1", "-n", "one@test", "-f", str(log), FASTQUEUE_URL=url):
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+        assert "too old for topics" in log.read_text()
+        app.control.revoke("missed")
+        risen.set()
+        eventually(lambda: app.control.ping(["one@test"]))
+        app.control.revoke("heard", reply=True, limit=1, timeout=PATIENCE)
+        for id in "missed", "heard":
+            with pytest.raises(TaskRevokedError):
+                app.tasks["add"].apply_async((1, 2), task_id=id).get(PATIENCE)
+
+
+def test_worker_names_a_missing_right_when_the_level_has_risen(node, upgraded, key_with, tmp_path):
+    (url, risen), log = upgraded, tmp_path / "log"
+    key = key_with("manage late.celery", "manage late.celery.results")
+    with make("late") as app, worker(node, "late", "-P", "solo", "-f", str(log), FASTQUEUE_URL=url, FASTQUEUE_API_KEY=key):
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+        risen.set()
+        eventually(lambda: re.search(r"gets no commands.*manage late.celery.bus", log.read_text()))
+        assert app.tasks["add"].delay(2, 2).get(PATIENCE) == 4
+
+
+def test_listener_gets_events_when_the_level_has_risen(node, upgraded):
+    (url, risen), seen = upgraded, []
+    app = make("early", broker_url=url.replace("http", "fastqueue") + "/early")
+    with app, app.connection() as connection, worker(node, "early", "-P", "solo", "-E"):
+        receiver = app.events.Receiver(connection, handlers={"*": seen.append})
+        receiver.on_consume_ready = lambda *_, **__: risen.set()
+        receiver.on_iteration = lambda: setattr(receiver, "should_stop", bool(seen))
+        receiver.capture(timeout=PATIENCE)
+    assert seen

@@ -17,8 +17,8 @@ from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import seconds
 from .._outcome import UNUSED, failure
 from .._reason import describe
-from . import _cluster, _envelope, _revoked
-from ._bus import Private, note_command
+from . import _cluster, _envelope, _level, _revoked
+from ._bus import Kind, Private, note_command
 from ._consumer import Consumer, TaskMessage
 from ._listener import Listener, join, take_unread
 from ._order import Order
@@ -39,6 +39,7 @@ class Channel(RoutingChannel):
         self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
         self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
         self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
+        self._postponed: set[str] = set()  # the tags of listeners that wait for the level of the cluster
         self._stopped: list[Consumer] = []
         self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
@@ -57,6 +58,8 @@ class Channel(RoutingChannel):
         if private and private.refusal:
             if private.kind == "results":
                 raise NotImplementedError(private.refusal)
+            if private.kind in ("commands", "events") and private.is_too_early:
+                self._listen_later(queue, private.kind, callback, consumer_tag)
             return
         if private and private.kind != "tasks":
             shared = join(own, self.connection.wake) if private.kind == "results" else None
@@ -76,7 +79,26 @@ class Channel(RoutingChannel):
         self._subscribed[consumer_tag] = (consumer, callback, no_ack)
         self._order.add(consumer_tag, queue)
 
+    def _listen_later(self, queue: str, kind: Kind, callback: Callback, tag: str) -> None:
+        def listen() -> None:
+            if tag not in self._postponed:
+                return
+            self._postponed.remove(tag)
+            try:
+                private = self._bus.declare(queue, kind)
+            except FastQueueError as error:  # Celery would return the messages of its running tasks
+                log.warning("This process gets no %s yet, and will try again: %s", kind, error)
+                self._listen_later(queue, kind, callback, tag)
+                return
+            if private.refusal and not private.is_too_early:
+                log.warning("The level of the cluster has risen, but this process gets no %s. %s", kind, private.refusal)
+            self.basic_consume(queue, True, callback, tag)
+
+        self._postponed.add(tag)
+        _level.await_topics(self._cluster.api.settings, lambda: tag in self._postponed, lambda: self.call_soon(listen))
+
     def basic_cancel(self, consumer_tag: str) -> None:
+        self._postponed.discard(consumer_tag)
         if entry := self._subscribed.pop(consumer_tag, None):
             self._order.remove(consumer_tag)
             entry[0].stop()
@@ -221,7 +243,7 @@ class Channel(RoutingChannel):
 
     def close(self) -> None:
         """Returns the messages that Celery has not acknowledged."""
-        for tag in [*self._subscribed, *self._listeners]:
+        for tag in [*self._subscribed, *self._listeners, *self._postponed]:
             self.basic_cancel(tag)
         self._calls.clear()
         unbegun = [message for message in list(self._held.values()) if message.deletion and not message.has_begun]
