@@ -85,8 +85,9 @@ final class Handling<I, O> {
     if (job.usedFlow() != null) {
       job.usedFlow().ending(); // middleware sees the step's own error instead of RunEnded
     }
-    if (Unfinished.is(value)) {
-      throw new GiveUp("invalid_result: The handler" + Unfinished.PROBLEM);
+    String problem = Unfinished.problem(value);
+    if (problem != null) {
+      throw new GiveUp("invalid_result: The handler" + problem);
     }
     return value;
   }

@@ -122,8 +122,9 @@ final class Step<T> {
   }
 
   private Flow.End succeed(Object value) {
-    if (Unfinished.is(value)) {
-      return Flow.End.invalid("step \"" + name + "\"" + Unfinished.PROBLEM);
+    String problem = Unfinished.problem(value);
+    if (problem != null) {
+      return Flow.End.invalid("step \"" + name + "\"" + problem);
     }
     if (value != null) {
       String text;

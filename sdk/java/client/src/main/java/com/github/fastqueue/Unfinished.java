@@ -3,28 +3,46 @@ package com.github.fastqueue;
 import java.util.Arrays;
 import java.util.Set;
 
-/** Recognizes values that only stand for work, which a handler or step must not return. */
+/**
+ * Recognizes values that stand for open or failed work, which a handler or step must not return.
+ */
 final class Unfinished extends ClassValue<Boolean> {
-  static final String PROBLEM =
-      " has returned a future or a publisher, whose work may not be done. Wait for it with join() or block().";
+  /** The text of their failures begins with "Failure(". */
+  private static final Set<String> OUTCOMES =
+      Set.of("io.vavr.control.Try$Failure", "kotlin.Result", "kotlin.Result$Failure");
 
   private static final Set<String> INTERFACES =
       Set.of(
           "java.util.concurrent.Future",
           "java.util.concurrent.CompletionStage",
           "java.util.concurrent.Flow$Publisher",
+          "java.util.stream.BaseStream",
+          "kotlin.sequences.Sequence",
+          "kotlinx.coroutines.Job",
+          "kotlinx.coroutines.flow.Flow",
           "org.reactivestreams.Publisher");
   private static final Unfinished CLASSES = new Unfinished();
 
   private Unfinished() {}
 
-  static boolean is(Object value) {
-    return value != null && CLASSES.get(value.getClass());
+  /** Returns the rest of a sentence about the handler or step, or null for a proper value. */
+  static String problem(Object value) {
+    if (value == null) {
+      return null;
+    }
+    if (OUTCOMES.contains(value.getClass().getName()) && value.toString().startsWith("Failure(")) {
+      return " has returned " + value + ". Throw the error instead, with get() or getOrThrow().";
+    }
+    return CLASSES.get(value.getClass())
+        ? " has returned a future, publisher, stream or lambda, whose work may not be done."
+            + " Wait for it with join() or block(), or run it."
+        : null;
   }
 
   @Override
   protected Boolean computeValue(Class<?> type) {
-    return INTERFACES.contains(type.getName())
+    return type.isSynthetic() // a lambda
+        || INTERFACES.contains(type.getName())
         || Arrays.stream(type.getInterfaces()).anyMatch(this::get)
         || (type.getSuperclass() != null && get(type.getSuperclass()));
   }

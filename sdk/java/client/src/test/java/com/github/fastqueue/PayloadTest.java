@@ -26,6 +26,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
@@ -150,6 +151,24 @@ class PayloadTest {
         queue,
         (isStep, job) -> isStep ? job.step("s", Object.class, CompletableFuture::new) : lazy);
     jobs.forEach(job -> assertContains(deathOf(job), "whose work may not be done"));
+  }
+
+  @Test
+  void lazyValueOrReturnedFailureIsNoSuccess(FastQueue client) {
+    var queue = client.queue("jobs", Integer.class).create(s -> s.maxAttempts(1));
+    var jobs = queue.sendMany(List.of(0, 1, 2, 3), Support::keep);
+    Runnable later = () -> {};
+    Object failure = new kotlin.Result("Failure(IOException: no disk)");
+    List<Object> values = List.of(later, Stream.of(1), failure);
+    drain(queue, (i, job) -> i < 3 ? values.get(i) : job.step("s", Object.class, () -> failure));
+    assertContains(deathOf(jobs.get(0)), "whose work may not be done");
+    assertContains(deathOf(jobs.get(1)), "whose work may not be done");
+    assertContains(deathOf(jobs.get(2)), "has returned Failure(IOException: no disk)");
+    assertContains(deathOf(jobs.get(3)), "has returned Failure(IOException: no disk)");
+
+    var good = queue.send(0, Support::keep);
+    drain(queue, (i, job) -> new kotlin.Result("Success(1)"));
+    assertEquals(JobStatus.State.DONE, good.status().state());
   }
 
   @SuppressWarnings("rawtypes")
