@@ -9,6 +9,8 @@ import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.KeyDeserializer;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.ValueDeserializer;
 import tools.jackson.databind.deser.DeserializationProblemHandler;
 import tools.jackson.databind.json.JsonMapper;
@@ -33,6 +35,9 @@ final class Jackson3Codec implements Codec {
             .polymorphicTypeValidator(new NoSubtype())
             .addModule(noClasses)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+            // As in Jackson 2. Otherwise a job would be done without the data that was sent.
+            .enable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
+            .enable(MapperFeature.ALLOW_FINAL_FIELDS_AS_MUTATORS)
             .build();
   }
 

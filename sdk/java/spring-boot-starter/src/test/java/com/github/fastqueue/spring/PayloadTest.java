@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
 import com.fasterxml.jackson.annotation.JsonProperty;
@@ -9,6 +10,7 @@ import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.TypeRef;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -39,6 +41,37 @@ class PayloadTest extends Fixture {
     assertThat(reasonOfDeath(queue.send("{}")))
         .startsWith("invalid_payload: ")
         .contains("order_id");
+  }
+
+  static class Cart {
+    private final List<String> items = new ArrayList<>();
+
+    public List<String> getItems() {
+      return items;
+    }
+  }
+
+  static class NoGetters {
+    String path = "a.png";
+  }
+
+  record Tick() {}
+
+  static class Carts {
+    @FastQueueListener(queue = "${q}")
+    List<String> ship(Cart cart) {
+      return cart.getItems();
+    }
+  }
+
+  /** The defaults of Jackson 3 drop both without an error. */
+  @Test
+  void fieldsWithoutSettersOrGettersAreNotDropped() {
+    var client = start(Carts.class).getBean(FastQueue.class);
+    assertThat(run("{\"items\":[\"book\"]}")).isEqualTo("[\"book\"]");
+    assertThatThrownBy(() -> client.queue(name, NoGetters.class).send(new NoGetters()))
+        .hasMessageContaining("no properties");
+    assertThat(client.queue(name, Tick.class).send(new Tick()).id()).isNotEmpty();
   }
 
   record Photo(@JsonAlias("file") String path, Integer width, Photo preview) {}
