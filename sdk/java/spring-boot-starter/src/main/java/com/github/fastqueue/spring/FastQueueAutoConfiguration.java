@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
+import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -28,6 +29,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
+import org.springframework.context.Lifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
@@ -52,6 +54,7 @@ import tools.jackson.databind.json.JsonMapper;
     })
 @EnableConfigurationProperties(FastQueueProperties.class)
 public final class FastQueueAutoConfiguration {
+  private static final String LISTENERS = "fastQueueListeners";
   private static final String HEALTH_IS_ON =
       "${management.health.fastqueue.enabled:${management.health.defaults.enabled:true}}";
 
@@ -105,7 +108,7 @@ public final class FastQueueAutoConfiguration {
         trace.getIfAvailable(() -> carrier -> {}));
   }
 
-  @Bean
+  @Bean(LISTENERS)
   @ConditionalOnProperty(name = "fastqueue.listeners.enabled", matchIfMissing = true)
   Listeners fastQueueListeners(
       FastQueue client,
@@ -116,6 +119,12 @@ public final class FastQueueAutoConfiguration {
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
         () -> {
+          // Within the last phase, only a dependency lets the listeners start last and stop first.
+          for (String name : beans.getBeanNamesForType(Lifecycle.class, false, false)) {
+            if (!name.equals(LISTENERS)) {
+              beans.registerDependentBean(BeanFactoryUtils.transformedBeanName(name), LISTENERS);
+            }
+          }
           // Such a bean can create a queue with its settings, so it must not stay lazy.
           List<JobQueue<?, ?>> queues = new ArrayList<>();
           beans.getBeansOfType(JobQueue.class, false, false).values().forEach(queues::add);

@@ -15,6 +15,8 @@ import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import org.springframework.jdbc.core.ConnectionCallback;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 import org.springframework.transaction.IllegalTransactionStateException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -81,9 +83,25 @@ public final class FastQueueOutbox {
               + " delay and attribute. To keep results, give the queue keepFinished.");
     }
     requireTransaction(
-        Transactions.isOpen() && TransactionSynchronizationManager.hasResource(managed));
+        TransactionSynchronizationManager.getResource(managed) instanceof ConnectionHolder holder
+            && Transactions.isOpen(holder)
+            && (!holder.isSynchronizedWithTransaction() || new Probe(managed).hasTransaction()));
     ConnectionCallback<UUID> row = connection -> insert(connection, queue.name(), fields);
     return String.valueOf(jdbc.execute(row));
+  }
+
+  /**
+   * A query binds its connection to the transaction of any data source, which never commits it.
+   * Only a JDBC manager can tell that from its own transaction. JPA's holder is not synchronized.
+   */
+  private static final class Probe extends DataSourceTransactionManager {
+    Probe(DataSource dataSource) {
+      super(dataSource);
+    }
+
+    boolean hasTransaction() {
+      return isExistingTransaction(doGetTransaction());
+    }
   }
 
   private static void requireTransaction(boolean isOpen) {

@@ -13,17 +13,19 @@ final class JobScope implements AutoCloseable {
 
   private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
 
+  final String listener; // also the name of its own transaction
   final Job job;
 
   private final JobScope outer = CURRENT.get();
   private final Deque<Transaction> transactions = new ArrayDeque<>(); // the innermost is first
 
-  private JobScope(Job job) {
+  private JobScope(String listener, Job job) {
+    this.listener = listener;
     this.job = job;
   }
 
-  static Object around(Job job, Callable<Object> next) throws Exception {
-    try (var scope = new JobScope(job)) {
+  static Object around(String listener, Job job, Callable<Object> next) throws Exception {
+    try (var scope = new JobScope(listener, job)) {
       CURRENT.set(scope);
       return next.call();
     }

@@ -8,6 +8,7 @@ import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.GiveUp;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.Middleware;
 import com.github.fastqueue.SendOptions.IfExists;
 import com.github.fastqueue.WorkOptions;
 import com.github.fastqueue.Worker;
@@ -116,11 +117,12 @@ final class Listener {
     return new Worker().add(queue, this::handle, this::configure);
   }
 
-  /** Reports whether one of its jobs has called System.exit. */
+  /** Reports whether one of its jobs has called System.exit, or is closing the context. */
   boolean isExiting() {
-    return threads.stream()
-        .flatMap(thread -> Stream.of(thread.getStackTrace()))
-        .anyMatch(frame -> frame.getClassName().equals("java.lang.Shutdown"));
+    return threads.contains(Thread.currentThread())
+        || threads.stream()
+            .flatMap(thread -> Stream.of(thread.getStackTrace()))
+            .anyMatch(frame -> frame.getClassName().equals("java.lang.Shutdown"));
   }
 
   /** Explains why the cluster does not let this listener start. */
@@ -153,7 +155,8 @@ final class Listener {
       options.middleware(Listener::restoreMdc);
     }
     if (HAS_TRANSACTIONS) {
-      options.middleware(JobScope::around).aroundStep(JobScope::around);
+      Middleware scope = (job, next) -> JobScope.around(name, job, next);
+      options.middleware(scope).aroundStep(scope);
       options.beforeStep(Transactions::checkOutside);
     }
     shared.options().accept(options);

@@ -4,11 +4,9 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import org.postgresql.core.BaseConnection;
 import org.postgresql.core.TransactionState;
-import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.transaction.TransactionManager;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
  * Rejects the commit after a failed statement, which PostgreSQL turns into a silent rollback. It
@@ -19,11 +17,7 @@ final class PostgresCommit {
 
   /** Makes no query, because the driver knows the state of the transaction. */
   static void check(TransactionManager manager) {
-    var bean = new BeanWrapperImpl(manager); // those of JDBC and JPA share no interface for this
-    Object source =
-        bean.isReadableProperty("dataSource") ? bean.getPropertyValue("dataSource") : null;
-    if (source != null
-        && TransactionSynchronizationManager.getResource(source) instanceof ConnectionHolder holder
+    if (Transactions.holderOf(manager) instanceof ConnectionHolder holder
         && hasFailed(holder.getConnection())) {
       // After a TransactionException, Spring would not roll back.
       throw new IllegalStateException(

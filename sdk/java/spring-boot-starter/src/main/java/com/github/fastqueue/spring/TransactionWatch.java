@@ -38,8 +38,14 @@ final class TransactionWatch implements BeanPostProcessor {
      */
     @Override
     public void afterBegin(TransactionExecution transaction, Throwable failure) {
+      if (failure != null) {
+        return;
+      }
+      if (transaction.isNewTransaction()) {
+        register(transaction, Transactions.watchEnd(manager));
+      }
       JobScope scope = JobScope.current();
-      if (failure != null || scope == null) {
+      if (scope == null) {
         return;
       }
       if (transaction instanceof TransactionStatus status && status.isNewTransaction()) {
@@ -54,6 +60,14 @@ final class TransactionWatch implements BeanPostProcessor {
               public void beforeCommit(boolean isReadOnly) {
                 job.check();
               }
+
+              /** An interrupt during the listener's own commit is too late to undo its work. */
+              @Override
+              public void afterCommit() {
+                if (job.cancelled() && scope.listener.equals(transaction.getTransactionName())) {
+                  boolean unused = Thread.interrupted();
+                }
+              }
             });
       }
     }
@@ -65,7 +79,6 @@ final class TransactionWatch implements BeanPostProcessor {
       if (HAS_POSTGRES && writes && JobScope.current() != null) {
         PostgresCommit.check(manager);
       }
-      register(transaction, Transactions.COMMITTED);
     }
 
     private static void register(

@@ -1,5 +1,11 @@
 package com.github.fastqueue.spring;
 
+import java.util.Collections;
+import java.util.Set;
+import java.util.WeakHashMap;
+import org.springframework.beans.BeanWrapperImpl;
+import org.springframework.core.Ordered;
+import org.springframework.transaction.TransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -8,16 +14,50 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * only if the application has spring-tx.
  */
 final class Transactions {
-  /** Marks a transaction, because Spring still reports it as active in {@code afterCommit}. */
-  static final TransactionSynchronization COMMITTED = new TransactionSynchronization() {};
+  /**
+   * The connection holders of transactions that have ended. They stay bound during the callbacks,
+   * where Spring even lets a {@code @Transactional} method join them.
+   */
+  private static final ThreadLocal<Set<Object>> ENDED =
+      ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>()));
 
   private Transactions() {}
 
+  /** Returns the connection holder of the manager's data source in this thread, or null. */
+  static Object holderOf(TransactionManager manager) {
+    var bean = new BeanWrapperImpl(manager); // those of JDBC and JPA share no interface for this
+    Object source =
+        bean.isReadableProperty("dataSource") ? bean.getPropertyValue("dataSource") : null;
+    return source == null ? null : TransactionSynchronizationManager.getResource(source);
+  }
+
+  /** Returns the callback that notes the end of a new transaction, before any other one runs. */
+  static TransactionSynchronization watchEnd(TransactionManager manager) {
+    Object holder = holderOf(manager);
+    ENDED.get().remove(holder);
+    return new TransactionSynchronization() {
+      @Override
+      public int getOrder() {
+        return Ordered.HIGHEST_PRECEDENCE;
+      }
+
+      @Override
+      public void afterCommit() {
+        afterCompletion(STATUS_COMMITTED);
+      }
+
+      @Override
+      public void afterCompletion(int status) {
+        ENDED.get().add(holder);
+      }
+    };
+  }
+
   /** Reports whether a commit can still follow. A connection stays bound for longer. */
-  static boolean isOpen() {
+  static boolean isOpen(Object holder) {
     return TransactionSynchronizationManager.isActualTransactionActive()
         && TransactionSynchronizationManager.isSynchronizationActive()
-        && !TransactionSynchronizationManager.getSynchronizations().contains(COMMITTED);
+        && !ENDED.get().contains(holder);
   }
 
   /** A step would stay saved after a rollback, so the retry would skip its writes. */

@@ -20,6 +20,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -193,6 +195,56 @@ class OutboxTest extends Fixture {
                         TransactionSynchronizationManager.registerSynchronization(callbacks)));
     assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("before", "own");
     assertThat(error).isInstanceOf(IllegalTransactionStateException.class);
+  }
+
+  /** The called method joins a transaction that has ended, and Spring reports it as active. */
+  @ParameterizedTest
+  @ValueSource(strings = {"commit", "rollback", "failed commit"})
+  void transactionalMethodCannotSendAfterTheEnd(String end) {
+    var context = start(Database.class, Uploads.class);
+    var images = context.getBean(FastQueue.class).queue(name, Image.class);
+    var uploads = context.getBean(Uploads.class);
+    var errors = new ArrayList<Throwable>();
+    var callbacks =
+        new TransactionSynchronization() {
+          @Override
+          public void beforeCommit(boolean isReadOnly) {
+            assertThat(end).isEqualTo("commit");
+          }
+
+          @Override
+          public void afterCompletion(int status) {
+            errors.add(catchThrowable(() -> uploads.save(images, new Image("late", 1))));
+          }
+        };
+    Throwable failure =
+        catchThrowable(
+            () ->
+                transactions(context)
+                    .executeWithoutResult(
+                        status -> {
+                          TransactionSynchronizationManager.registerSynchronization(callbacks);
+                          assertThat(end).isNotEqualTo("rollback");
+                        }));
+    assertThat(failure == null).isEqualTo(end.equals("commit"));
+    assertThat(errors).singleElement().isInstanceOf(IllegalTransactionStateException.class);
+  }
+
+  /** A query binds its connection to any transaction, but nothing commits that connection. */
+  @Test
+  void transactionOfAnotherDataSourceIsNotEnough() {
+    var context = start(Database.class);
+    var outbox = context.getBean(FastQueueOutbox.class);
+    var other = new TransactionTemplate(new DataSourceTransactionManager(jdbc.getDataSource()));
+    other.executeWithoutResult(
+        status -> {
+          new JdbcTemplate(context.getBean(DataSource.class)).execute("SELECT 1");
+          assertThatThrownBy(() -> outbox.send(queue, "lost"))
+              .isInstanceOf(IllegalTransactionStateException.class);
+        });
+    transactions(context)
+        .executeWithoutResult(own -> other.executeWithoutResult(s -> outbox.send(queue, "kept")));
+    assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("kept");
   }
 
   static class SlowWriter {

@@ -15,6 +15,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.SpringApplication;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.SmartLifecycle;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
@@ -72,6 +75,64 @@ class StopTest extends Fixture {
     assertThat(running.result(PATIENCE)).isEqualTo("true");
     assertThat(next.status().state()).isEqualTo(JobStatus.State.READY);
     assertThat(next.status().attempts()).isZero();
+  }
+
+  /** Has the last phase by default, as the listeners do. */
+  static class Buffer implements SmartLifecycle {
+    volatile boolean isRunning;
+
+    @Override
+    public void start() {
+      isRunning = true;
+    }
+
+    @Override
+    public void stop() {
+      isRunning = false;
+    }
+
+    @Override
+    public boolean isRunning() {
+      return isRunning;
+    }
+  }
+
+  static class Buffered {
+    final Semaphore began = new Semaphore(0);
+    @Autowired Buffer buffer;
+
+    @FastQueueListener(queue = "${q}")
+    boolean write() throws InterruptedException {
+      began.release();
+      Thread.sleep(1000);
+      return buffer.isRunning();
+    }
+  }
+
+  @Test
+  void runningJobEndsBeforeOtherBeansOfTheLastPhaseStop() throws Exception {
+    var context = start(Buffer.class, Buffered.class);
+    var job = queue.send("1");
+    context.getBean(Buffered.class).began.acquire();
+    context.close();
+    assertThat(job.result(PATIENCE)).isEqualTo("true");
+  }
+
+  static class Closer {
+    @Autowired ConfigurableApplicationContext context;
+
+    @FastQueueListener(queue = "${q}")
+    boolean close() {
+      return SpringApplication.exit(context) == 0;
+    }
+  }
+
+  /** Otherwise the drain would return the job, which would then stop the next process. */
+  @Test
+  void jobThatClosesItsContextDoesNotWaitForItself() {
+    set("fastqueue.listeners.drain-time=5s");
+    start(Closer.class);
+    assertThat(run("1")).isEqualTo("true");
   }
 
   static class Steps {

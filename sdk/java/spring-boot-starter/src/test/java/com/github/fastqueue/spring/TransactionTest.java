@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -141,6 +142,46 @@ class TransactionTest extends Fixture {
     context.stop();
     assertThat(job.status().state()).isEqualTo(JobStatus.State.READY);
     assertThat(context.getBean(Manager.class).ends).containsExactly("rollback", "commit");
+  }
+
+  /** Like a JDBC driver, it ignores the interrupt. */
+  static class SlowManager extends Manager {
+    @Override
+    protected void doCommit(DefaultTransactionStatus status) {
+      while (!Thread.currentThread().isInterrupted()) {
+        LockSupport.park();
+      }
+      super.doCommit(status);
+    }
+  }
+
+  static class Hurried {
+    @Transactional
+    @FastQueueListener(queue = "${q}", timeLimit = "1s")
+    int run() {
+      return 1;
+    }
+  }
+
+  static class HurriedCaller {
+    @Autowired Bookings bookings;
+
+    @FastQueueListener(queue = "${q}", timeLimit = "1s")
+    void run() {
+      bookings.cleanUp();
+    }
+  }
+
+  @Test
+  void interruptDuringTheCommitOfAListenerDoesNotRepeatIt() {
+    start(Subclasses.class, SlowManager.class, Hurried.class);
+    assertThat(run("0")).isEqualTo("1");
+  }
+
+  @Test
+  void interruptDuringAnotherCommitStillEndsTheJob() {
+    start(Subclasses.class, SlowManager.class, Bookings.class, HurriedCaller.class);
+    assertThat(reasonOfDeath(queue.send("0"))).startsWith("time_limit");
   }
 
   static class ImageFunction implements Function<Image, Boolean> {
