@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Job;
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
@@ -38,10 +39,13 @@ final class ListenerMethod {
     invocable = throughProxy(bean, type, method);
     ReflectionUtils.makeAccessible(invocable);
     parameters = List.of(method.getParameterTypes());
-    if (parameters.contains(Job.class) && isRetried(type, method)) {
+    if (isAnnotated(method, "SendTo")) {
+      throw new IllegalArgumentException("nothing would send its result to @SendTo. Use job.send");
+    }
+    if (isAnnotated(method, "SchedulerLock")) {
       throw new IllegalArgumentException(
-          "a retry within one attempt would repeat its follow-up jobs and the names of its steps."
-              + " Let the queue retry it, or move @Retryable or @Retry to a bean that it calls");
+          "@SchedulerLock would finish a job without running it while the lock is held. Remove it:"
+              + " the cluster gives each job to one process");
     }
 
     List<Type> payloads =
@@ -64,11 +68,18 @@ final class ListenerMethod {
     resultType = declared == void.class || declared == Void.class ? null : declared;
   }
 
-  /** Spring, Spring Retry and Resilience4j each have their own annotation. */
-  private static boolean isRetried(Class<?> type, Method method) {
-    return Stream.of(type, method)
-        .flatMap(place -> MergedAnnotations.from(place, SearchStrategy.TYPE_HIERARCHY).stream())
-        .anyMatch(annotation -> annotation.getType().getSimpleName().matches("Retry(able)?"));
+  /**
+   * Reports whether a method of any bean takes a job and is retried. Spring, Spring Retry and
+   * Resilience4j each have their own annotation.
+   */
+  static boolean retriesAJob(Class<?> type, Method method) {
+    return List.of(method.getParameterTypes()).contains(Job.class)
+        && Stream.of(type, method).anyMatch(place -> isAnnotated(place, "Retry(able)?"));
+  }
+
+  private static boolean isAnnotated(AnnotatedElement place, String namePattern) {
+    return MergedAnnotations.from(place, SearchStrategy.TYPE_HIERARCHY).stream()
+        .anyMatch(annotation -> annotation.getType().getSimpleName().matches(namePattern));
   }
 
   /** Jackson would read null as 0 or false. */
@@ -99,6 +110,10 @@ final class ListenerMethod {
         || KotlinDetector.isSuspendingFunction(method)) {
       throw new IllegalArgumentException(
           "it returns before its work is done, which would finish the job. Wait for the result");
+    }
+    if (result.isAnnotationPresent(FunctionalInterface.class)) {
+      throw new IllegalArgumentException(
+          "it returns a function, which nothing would call. Take the payload as a parameter");
     }
     if (AnnotatedElementUtils.hasAnnotation(method, Async.class)
         || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {

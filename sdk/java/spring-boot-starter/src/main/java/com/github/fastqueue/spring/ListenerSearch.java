@@ -29,6 +29,7 @@ final class ListenerSearch {
           ScopedProxyUtils.isScopedTarget(name) || BeanFactoryUtils.isFactoryDereference(name);
       Class<?> type = isHelper ? null : classOf(beans, name);
       for (Method method : annotatedMethods(type)) {
+        checkNotRetried(type, method);
         found.add(create(shared, beans.getBean(name), type, method));
       }
     }
@@ -39,6 +40,18 @@ final class ListenerSearch {
         "Each job would reach only one. Use concurrency for more jobs at a time, or a topic for a copy each.");
     checkUnique(found, "schedule", Listener::scheduleName, "Give each schedule its own name.");
     return List.copyOf(found);
+  }
+
+  private static void checkNotRetried(Class<?> type, Method method) {
+    if (ListenerMethod.retriesAJob(type, method)) {
+      throw new ListenerException(
+          "The method "
+              + Listener.nameOf(type, method)
+              + " is not valid: a retry within one attempt would repeat its follow-up jobs and the"
+              + " names of its steps. Let the queue retry it, or move @Retryable or @Retry to a"
+              + " method of another bean that takes no Job",
+          null);
+    }
   }
 
   private static void checkUnique(
@@ -75,7 +88,8 @@ final class ListenerSearch {
     MethodFilter isAnnotated =
         method ->
             AnnotatedElementUtils.hasAnnotation(method, FastQueueListener.class)
-                || AnnotatedElementUtils.hasAnnotation(method, FastQueueSchedule.class);
+                || AnnotatedElementUtils.hasAnnotation(method, FastQueueSchedule.class)
+                || ListenerMethod.retriesAJob(type, method);
     try {
       return MethodIntrospector.selectMethods(type, isAnnotated);
     } catch (IllegalStateException e) {

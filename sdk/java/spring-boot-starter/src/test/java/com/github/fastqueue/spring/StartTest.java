@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -73,6 +74,36 @@ class StartTest extends Fixture {
     void run(Job job) {}
   }
 
+  static class RetriedHelper {
+    @Retryable
+    void run(Job job) {}
+  }
+
+  static class ReturnsFunction {
+    @FastQueueListener(queue = "${q}")
+    Consumer<Image> run() {
+      return image -> {};
+    }
+  }
+
+  @Retention(RetentionPolicy.RUNTIME)
+  @interface SendTo {}
+
+  static class Replies {
+    @SendTo
+    @FastQueueListener(queue = "${q}")
+    void run() {}
+  }
+
+  @Retention(RetentionPolicy.RUNTIME)
+  @interface SchedulerLock {}
+
+  static class IsLocked {
+    @SchedulerLock
+    @FastQueueListener(queue = "${q}")
+    void run() {}
+  }
+
   static class OnlySchedule {
     @FastQueueSchedule(cron = "@daily")
     void run() {}
@@ -98,6 +129,18 @@ class StartTest extends Fixture {
             (type, problem) ->
                 assertThat(startFails(type))
                     .contains(type.getName() + ".run is not valid", problem));
+  }
+
+  @Test
+  void habitsOfOtherLibrariesThatLoseOrRepeatWork() {
+    Map.of(
+            RetriedHelper.class, "Let the queue retry it",
+            ReturnsFunction.class, "returns a function",
+            Replies.class, "Use job.send",
+            IsLocked.class, "without running it")
+        .forEach(
+            (type, problem) ->
+                assertThat(startFails(type)).contains(type.getName() + ".run", problem));
   }
 
   @ParameterizedTest
