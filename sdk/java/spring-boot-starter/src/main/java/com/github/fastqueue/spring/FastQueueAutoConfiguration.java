@@ -119,6 +119,9 @@ public final class FastQueueAutoConfiguration {
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
         () -> {
+          if (!properties.listeners().enabled()) {
+            return List.of(); // the condition knows only "false", and not "off" or "0"
+          }
           // Within the last phase, only a dependency lets the listeners start last and stop first.
           for (String name : beans.getBeanNamesForType(Lifecycle.class, false, false)) {
             if (!name.equals(LISTENERS)) {

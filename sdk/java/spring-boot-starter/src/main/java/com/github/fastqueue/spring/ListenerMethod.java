@@ -35,6 +35,9 @@ final class ListenerMethod {
     if (AopUtils.isCglibProxy(bean) && Modifier.isFinal(method.getModifiers())) {
       throw new IllegalArgumentException("it is final, so its proxy cannot call it: remove final");
     }
+    if (AopUtils.isAopProxy(bean) && Modifier.isStatic(method.getModifiers())) {
+      throw new IllegalArgumentException("it would bypass the proxy of its bean: remove static");
+    }
     this.bean = bean;
     invocable = throughProxy(bean, type, method);
     ReflectionUtils.makeAccessible(invocable);

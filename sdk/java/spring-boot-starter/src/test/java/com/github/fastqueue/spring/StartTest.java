@@ -144,6 +144,13 @@ class StartTest extends Fixture {
   }
 
   @ParameterizedTest
+  @ValueSource(strings = {"off", "no", "0"})
+  void otherWordsForFalseStartNoListener(String word) {
+    set("fastqueue.listeners.enabled=" + word);
+    assertThat(start(Good.class).getBean(Listeners.class).isRunning()).isFalse();
+  }
+
+  @ParameterizedTest
   @CsvSource({
     "slots=0, concurrency",
     "slots=2-8, concurrency must be a number",

@@ -216,9 +216,23 @@ class TransactionTest extends Fixture {
     private void run() {}
   }
 
+  static class IsStatic {
+    @Transactional
+    @FastQueueListener(queue = "${q}")
+    static void run() {}
+
+    public void other() {}
+  }
+
   @Test
   void methodsThatWouldBypassTheProxy() {
-    Map.of(IsFinal.class, "remove final", IsPrivate.class, "Switch its visibility")
+    Map.of(
+            IsFinal.class,
+            "remove final",
+            IsPrivate.class,
+            "Switch its visibility",
+            IsStatic.class,
+            "remove static")
         .forEach(
             (type, problem) ->
                 assertThat(startFails(Subclasses.class, Manager.class, type))
