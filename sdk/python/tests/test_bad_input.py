@@ -83,6 +83,13 @@ def test_wrong_or_missing_key(queue, use, key_with, monkeypatch):
         use(Client().queue("jobs"))
 
 
+@pytest.mark.parametrize("name", ["timeout", "retry_timeout"])
+@pytest.mark.parametrize("value", ["30", None, -1])
+def test_wrong_timeout(name, value):
+    with pytest.raises(InvalidError, match="must be numbers of seconds"):
+        Client(**{name: value})
+
+
 def test_missing_queue(fastqueue_client, use):
     with pytest.raises(NotFoundError, match=r"queue_not_found.*queue\.create\(\)"):
         use(fastqueue_client.queue("missing"))

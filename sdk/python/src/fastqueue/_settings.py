@@ -89,8 +89,12 @@ class Settings:
         self.addresses = [Address.parse(one.strip().rstrip("/").removesuffix("/v1")) for one in urls]
         self.timeout = options.get("timeout", 10)
         self.retry_timeout = options.get("retry_timeout", 10)
-        if not (self.timeout > 0 and self.retry_timeout >= 0):
-            raise invalid("timeout must be above 0 seconds, and retry_timeout at least 0.")
+        try:
+            are_valid = self.timeout > 0 and self.retry_timeout >= 0
+        except TypeError:
+            are_valid = False
+        if not are_valid:
+            raise invalid("timeout and retry_timeout must be numbers of seconds: timeout above 0, and retry_timeout at least 0.")
         self._key, self._key_file = options.get("api_key"), options.get("api_key_file")
         if not self._key and not self._key_file:
             self._key, self._key_file = env.get("FASTQUEUE_API_KEY") or env.get("FASTQUEUE_TOKEN"), env.get("FASTQUEUE_API_KEY_FILE")
