@@ -117,12 +117,16 @@ func (p *crashPoint) deafen(others ...int) {
 }
 
 // appended waits until the next entry is in the log of the leader and of the nodes that it can
-// reach.
+// reach. Non-voters get only committed entries.
 func (p *crashPoint) appended() {
 	leader := p.c.nodes[0].replica.Load()
 	before := ids(leader.FSM().Position().Configuration.Servers)
 	for i, n := range p.c.nodes {
 		if n.Node == nil || n.replica.Load() == nil || p.c.network.isHeld(address(0), address(i)) {
+			continue
+		}
+		isNonvoter := func(s raft.Server) bool { return string(s.ID) == n.ID() && s.Suffrage == raft.Nonvoter }
+		if slices.ContainsFunc(leader.Raft().GetConfiguration().Configuration().Servers, isNonvoter) {
 			continue
 		}
 		eventually(p.c.t, "the entry in the log of "+name(i), func() bool {

@@ -35,7 +35,11 @@ func (c *virtualCluster) startLoad(via int) *load {
 		defer close(l.ended)
 		for i := 0; ctx.Err() == nil; i++ {
 			body := fmt.Sprint(i)
-			l.sending <- true
+			select {
+			case l.sending <- true:
+			case <-ctx.Done(): // the test has failed during a pause
+				return
+			}
 			if _, err := n.Propose(ctx, sendCommand("load", body)); err == nil {
 				l.acked = append(l.acked, body)
 				l.sent.Store(int64(len(l.acked)))
