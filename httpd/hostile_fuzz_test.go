@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"encoding/xml"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -106,6 +107,12 @@ func (h *hostileAPI) try(t *testing.T, r *http.Request, size int, body []byte) *
 	}
 	if used := after.TotalAlloc - before.TotalAlloc; used > bound {
 		t.Errorf("%s %s: %d bytes were allocated for a request of %d", r.Method, r.URL, used, size)
+	}
+	if isSQS(r) || queueURL.MatchString(r.URL.Path) { // the API document leaves SQS out, and these requests are not signed
+		if w.Code/100 != 4 || xml.Unmarshal(w.Body.Bytes(), new(struct{})) != nil && r.Method != http.MethodHead {
+			t.Errorf("%s %s: %d %s, want an error of SQS", r.Method, r.URL, w.Code, w.Body)
+		}
+		return w
 	}
 	checkResponse(t, r, w, body)
 	return w
@@ -248,6 +255,7 @@ func FuzzTarget(f *testing.F) {
 		"/v1/sets?limit=1&after=%ff", "/v1/sets/q?wait=256", "/v1/sets/q?wait=1&consistency=stale", "/v1/sets/q?cancel=true", "/v1/sets/%22/seal", "/v1/sets/q/seal",
 		"/v1/cluster/members/%2e%2e", "/v1/cluster/join-tokens/%0d%0aX:1", "/v1/cluster", "/metrics?queue=*", "/metrics?queue=[", "/metrics?queue=" + strings.Repeat("*", 200) + "b",
 		"/metrics?queue=a&queue=%ff", "//v1//queues", "/v1/../v1/queues", "/V1/QUEUES", "/v1/queues/", "http://other/v1/queues", "*", "/livez?x=1", "/openapi.json", "/docs", "/readyz",
+		"/000000000000/q", "/000000000000/q?Action=PurgeQueue", "/?Action=ListQueues", "/?Action",
 	} {
 		for _, method := range []string{"GET", "POST", "DELETE"} {
 			f.Add(method, target)
