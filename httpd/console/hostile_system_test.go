@@ -109,10 +109,11 @@ func (b *browser) examine(axe, page string) {
 			b.Errorf("%.20s, %s: %s", page, theme, found)
 		}
 	}
+	b.eval("$$('.axis span').forEach(tick => tick.style.setProperty('--at', '97%'))") // the ticks move with the time, up to there
 	for _, width := range []int64{320, 400, 1024, 1440} {
 		b.do(chromedp.EmulateViewport(width, 900))
 		if b.eval("root.scrollWidth > root.clientWidth") != "false" {
-			b.Errorf("%.20s is wider than %d px: %s", page, width, b.eval("$$('body *').findLast(e => e.getBoundingClientRect().right >= root.scrollWidth - 1)?.outerHTML.slice(0, 200)"))
+			b.Errorf("%.20s is wider than %d px: %s", page, width, b.eval("$$('body *').findLast(e => Math.abs(e.getBoundingClientRect().right - root.scrollWidth) < 1)?.outerHTML.slice(0, 200)"))
 		}
 	}
 	b.check(b.eval("document.images.length") == "0", page+" runs markup")
