@@ -32,7 +32,8 @@ export function isRejected(ending: Ending, failure: Failure): boolean {
 /** Returns the end of a job whose follow-up jobs or wait can never be accepted. */
 export function deathAfter(ending: Ending, failure: Failure): Ending {
   const wait = ending.action === "ReturnMessage" && ending.fields.Wait;
-  const { queue, detail } = obstacleOf(ending, failure);
+  const { queue, detail: said } = obstacleOf(ending, failure);
+  const detail = said.includes("Send must be an array of at most 10 ") ? "The cluster is too old for more than 10 follow-up jobs." : said;
   const what = wait
     ? `invalid_step: ${wait.Queue ? `call "${wait.Name}" for ${wait.Queue}` : `wait "${wait.Name}"`}`
     : `follow_up_rejected: A follow-up job for ${queue}`;
