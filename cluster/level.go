@@ -85,7 +85,7 @@ func (n *Node) upgrade(r *replica.Replica, since time.Time) upgrade {
 		}
 		members = append(members, m)
 	}
-	return upgradeOf(r.FSM().Level(), members, n.config.LevelDelay)
+	return upgradeOf(max(r.FSM().Level(), n.leaderLevel.Load()), members, n.config.LevelDelay)
 }
 
 // describe says when the level rises. It is empty without an upgrade.
@@ -129,10 +129,21 @@ func (n *Node) raiseLevel(ctx context.Context, l *replica.Leadership) {
 	}
 }
 
-// Level returns the level of the cluster, as far as this node knows.
+// Level returns the level of the cluster, as far as this node knows. Use HasLevel before you reject a request.
 func (n *Node) Level() uint32 {
 	if f := n.FSM(); f != nil && f.Keys() != nil {
-		return f.Level()
+		return max(f.Level(), n.leaderLevel.Load())
 	}
 	return fsm.MinLevel
+}
+
+// HasLevel reports whether the cluster has reached a level. The state of a follower lags, so it asks the leader before it
+// says no. That takes at most pollTimeout.
+func (n *Node) HasLevel(level uint32) bool {
+	if r := n.replica.Load(); r != nil && n.Level() < level {
+		if leader := r.Leader(); leader != "" && leader != n.directory.ID {
+			n.poll(r.Context(), leader)
+		}
+	}
+	return n.Level() >= level
 }

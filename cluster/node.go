@@ -46,6 +46,7 @@ type Node struct {
 	strayText     atomic.Pointer[string]    // this node is isolated, and a peer belongs to another cluster; nil: no
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
+	leaderLevel   atomic.Uint32             // highest level of the cluster that a leader has reported; written under mu
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger

@@ -41,6 +41,9 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 		UptimeMs: time.Since(n.started).Milliseconds(), PlainHttp: n.config.PlainHTTP, Membership: n.membership(r),
 	}
 	s.DiskWriteP99Us = n.config.Metrics.replica.WriteP99().Microseconds()
+	if r.Leadership() != nil { // it has applied the entries of all earlier terms
+		s.Level = n.Level()
+	}
 	d := n.disk.Load()
 	s.DiskFree, s.DiskReserve, s.DiskLow = d.free, d.reserve, d.low
 	for _, h := range r.FSM().Hashes() {
@@ -108,6 +111,7 @@ func (n *Node) poll(ctx context.Context, id string) *clusterpb.StatusResult {
 	}
 	n.mu.Lock()
 	n.statuses[id] = memberStatus{StatusResult: s, at: time.Now(), clockMS: s.WallMs - middle.UnixMilli()}
+	n.leaderLevel.Store(max(n.leaderLevel.Load(), s.Level))
 	n.mu.Unlock()
 	return s
 }

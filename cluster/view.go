@@ -110,7 +110,7 @@ func (n *Node) viewSince(since time.Time) View {
 		v.Members = append(v.Members, m)
 	}
 	sort.Slice(v.Members, func(i, j int) bool { return v.Members[i].ID < v.Members[j].ID })
-	v.Level, v.Paused = r.FSM().Level(), r.FSM().Paused()
+	v.Level, v.Paused = max(r.FSM().Level(), n.leaderLevel.Load()), r.FSM().Paused()
 	v.TimeAheadMs = timeAhead(r).Milliseconds()
 	v.Summary = summary(v)
 	if text := n.upgrade(r, since).describe(n.config.Wall(), n.config.LevelDelay); text != "" {

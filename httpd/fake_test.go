@@ -88,8 +88,9 @@ func (n *fakeNode) Merge(*fsmpb.Principal, *fsmpb.Part, bool, time.Time, fsm.Par
 	panic("the tests of streams need a real node")
 }
 
-func (n *fakeNode) Level() uint32  { return fsm.MaxLevel }
-func (n *fakeNode) Draining() bool { return n.draining }
+func (n *fakeNode) Level() uint32        { return fsm.MaxLevel }
+func (n *fakeNode) HasLevel(uint32) bool { return true }
+func (n *fakeNode) Draining() bool       { return n.draining }
 
 func (n *fakeNode) Contact() cluster.Contact { return cluster.Contact{Current: true} }
 

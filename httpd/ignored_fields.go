@@ -83,7 +83,7 @@ func (s *Server) mayBeTooNew(err error, level uint32) bool {
 	if !ok || e.Unknown {
 		return false
 	}
-	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.node.Level() < level && len(s.node.Ready()) == 0
+	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && !s.node.HasLevel(level) && len(s.node.Ready()) == 0
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

@@ -25,6 +25,8 @@ type upgradingNode struct {
 
 func (n upgradingNode) Level() uint32 { return n.level }
 
+func (n upgradingNode) HasLevel(level uint32) bool { return n.level >= level }
+
 func (n upgradingNode) Receive(ctx context.Context, c *fsmpb.Command, _ time.Duration) (*fsmpb.Result, error) {
 	result, err := n.Propose(ctx, c)
 	if err == nil {

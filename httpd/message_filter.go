@@ -61,7 +61,7 @@ func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
 // checkLevel rejects a request that needs a higher level than that of the cluster.
 func (s *Server) checkLevel(level uint32) error {
 	switch {
-	case s.node.Level() >= level:
+	case s.node.HasLevel(level):
 		return nil
 	case len(s.node.Ready()) > 0: // a node that is catching up does not know the level
 		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: errors.New("this node is not ready")}

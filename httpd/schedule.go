@@ -215,7 +215,7 @@ func (s *Server) checkScheduleName(ctx context.Context, r *request) (any, error)
 	if !isQueueName(name) {
 		return nil, invalid("name", "be %s", queueNameRule)
 	}
-	if s.node.Level() < fsm.NeedsLevel && len(s.node.Ready()) == 0 { // a node that is catching up does not know the level
+	if !s.node.HasLevel(fsm.NeedsLevel) && len(s.node.Ready()) == 0 { // a node that is catching up does not know the level
 		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	_, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckScheduleName{CheckScheduleName: &fsmpb.CheckScheduleName{Name: name}}})

@@ -192,6 +192,8 @@ type Node interface {
 	Contact() cluster.Contact
 	// Level returns the level of the cluster, as far as this node knows.
 	Level() uint32
+	// HasLevel reports whether the cluster has reached a level. It asks the leader before it says no.
+	HasLevel(level uint32) bool
 	// Draining reports whether this node is about to stop.
 	Draining() bool
 }

@@ -69,7 +69,7 @@ func (s *Server) openStream(ctx context.Context, r *request) (any, error) {
 		return nil, invalid("Sec-WebSocket-Version", "be 13")
 	case !isWebSocketKey(h.Values("Sec-WebSocket-Key")):
 		return nil, invalid("Sec-WebSocket-Key", "be 16 bytes in base64")
-	case s.node.Draining(), s.node.Level() < fsm.StreamLevel && len(s.node.Ready()) > 0: // a node that is catching up does not know the level
+	case s.node.Draining(), !s.node.HasLevel(fsm.StreamLevel) && len(s.node.Ready()) > 0: // a node that is catching up does not know the level
 		return nil, errMove
 	case s.node.Level() < fsm.StreamLevel:
 		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}

@@ -160,6 +160,8 @@ func (n *hinderedNode) Contact() cluster.Contact {
 	return n.Node.Contact()
 }
 
+func (n *hinderedNode) HasLevel(level uint32) bool { return n.Level() >= level }
+
 func (n *hinderedNode) Level() uint32 {
 	if n.old.Load() {
 		return 1

@@ -87,6 +87,7 @@ type StatusResult struct {
 	PlainHttp      bool                   `protobuf:"varint,13,opt,name=plain_http,json=plainHttp,proto3" json:"plain_http,omitempty"`       // this member serves other machines without HTTPS
 	Membership     *Membership            `protobuf:"bytes,14,opt,name=membership,proto3" json:"membership,omitempty"`
 	DiskWriteP99Us int64                  `protobuf:"varint,15,opt,name=disk_write_p99_us,json=diskWriteP99Us,proto3" json:"disk_write_p99_us,omitempty"`
+	Level          uint32                 `protobuf:"varint,16,opt,name=level,proto3" json:"level,omitempty"` // of the cluster. Only leaders from version 0.4 send it
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -222,6 +223,13 @@ func (x *StatusResult) GetMembership() *Membership {
 func (x *StatusResult) GetDiskWriteP99Us() int64 {
 	if x != nil {
 		return x.DiskWriteP99Us
+	}
+	return 0
+}
+
+func (x *StatusResult) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
 	}
 	return 0
 }
@@ -970,7 +978,7 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"\x1dcluster/clusterpb/admin.proto\x12\x17fastqueue.cluster.admin\x1a\x15fsm/fsmpb/admin.proto\x1a\x17fsm/fsmpb/message.proto\"=\n" +
 	"\x06Status\x123\n" +
-	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xb2\x04\n" +
+	"\x06sender\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06sender\"\xc8\x04\n" +
 	"\fStatusResult\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12\x1b\n" +
 	"\tleader_id\x18\x02 \x01(\tR\bleaderId\x12\x12\n" +
@@ -991,7 +999,8 @@ const file_cluster_clusterpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"membership\x18\x0e \x01(\v2#.fastqueue.cluster.admin.MembershipR\n" +
 	"membership\x12)\n" +
-	"\x11disk_write_p99_us\x18\x0f \x01(\x03R\x0ediskWriteP99Us\"Y\n" +
+	"\x11disk_write_p99_us\x18\x0f \x01(\x03R\x0ediskWriteP99Us\x12\x14\n" +
+	"\x05level\x18\x10 \x01(\rR\x05level\"Y\n" +
 	"\n" +
 	"Membership\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x125\n" +

@@ -20,8 +20,8 @@ type fakeNode struct {
 	level uint32
 }
 
-func (n fakeNode) Level() uint32           { return n.level }
-func (fakeNode) History() *history.History { return new(history.History) }
+func (n fakeNode) HasLevel(level uint32) bool { return n.level >= level }
+func (fakeNode) History() *history.History    { return new(history.History) }
 
 // fakeCaller answers the queries of a page that has no leader.
 type fakeCaller struct {

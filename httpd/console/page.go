@@ -128,7 +128,7 @@ func (p *page) askLeader(q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 
 // needLevel returns an error during an upgrade, because an older node would misread or ignore a part of a request.
 func (p *page) needLevel(level uint32) error {
-	if level > 0 && p.Node.Level() < level {
+	if level > 0 && !p.Node.HasLevel(level) {
 		return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	return nil

@@ -86,7 +86,7 @@ func TestStatusOfASet(t *testing.T) {
 
 type nodeAtLevel1 struct{ Node }
 
-func (nodeAtLevel1) Level() uint32 { return 1 }
+func (nodeAtLevel1) HasLevel(level uint32) bool { return level <= 1 }
 
 // The page has no Caller, so a query would panic.
 func TestAnOlderLeaderGetsNoNewQueries(t *testing.T) {

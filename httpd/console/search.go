@@ -83,7 +83,7 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
 	}
 	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.")
-	if p.Node.Level() < fsm.JobsLevel {
+	if !p.Node.HasLevel(fsm.JobsLevel) {
 		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
 	}
 	keysOfGroups := p.queuesWith(func(q *queue) bool { return q.Settings.GetDeduplicatePerGroup() != 0 })
@@ -126,7 +126,7 @@ func (p *page) findJobs(text string) (jobs []*message, err error) {
 
 // findSome returns a page of jobs. During an upgrade, the leader may not know the query, so this node looks into each queue.
 func (p *page) findSome(query *fsmpb.FindJobs) (*fsmpb.FoundJobs, error) {
-	if p.Node.Level() >= fsm.JobsLevel {
+	if p.Node.HasLevel(fsm.JobsLevel) {
 		found, err := p.read(&fsmpb.Query{Op: &fsmpb.Query_FindJobs{FindJobs: query}})
 		return found.GetFound(), err
 	}

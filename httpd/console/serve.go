@@ -21,11 +21,11 @@ const Path = "/console"
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self'; " +
 	"connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-// Node is what this node knows or finds out without the leader.
+// Node is what this node knows or finds out even if there is no leader.
 type Node interface {
 	Cluster() cluster.View
 	History() *history.History
-	Level() uint32
+	HasLevel(level uint32) bool
 	Now() time.Time
 	Workers(ctx context.Context, queue, after string, limit uint32) cluster.WorkerList
 	Processes(ctx context.Context, can []*fsmpb.Right, after string, limit uint32) cluster.ProcessList
