@@ -21,6 +21,7 @@ import { invalid } from "./errors.js";
 import { killTree } from "./process-tree.js";
 import { type Call, type Cause, type Cell, type Ending, lendProcess, notBegun, type Pushed, takeBackProcess } from "./protocol.js";
 import { reasonOf } from "./reason.js";
+import { closeSpill, openSpill } from "./spill.js";
 import { flagsOfChild } from "./start-thread.js";
 import { verdictOf } from "./verdict.js";
 
@@ -32,6 +33,8 @@ export interface Codecs {
 export interface ChildOwner {
   /** The child can run a job: its first one, or another one. */
   idle(child: Child): void;
+  /** The child will be replaced after its job. */
+  damaged(reason: string): void;
   /** The child has exited. The reason is undefined if the worker has caused that, or an attempt reports it. */
   gone(child: Child, reason: string | undefined): void;
 }
@@ -58,10 +61,11 @@ export class Child {
   isReady = false;
   /** Why its modules cannot be used. */
   unusable: string | undefined;
-  /** The uncaught exception that it has survived. */
-  leftover: string | undefined;
+  /** It has survived an uncaught exception, or has run out of file descriptors. */
+  isDamaged = false;
   readonly #spawned = new Set<number>();
   readonly #lastWords: Buffer[] = [];
+  readonly #spill: number | undefined;
   readonly #process: ChildProcess;
   readonly #owner: ChildOwner;
   #current: Current | undefined;
@@ -76,13 +80,19 @@ export class Child {
     this.#owner = owner;
     const { execArgv, NODE_OPTIONS } = flagsOfChild();
     const entry = fileURLToPath(new URL("./child/main.js", import.meta.url));
-    this.#process = spawn(process.execPath, [...execArgv, entry, JSON.stringify(setup)], {
-      env: { ...process.env, NODE_OPTIONS, [childVariable]: "1" },
-      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe", "pipe"],
-      serialization: "advanced",
-      detached: true, // a process group of its own, which Ctrl-C does not reach
-      windowsHide: true,
-    });
+    this.#spill = openSpill();
+    try {
+      this.#process = spawn(process.execPath, [...execArgv, entry, JSON.stringify(setup)], {
+        env: { ...process.env, NODE_OPTIONS, [childVariable]: "1" },
+        stdio: ["ignore", "inherit", "inherit", "ipc", "pipe", "pipe", this.#spill ?? "pipe"],
+        serialization: "advanced",
+        detached: true, // a process group of its own, which Ctrl-C does not reach
+        windowsHide: true,
+      });
+    } catch (error) {
+      closeSpill(this.#spill);
+      throw error;
+    }
     this.#timer = setTimeout(() => {
       const advice = "Remove what blocks at its top level, or raise importTimeout.";
       this.#reject(`The module ${modulesOf(setup)} was not imported within ${importMs / 1000} s. ${advice}`);
@@ -169,7 +179,8 @@ export class Child {
         this.#uncaught = message.reason;
         break;
       case "leftover":
-        this.leftover ??= message.reason;
+        if (!this.isDamaged) this.#owner.damaged(message.reason);
+        this.isDamaged = true;
         break;
       case "call":
         this.#serve(message.call).then(
@@ -194,9 +205,9 @@ export class Child {
     await checked;
   }
 
-  #readLastWords(): void {
+  #readLastWords(text: string): void {
     try {
-      const { number, message }: LastWords = JSON.parse(Buffer.concat(this.#lastWords).toString());
+      const { number, message }: LastWords = JSON.parse(text);
       if (number === this.jobs) this.#handle(message);
     } catch {
       // The child had none, or was killed within them.
@@ -242,10 +253,12 @@ export class Child {
     const reason = reasonOf(`process_died: The child process ${how}`);
     await nextTurn();
     await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
-    if (this.#process.signalCode) for (const pid of this.#spawned) killTree(pid); // otherwise the child has done it
+    if (this.#process.signalCode || this.isDamaged) for (const pid of this.#spawned) killTree(pid); // otherwise the child has done it
     this.#process.stdio?.at(lastWordsFd)?.destroy();
+    const spilled = closeSpill(this.#spill);
     if (!current) return;
-    if (!current.reported) this.#readLastWords();
+    if (!current.reported) this.#readLastWords(spilled);
+    if (!current.reported) this.#readLastWords(Buffer.concat(this.#lastWords).toString());
     this.#current = undefined;
     const decided = (await current.checked) ?? current.decided;
     if (decided && !current.reported && !cause) current.channel({ type: "log", text: `after the end of its job, a child process ${how}` });

@@ -10,6 +10,8 @@ export const childKey = Symbol.for("fastqueue.child");
 export const lifelineFd = 4;
 /** The child's end of a pipe that blocks. It carries LastWords as JSON, because an exit drops the rest of a long message. */
 export const lastWordsFd = 5;
+/** The file of spill.ts in the child. Without one, an unused pipe reserves the number. */
+export const spillFd = 6;
 /** How long a child that is no longer needed can clean up. */
 export const retireMs = 1000;
 
@@ -29,7 +31,7 @@ export interface QueueSetup {
   hasResultSchema: boolean;
 }
 
-/** The message with the ending of a job, if it was still on its way at the exit. */
+/** The message with the ending of a job, if it was still on its way at the exit or the kill. */
 export interface LastWords {
   number: number;
   message: FromChild;
@@ -47,7 +49,7 @@ export type FromChild =
   | { fastqueue: "begins" }
   | { fastqueue: "unusable"; detail: string }
   | { fastqueue: "uncaught"; reason: string }
-  /** An uncaught exception of an earlier job. The child goes on, but must get no other job. */
+  /** A job has damaged the child. It goes on, but must get no other job. */
   | { fastqueue: "leftover"; reason: string }
   /** A process that the child has started itself. */
   | { fastqueue: "spawned" | "reaped"; pid: number }

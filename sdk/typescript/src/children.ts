@@ -97,9 +97,12 @@ export class Children implements ChildOwner {
     await Promise.all([...this.#all].map((child) => child.exited));
   }
 
+  damaged(reason: string): void {
+    this.#owner.log(`a child process is replaced after ${reason}`);
+  }
+
   idle(child: Child): void {
-    if (child.leftover) this.#owner.log(`a child process is replaced after an uncaught exception, ${child.leftover}`);
-    if (child.leftover || child.jobs >= this.#maxJobs) {
+    if (child.isDamaged || child.jobs >= this.#maxJobs) {
       child.dismiss();
       this.#replace(child, 0);
       return;

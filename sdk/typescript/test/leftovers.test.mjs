@@ -74,16 +74,46 @@ for (const [name, result] of Object.entries({ "without a schema": undefined, "wi
   });
 
   test(`a job ${name} that ends in time is done although the worker's event loop is blocked`, async (t) => {
-    const queue = await newQueue({ maxAttempts: 1 });
-    const job = await queue.send("blockWorker");
+    await Promise.all(["blockWorker", "blockWorkerWithMuch"].map((action) => runBlocked(t, action)));
+  });
+
+  async function runBlocked(t, action) {
+    const [queue, next] = [await newQueue({ maxAttempts: 1 }), await newQueue()];
+    const job = await queue.send(action, { attributes: { next: next.name } });
     const code = `import { Client } from "fastqueue"; import { z } from "zod";
       process.on("SIGUSR2", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5000));
       const queue = new Client({ timeout: 60 }).queue("${queue.name}", { result: ${result && "z.number()"} });
       await queue.work("${leftovers}", { timeLimit: 2, untilEmpty: true });`;
     await startProcess(t, ["--input-type=module", "-e", code]).succeeds();
     await job.result();
-  });
+    t.expect((await next.details()).ready).toBe(action === "blockWorker" ? 0 : 1);
+  }
 }
+
+test("children work without a temporary folder", async (t) => {
+  const [queue, next] = [await newQueue({ maxAttempts: 1 }), await newQueue()];
+  const job = await queue.send("blockWorkerWithMuch", { attributes: { next: next.name } });
+  const code = `import { Client } from "fastqueue";
+    process.on("SIGUSR2", () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600));
+    await new Client({ timeout: 60 }).queue("${queue.name}").work("${leftovers}", { untilEmpty: true });`;
+  await startProcess(t, ["--input-type=module", "-e", code], { env: { TMPDIR: "/dev/null" } }).succeeds();
+  await job.result();
+});
+
+test("a child without file descriptors is replaced", async (t) => {
+  const { jobs, logs } = await start(t, ["leak", "readFile", "leakMost", "pid"]);
+  const pids = await Promise.all([0, 1, 3].map((i) => jobs[i].result()));
+  t.expect(new Set(pids).size).toBe(3);
+  t.expect(logs.join().match(/file descriptors/g)).toHaveLength(2);
+});
+
+test("a failed attempt without file descriptors ends with its processes", async (t) => {
+  const { jobs } = await start(t, ["leakWithProcess"]);
+  const detached = Number((await failure(jobs[0].result())).reason);
+  t.expect(detached).toBeGreaterThan(0);
+  t.onTestFinished(() => isRunning(detached) && process.kill(detached, "SIGKILL"));
+  await t.expect.poll(() => isRunning(detached), { timeout: 10_000 }).toBe(false);
+});
 
 test("a result that does not fit is not stored if its child exits right after the return", async (t) => {
   const queue = await newQueue({ maxAttempts: 1 }, { result: z.string() });

@@ -3,6 +3,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { ChildProcess } from "node:child_process";
 import { subscribe } from "node:diagnostics_channel";
+import { closeSync, openSync } from "node:fs";
+import { devNull } from "node:os";
 import type { FromChild } from "../child-protocol.js";
 import { setTimeout } from "../clock.js";
 import type { Job } from "../job.js";
@@ -29,12 +31,25 @@ export function watchErrors(running: () => Job | undefined, graceMs: number, sen
     const [from, job] = [origin.getStore(), running()];
     if (!from || !job || from.job.deref() === job) return send({ fastqueue: "uncaught", reason: reasonOf(error) });
     const reason = `left by job ${from.id}: ${reasonOf(error)}`;
-    process.once("uncaughtException", () => send({ fastqueue: "leftover", reason }));
+    process.once("uncaughtException", () => send({ fastqueue: "leftover", reason: `an uncaught exception, ${reason}` }));
     setTimeout(() => {
       send({ fastqueue: "uncaught", reason });
       exit(1);
     }, graceMs).unref();
   });
+}
+
+/** Reports whether this process has fewer free file descriptors than count. */
+export function lacksDescriptors(count: number): boolean {
+  const opened: number[] = [];
+  try {
+    while (opened.length < count) opened.push(openSync(devNull, "r"));
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === "EMFILE";
+  } finally {
+    for (const fd of opened) closeSync(fd);
+  }
 }
 
 /** Returns a function that goes back to the current working directory. */

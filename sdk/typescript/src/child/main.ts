@@ -15,7 +15,7 @@ import {
   type Setup,
   type ToChild,
 } from "../child-protocol.js";
-import { setTimeout } from "../clock.js";
+import { clearTimeout, setTimeout } from "../clock.js";
 import { Codec } from "../codec.js";
 import { type Middleware, wrap } from "../middleware.js";
 import { importFunction } from "../module.js";
@@ -23,9 +23,15 @@ import { hasStartedSince, killDescendants } from "../process-tree.js";
 import { Progress } from "../progress.js";
 import type { Call } from "../protocol.js";
 import type { Queue } from "../queue.js";
+import { writeSpill } from "../spill.js";
 import { startThread } from "../start-thread.js";
 import { Trace } from "../trace.js";
-import { keepDirectory, watchErrors, watchProcesses, withOrigin } from "./leftovers.js";
+import { keepDirectory, lacksDescriptors, watchErrors, watchProcesses, withOrigin } from "./leftovers.js";
+
+/** An ending that is unsent for this long is spilled. A kill comes 500 ms after the time limit. */
+const spillMs = 100;
+/** A job can fail with some descriptors left, because a call such as spawn needs several. */
+const descriptorsAfterFailure = 32;
 
 const setup: Setup = JSON.parse(process.argv.splice(2)[0] as string);
 const write = (process.send as (message: FromChild, sent: () => void) => void).bind(process);
@@ -65,7 +71,9 @@ function ignoreStops(): void {
 
 function sendEnding(number: number, message: FromChild): void {
   unsent = { number, message };
+  const timer = setTimeout(() => writeSpill({ number, message }), spillMs);
   write(message, () => {
+    clearTimeout(timer);
     if (unsent?.message === message) unsent = undefined;
   });
 }
@@ -116,7 +124,13 @@ function handle(tasks: Task[], message: ToChild): void {
         attempt = undefined;
         restoreDirectory();
         const hasFailed = ending?.action === "ReturnMessage" && Boolean(ending.fields.Error);
-        sendEnding(message.number, { fastqueue: "end", ending, wouldOverlap: hasFailed && hasStartedSince(began) });
+        const isExhausted = lacksDescriptors(hasFailed ? descriptorsAfterFailure : 1);
+        if (isExhausted) {
+          const reason = `job ${next.id}, because it has run out of file descriptors. Close the files and sockets that jobs open`;
+          send({ fastqueue: "leftover", reason });
+        }
+        const wouldOverlap = hasFailed && (isExhausted || hasStartedSince(began)); // the search needs a descriptor
+        sendEnding(message.number, { fastqueue: "end", ending, wouldOverlap });
       });
     attempt = next;
     if (message.message.Confirm) write({ fastqueue: "begins" }, run);

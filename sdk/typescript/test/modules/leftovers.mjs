@@ -1,12 +1,24 @@
 // A handler for leftovers.test.mjs. The payload is the name of its action.
 
 import { execSync, spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 let beginNext;
 
 process.on("SIGTERM", () => process.exit());
+
+/** Opens files until none is left, and returns the last one. */
+function leak() {
+  execSync(`prlimit --pid ${process.pid} --nofile=256`);
+  for (let last; ; ) {
+    try {
+      last = openSync("/dev/null");
+    } catch {
+      return last;
+    }
+  }
+}
 
 const actions = {
   pid() {},
@@ -32,6 +44,21 @@ const actions = {
   async blockWorker() {
     process.kill(process.ppid, "SIGUSR2");
     await sleep(200);
+  },
+  async blockWorkerWithMuch(job) {
+    job.send(job.attributes.next, "x".repeat(900_000));
+    await actions.blockWorker();
+  },
+  leak,
+  leakMost() {
+    closeSync(leak());
+    execSync("true");
+  },
+  leakWithProcess() {
+    const started = spawn("sleep", ["100"], { detached: true, stdio: "ignore" });
+    started.unref();
+    leak();
+    return sleep(1).then(() => Promise.reject(String(started.pid)));
   },
   async terminate() {
     process.kill(process.pid, "SIGTERM");
