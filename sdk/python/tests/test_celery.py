@@ -288,3 +288,20 @@ def test_settings_of_redis_without_an_effect_get_a_warning(node, caplog):
     with make("unused", broker_use_ssl={"ssl_ca_certs": "ca.pem"}, result_backend_transport_options={"master_name": "x"}) as app:
         app.tasks["now"].delay()
     assert "broker_use_ssl has no effect" in caplog.text and '"master_name" has no effect' in caplog.text
+
+
+@pytest.mark.parametrize("setting", ["broker_url", "result_backend"])
+def test_tls_scheme_without_tls_warns_once_and_works_as_in_0_3(node, setting, caplog, monkeypatch):
+    monkeypatch.setattr("fastqueue.celery._cluster._warned", set())
+    for _ in range(2):
+        with make("clear", **{setting: "fastqueues:///clear"}) as app:
+            assert app.tasks["now"].delay().state == "PENDING"
+    assert caplog.text.count(f"{node.url} is not encrypted") == 1
+
+
+@pytest.mark.parametrize(("url", "scheme"), [("fastqueues://", "https"), ("fastqueue://", "http")])
+def test_scheme_that_fits_the_variable_gets_no_warning(url, scheme, no_node, caplog, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_URL", no_node.replace("http", scheme))
+    with make("fits", result_backend=url) as app:
+        assert app.backend.url == url
+    assert "not encrypted" not in caplog.text

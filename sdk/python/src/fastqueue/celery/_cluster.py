@@ -41,16 +41,28 @@ def connect_deadline() -> float:
     return time.monotonic() + _CONNECT_SECONDS if _is_worker else math.inf
 
 
+def _warn_once(text: str) -> None:
+    if text not in _warned:
+        _warned.add(text)
+        log.warning("%s", text)
+
+
 def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
-    for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"} - _warned):
-        _warned.add(name)
-        log.warning('The transport option "%s" has no effect with FastQueue.', name)
+    for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"}):
+        _warn_once(f'The transport option "{name}" has no effect with FastQueue.')
 
 
 def warn_of_ssl() -> None:
-    if "broker_use_ssl" not in _warned:
-        _warned.add("broker_use_ssl")
-        log.warning("broker_use_ssl has no effect with FastQueue. For TLS, use fastqueues://HOST:PORT and the transport option ca_file.")
+    _warn_once("broker_use_ssl has no effect with FastQueue. For TLS, use fastqueues://HOST:PORT and the transport option ca_file.")
+
+
+def _warn_of_plain_text(settings: Settings) -> None:
+    """An error would stop programs that work with version 0.3."""
+    if plain := ", ".join(address.url for address in settings.addresses if not address.is_tls):
+        _warn_once(
+            f"The connection to {plain} is not encrypted, although fastqueues:// asks for TLS. "
+            "Write each node as fastqueues://HOST:PORT, or name no host and use https:// in FASTQUEUE_URL."
+        )
 
 
 class Cluster:
@@ -79,6 +91,8 @@ class Cluster:
                 self._prefix = prefix + "."
         self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
+        if any(urlsplit(url.strip()).scheme == "fastqueues" for url in urls):
+            _warn_of_plain_text(self._api.settings)
 
     @property
     def api(self) -> Api:
