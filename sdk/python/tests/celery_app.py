@@ -10,7 +10,9 @@ from celery.exceptions import Ignore, Reject
 from kombu import Queue
 from kombu.common import Broadcast
 
-import fastqueue.celery  # noqa: F401
+import fastqueue.celery
+
+fastqueue.celery._access._LOOK_SECONDS = 0.1
 
 
 def make(prefix, **settings):

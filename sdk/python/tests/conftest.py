@@ -1,11 +1,9 @@
 import asyncio
 import contextlib
 import inspect
-import json
 import socket
 import threading
 import time
-import urllib.request
 
 import pytest
 
@@ -55,16 +53,17 @@ def queue(fastqueue_client):
 
 
 @pytest.fixture
-def key_with(fastqueue_node):
+def as_admin(fastqueue_node):
+    """Makes a request with a method, a path and fields."""
+    login = {"username": "admin", "password": fastqueue_node.admin_password}
+    token = fastqueue_node._call("none", "POST", "/v1/auth/login", login)["access_token"]
+    return lambda *request: fastqueue_node._call(token, *request)
+
+
+@pytest.fixture
+def key_with(as_admin):
     """Creates an API key with some rights."""
-
-    def post(path, token, fields):
-        request = urllib.request.Request(fastqueue_node.url + path, json.dumps(fields).encode(), {"Authorization": f"Bearer {token}"})
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
-            return json.load(response)
-
-    token = post("/v1/auth/login", "none", {"username": "admin", "password": fastqueue_node.admin_password})["access_token"]
-    return lambda *rights: post("/v1/auth/api-keys", token, {"name": "test", "can": rights})["key"]
+    return lambda *rights: as_admin("POST", "/v1/auth/api-keys", {"name": "test", "can": rights})["key"]
 
 
 def eventually(is_true):

@@ -18,6 +18,7 @@ from celery_app import make
 from conftest import PATIENCE, eventually
 from test_celery import node, worker  # noqa: F401
 
+from fastqueue.celery import _access
 from fastqueue.celery._listener import Listener
 
 # ruff: noqa: F811
@@ -168,6 +169,38 @@ def test_key_without_manage_runs_tasks_with_one_warning(node, key_with, tmp_path
             with pytest.raises(NotImplementedError, match=r"manage plain\.celery\.bus\.\*"):
                 command()
     assert log.read_text().count("remote control") == 1
+
+
+def test_worker_takes_commands_whenever_it_gets_the_right(node, as_admin, tmp_path):
+    log, for_tasks = tmp_path / "log", ["manage grant.celery", "manage grant.celery.results"]
+    key = as_admin("POST", "/v1/auth/api-keys", {"name": "grant", "can": for_tasks})
+
+    def allow(*rights: str) -> None:
+        as_admin("PATCH", f"/v1/auth/api-keys/{key['id']}", {"can": [*for_tasks, *rights]})
+
+    def grant_after_revoke(id: str) -> None:
+        assert app.tasks["add"].delay(1, 2).get(PATIENCE) == 3
+        app.control.revoke(id)
+        allow("manage grant.celery.bus.*")
+        eventually(lambda: app.control.ping(["one@test"]))
+        with pytest.raises(TaskRevokedError):
+            app.tasks["add"].apply_async((1, 2), task_id=id).get(PATIENCE)
+
+    flags = "-c", "1", "-n", "one@test", "-f", str(log)
+    with make("grant") as app, worker(node, "grant", *flags, FASTQUEUE_API_KEY=key["key"]):
+        grant_after_revoke("before the first grant")
+        allow()
+        app.control.revoke("any")
+        eventually(lambda: "gets no more messages" in log.read_text())
+        grant_after_revoke("before the second grant")
+
+
+def test_same_rights_cause_no_attempt_that_would_fill_the_audit_trail(node):
+    settings, changes = node.client()._api.settings, []
+    turns = [False, True, True]
+    _access.await_change(settings, ["manage *"], turns.pop, changes.append)
+    eventually(lambda: changes or not turns)
+    assert not changes
 
 
 @pytest.fixture

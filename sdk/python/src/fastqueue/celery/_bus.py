@@ -18,7 +18,7 @@ from .. import _clock as time
 from .._calls import Api, Call, log
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
-from . import _cluster, _level
+from . import _access, _cluster
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
 
@@ -59,7 +59,6 @@ class Private:
     topics: set[str] = field(default_factory=set)
     filters: set[str] = field(default_factory=set)  # regular expressions for routing keys; none: all
     refusal: str = ""  # why it does not exist
-    is_too_early: bool = False  # the reason is the level of the cluster
     declared: float = -math.inf
     owner: int = field(default_factory=os.getpid)
 
@@ -113,12 +112,15 @@ class Bus:
         if topics or time.monotonic() - private.declared > _TRUST_SECONDS:
             has_existed = bool(private.topics)
             private.topics |= topics
-            api = private.queue._api
-            private.refusal = self.attempt(lambda: api.run(private.create(api, _cluster.connect_deadline())))
-            private.declared, private.is_too_early = time.monotonic(), not self._has_topics
+            self.try_to_create(private)
             if topics and has_existed and not private.refusal:
                 self.subscribe(private.queue, exchange)
         return private
+
+    def try_to_create(self, private: Private) -> None:
+        api = private.queue._api
+        private.refusal = self.attempt(lambda: api.run(private.create(api, _cluster.connect_deadline())))
+        private.declared = time.monotonic()
 
     def delete(self, private: Private) -> None:
         """If it fails, the cluster deletes the queue later."""
@@ -144,7 +146,7 @@ class Bus:
         try:
             if not self._has_topics:
                 api = self._cluster.api
-                if not api.run(_level.has_topics(api, _cluster.connect_deadline())):  # older nodes would ignore the settings
+                if not api.run(_access.has_topics(api, _cluster.connect_deadline())):  # older nodes would ignore the settings
                     raise too_old("topics")
                 self._has_topics = True
             action()

@@ -17,14 +17,15 @@ from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import seconds
 from .._outcome import UNUSED, failure
 from .._reason import describe
-from . import _cluster, _envelope, _level, _revoked
-from ._bus import Kind, Private, note_command
+from . import _access, _cluster, _envelope, _revoked
+from ._bus import Private, note_command
 from ._consumer import Consumer, TaskMessage
 from ._listener import Listener, join, take_unread
 from ._order import Order
 from ._routes import RoutingChannel
 
 _CLOSE_SECONDS = 10  # for the last acknowledgements
+_CAN_BEGIN_LATER = ("commands", "events")
 
 Callback = Callable[[Any], None]
 
@@ -39,7 +40,7 @@ class Channel(RoutingChannel):
         self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
         self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
         self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
-        self._postponed: set[str] = set()  # the tags of listeners that wait for the level of the cluster
+        self._postponed: set[str] = set()  # the tags of listeners that wait for the level of the cluster or a right
         self._stopped: list[Consumer] = []
         self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
@@ -58,15 +59,11 @@ class Channel(RoutingChannel):
         if private and private.refusal:
             if private.kind == "results":
                 raise NotImplementedError(private.refusal)
-            if private.kind in ("commands", "events") and private.is_too_early:
-                self._listen_later(queue, private.kind, callback, consumer_tag)
+            if private.kind in _CAN_BEGIN_LATER:
+                self._listen_later(private, callback, consumer_tag, tried=[])
             return
         if private and private.kind != "tasks":
-            shared = join(own, self.connection.wake) if private.kind == "results" else None
-            listener = shared or Listener(own, private.create, self.connection.wake)
-            self._listeners[consumer_tag] = (listener, callback, private)
-            if private.kind == "commands":
-                _revoked.follow(listener)
+            self._listen(private, callback, consumer_tag)
             return
         if private:
             self._broadcasts[consumer_tag] = private
@@ -79,23 +76,38 @@ class Channel(RoutingChannel):
         self._subscribed[consumer_tag] = (consumer, callback, no_ack)
         self._order.add(consumer_tag, queue)
 
-    def _listen_later(self, queue: str, kind: Kind, callback: Callback, tag: str) -> None:
-        def listen() -> None:
+    def _listen(self, private: Private, callback: Callback, tag: str) -> None:
+        shared = join(private.queue, self.connection.wake) if private.kind == "results" else None
+        listener = shared or Listener(private.queue, private.create, self.connection.wake)
+        self._listeners[tag] = (listener, callback, private)
+        if private.kind == "commands":
+            _revoked.follow(listener)
+
+    def _listen_later(self, private: Private, callback: Callback, tag: str, tried: _access.Rights) -> None:
+        def listen(rights: _access.Rights) -> None:
             if tag not in self._postponed:
                 return
             self._postponed.remove(tag)
+            earlier_refusal = private.refusal
             try:
-                private = self._bus.declare(queue, kind)
+                self._bus.try_to_create(private)
             except FastQueueError as error:  # Celery would return the messages of its running tasks
-                log.warning("This process gets no %s yet, and will try again: %s", kind, error)
-                self._listen_later(queue, kind, callback, tag)
+                log.warning("This process gets no %s yet, and will try again: %s", private.kind, error)
+                self._listen_later(private, callback, tag, tried=[])
                 return
-            if private.refusal and not private.is_too_early:
-                log.warning("The level of the cluster has risen, but this process gets no %s. %s", kind, private.refusal)
-            self.basic_consume(queue, True, callback, tag)
+            if not private.refusal:
+                log.info("This process now gets %s.", private.kind)
+                self._listen(private, callback, tag)
+                return
+            if private.refusal != earlier_refusal:
+                log.warning("This process still gets no %s. %s", private.kind, private.refusal)
+            self._listen_later(private, callback, tag, tried=rights)
+
+        def on_change(rights: _access.Rights) -> None:
+            self.call_soon(lambda: listen(rights))
 
         self._postponed.add(tag)
-        _level.await_topics(self._cluster.api.settings, lambda: tag in self._postponed, lambda: self.call_soon(listen))
+        _access.await_change(self._cluster.api.settings, tried, lambda: tag in self._postponed, on_change)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         self._postponed.discard(consumer_tag)
@@ -137,12 +149,16 @@ class Channel(RoutingChannel):
     def deliver_some(self) -> bool:
         """Gives Celery one message of each queue, while it has room. Returns False if there is nothing more to do."""
         has_tried = False
-        for listener, callback, private in list(self._listeners.values()):
+        for tag, (listener, callback, private) in list(self._listeners.items()):
             while received := listener.take():
                 has_tried = True
                 self._pass_on(received, callback, private)
                 if private.kind != "commands":  # all revokes must come before the next task
                     break
+            if listener.is_forbidden and private.kind in _CAN_BEGIN_LATER and tag in self._listeners:
+                del self._listeners[tag]
+                listener.leave(self.connection.wake)
+                self._listen_later(private, callback, tag, tried=[])
         while self._calls:
             self._calls.popleft()()
         for tag in list(self._order.tags):

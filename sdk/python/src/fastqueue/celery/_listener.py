@@ -60,6 +60,7 @@ class Listener:
         worker = json.dumps(f"{socket.gethostname().encode()[:100].decode(errors='ignore')}/{os.getpid()}")
         self.subscription = f'{self._name},"Worker":{worker},"Slots":{_BUFFER},"VisibilityTimeout":{_LEASE}'
         self.wants_jobs = True
+        self.is_forbidden = False
         self._queue = queue
         self._create = create
         self._wakes = [WeakMethod(wake_loop)]  # weak, because nothing closes the connection of a thread that has ended
@@ -113,6 +114,8 @@ class Listener:
         self._is_missing = error.code == "queue_not_found"
         if not self._is_missing:
             log.warning("This process gets no more messages from %s: %s", self._queue.name, error)
+            self.is_forbidden = error.code == "forbidden"
+            self._wake_loops()
 
     def _add(self, wake_loop: Wake) -> bool:
         with self._lock:

@@ -93,8 +93,8 @@ def recall(bus: Bus, message: TaskMessage) -> None:
 
 def follow(commands: Listener) -> None:
     """Names the listener that brings new revokes to the worker in this process."""
-    global _commands
-    _commands = commands
+    global _commands, _tried
+    _commands, _tried = commands, -math.inf
 
 
 def catch_up(bus: Bus) -> None:

@@ -1,0 +1,54 @@
+"""Waits for what a listener needs: level 3 and a right. Both can come after a worker has started."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+
+from .. import _clock as time
+from .._calls import Api, Call
+from .._errors import FastQueueError
+from .._gevent import start_real_thread
+from .._settings import Settings
+
+Rights = list[str]
+
+_LOOK_SECONDS = 5
+
+
+def has_topics(api: Api, deadline: float) -> Call[bool]:
+    cluster = yield from api.request("GET", "/v1/cluster", effect="none", expect="level", deadline=deadline)
+    return bool(cluster["level"] >= 3)
+
+
+def _usable_rights(api: Api) -> Call[Rights]:
+    """Returns the rights of this process, or none while the cluster has no topics."""
+    deadline = time.monotonic() + api.settings.timeout
+    if not (yield from has_topics(api, deadline)):
+        return []
+    caller = yield from api.request("GET", "/v1/auth/me", effect="none", deadline=deadline)
+    return sorted(caller.get("can") or [])
+
+
+def await_change(settings: Settings, tried: Rights, is_wanted: Callable[[], bool], then: Callable[[Rights], None]) -> None:
+    """Calls `then` when the cluster has topics and the rights differ from those in `tried`.
+
+    It only reads, because each forbidden attempt to create a queue adds a record to the audit trail.
+    It returns at once, and another thread calls both functions.
+    """
+
+    async def look() -> None:
+        time.unfreeze_loop()
+        api = Api(settings)
+        try:
+            while True:
+                await asyncio.sleep(_LOOK_SECONDS)
+                if not is_wanted():
+                    return
+                with suppress(FastQueueError):
+                    if (rights := await api.run_async(_usable_rights(api))) != tried:
+                        then(rights)
+                        return
+        finally:
+            await api.close_async()
+
+    start_real_thread(lambda: asyncio.run(look()), "fastqueue-access")
