@@ -15,7 +15,6 @@ import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.github.fastqueue.Codec;
 import java.io.IOException;
 import java.lang.reflect.Type;
-import java.util.Map;
 
 /** Uses a copy of the application's mapper that loads no class whose name is in a payload. */
 final class Jackson2Codec implements Codec {
@@ -48,7 +47,12 @@ final class Jackson2Codec implements Codec {
   @Override
   public Object decode(String json, Type type) throws Exception {
     JavaType declared = mapper.constructType(type);
-    var unknown = new UnknownFields(declared.getRawClass());
+    JavaType item = declared;
+    int depth = 0;
+    for (; item.getContentType() != null; item = item.getContentType()) {
+      depth += item.isContainerType() ? 1 : 0; // an Optional has no level in JSON
+    }
+    var unknown = new UnknownFields(item.getRawClass(), depth);
     var handler =
         new DeserializationProblemHandler() {
           @Override
@@ -63,7 +67,7 @@ final class Jackson2Codec implements Codec {
           }
         };
     Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
-    unknown.check(() -> ((Map<?, ?>) mapper.readValue(json, Map.class)).keySet());
+    unknown.check(() -> mapper.readValue(json, Object.class));
     return value;
   }
 

@@ -2,7 +2,6 @@ package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Codec;
 import java.lang.reflect.Type;
-import java.util.Map;
 import tools.jackson.core.JsonParser;
 import tools.jackson.databind.DatabindContext;
 import tools.jackson.databind.DeserializationContext;
@@ -53,7 +52,12 @@ final class Jackson3Codec implements Codec {
   @Override
   public Object decode(String json, Type type) throws Exception {
     JavaType declared = mapper.constructType(type);
-    var unknown = new UnknownFields(declared.getRawClass());
+    JavaType item = declared;
+    int depth = 0;
+    for (; item.getContentType() != null; item = item.getContentType()) {
+      depth += item.isContainerType() ? 1 : 0; // an Optional has no level in JSON
+    }
+    var unknown = new UnknownFields(item.getRawClass(), depth);
     var handler =
         new DeserializationProblemHandler() {
           @Override
@@ -68,7 +72,7 @@ final class Jackson3Codec implements Codec {
           }
         };
     Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
-    unknown.check(() -> ((Map<?, ?>) mapper.readValue(json, Map.class)).keySet());
+    unknown.check(() -> mapper.readValue(json, Object.class));
     return value;
   }
 

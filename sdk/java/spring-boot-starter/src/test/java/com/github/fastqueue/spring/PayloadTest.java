@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.springframework.validation.Errors;
@@ -101,6 +102,37 @@ class PayloadTest extends Fixture {
               assertThat(job.status().errors()).hasSize(1);
             });
     assertThat(run("{\"file\":\"a\",\"newer\":1,\"preview\":{\"other\":1}}")).isEqualTo("\"a\"");
+  }
+
+  static class PhotoLists {
+    @FastQueueListener(queue = "${q}")
+    int count(List<Photo> photos) {
+      return photos.size();
+    }
+  }
+
+  @Test
+  void itemOfAnotherKindIsRejected() {
+    start(PhotoLists.class);
+    assertThat(reasonOfDeath(queue.send("[{\"path\":\"a\"},{\"order\":7}]")))
+        .startsWith("invalid_payload: ")
+        .contains("an item has none of the fields");
+    assertThat(run("[{\"file\":\"a\",\"newer\":1,\"preview\":{\"other\":1}},{},null]"))
+        .isEqualTo("3");
+  }
+
+  static class PhotoFolders {
+    @FastQueueListener(queue = "${q}")
+    int count(Map<String, Optional<Photo[]>> folders) {
+      return folders.size();
+    }
+  }
+
+  @Test
+  void itemsOfNestedContainersAreChecked() {
+    start(PhotoFolders.class);
+    assertThat(reasonOfDeath(queue.send("{\"a\":[{\"order\":7}]}"))).contains("an item has none");
+    assertThat(run("{\"newer\":[{\"path\":\"a\",\"newer\":1}]}")).isEqualTo("1");
   }
 
   @JsonTypeInfo(use = JsonTypeInfo.Id.NAME, property = "kind")
