@@ -22,5 +22,7 @@ interface Host {
     return function.call();
   }
 
+  default void afterFollowUp(Runnable drop) {}
+
   default void progressed(String text) {}
 }

@@ -184,7 +184,8 @@ public final class Job {
 
   /**
    * Adds one of up to 500 follow-up jobs. The cluster sends it together with the end of this job,
-   * and only if the handler returns.
+   * and only if the handler returns. In a listener of the Spring starter, a rollback of the
+   * transaction around this call drops it.
    *
    * <p>If its queue is full, the worker waits for room, and does not run the handler again. If the
    * queue is missing or rejects it, this job is dead. So it is if you call this inside a step.
@@ -217,6 +218,7 @@ public final class Job {
       followUps.add(next);
       followUpBytes += next.size();
     }
+    host.afterFollowUp(() -> dropFollowUp(next));
   }
 
   /**
@@ -376,6 +378,14 @@ public final class Job {
   List<Outgoing> followUps() {
     synchronized (lock) {
       return List.copyOf(followUps);
+    }
+  }
+
+  private void dropFollowUp(Outgoing next) {
+    synchronized (lock) {
+      if (followUps.remove(next)) {
+        followUpBytes -= next.size();
+      }
     }
   }
 

@@ -39,6 +39,11 @@ final class Saves implements Host {
   }
 
   @Override
+  public void afterFollowUp(Runnable drop) {
+    options.afterFollowUp.accept(drop);
+  }
+
+  @Override
   public Object callStep(Job job, Callable<Object> function) throws Exception {
     return options.aroundStep.around(job, function);
   }

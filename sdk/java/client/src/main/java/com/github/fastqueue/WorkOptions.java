@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.Consumer;
 
 /** How a worker runs the jobs of one queue. */
 public final class WorkOptions {
@@ -16,6 +17,7 @@ public final class WorkOptions {
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
+  Consumer<Runnable> afterFollowUp = drop -> {};
   final List<Middleware> middleware = new ArrayList<>();
 
   WorkOptions() {}
@@ -102,6 +104,15 @@ public final class WorkOptions {
    */
   public WorkOptions aroundStep(Middleware wrapper) {
     aroundStep = Objects.requireNonNull(wrapper, "wrapper");
+    return this;
+  }
+
+  /**
+   * Runs in the thread of each {@link Job#send}, and gets an action that drops this follow-up job.
+   * A framework can call the action after a rollback, until the handler returns. Default: none.
+   */
+  public WorkOptions afterFollowUp(Consumer<Runnable> observer) {
+    afterFollowUp = Objects.requireNonNull(observer, "observer");
     return this;
   }
 }

@@ -157,7 +157,7 @@ final class Listener {
     if (HAS_TRANSACTIONS) {
       Middleware scope = (job, next) -> JobScope.around(name, job, next);
       options.middleware(scope).aroundStep(scope);
-      options.beforeStep(Transactions::checkOutside);
+      options.beforeStep(Transactions::checkOutside).afterFollowUp(FollowUp::joinTransaction);
     }
     shared.options().accept(options);
   }

@@ -1,0 +1,47 @@
+package com.github.fastqueue.spring;
+
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.Set;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/**
+ * Drops a follow-up job if the transaction around its {@code job.send} rolls back. It loads only if
+ * the application has spring-tx.
+ */
+final class FollowUp implements TransactionSynchronization {
+  private final Runnable drop;
+  private final Set<Object> laterSavepoints = Collections.newSetFromMap(new IdentityHashMap<>());
+
+  private FollowUp(Runnable drop) {
+    this.drop = drop;
+  }
+
+  static void joinTransaction(Runnable drop) {
+    if (TransactionSynchronizationManager.isActualTransactionActive()
+        && TransactionSynchronizationManager.isSynchronizationActive()) {
+      TransactionSynchronizationManager.registerSynchronization(new FollowUp(drop));
+    }
+  }
+
+  @Override
+  public void savepoint(Object savepoint) {
+    laterSavepoints.add(savepoint);
+  }
+
+  @Override
+  public void savepointRollback(Object savepoint) {
+    if (!laterSavepoints.contains(savepoint)) {
+      drop.run();
+    }
+  }
+
+  /** An unknown outcome keeps the job, because the writes may have been committed. */
+  @Override
+  public void afterCompletion(int status) {
+    if (status == STATUS_ROLLED_BACK) {
+      drop.run();
+    }
+  }
+}
