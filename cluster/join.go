@@ -177,6 +177,7 @@ func (n *Node) admitRemote(ctx context.Context, remote net.Addr, key *fsmpb.Join
 	id := n.clusterID()
 	r := n.replica.Load()
 	if req.Member == nil {
+		n.HasLevel(fsm.StandbyLevel) // updates the level, by which a standby decides whether it can join
 		resp := &clusterpb.JoinResponse{ClusterId: id, Level: n.Level()}
 		if r != nil {
 			resp.Membership = n.membership(r)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/logstore"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -36,6 +37,9 @@ func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 	for way, hasRisen := range map[string]func(testing.TB, *testNode) bool{
 		"ClusterNow": func(t testing.TB, n *testNode) bool { return n.ClusterNow(t.Context()).Level == fsm.MaxLevel },
 		"HasLevel":   func(_ testing.TB, n *testNode) bool { return n.HasLevel(fsm.MaxLevel) },
+		"join": func(t testing.TB, n *testNode) bool {
+			return n.admitRemote(t.Context(), nil, nil, &clusterpb.JoinRequest{}).Level == fsm.MaxLevel
+		},
 	} {
 		t.Run(way, func(t *testing.T) {
 			disk, dir := &slowStore{}, t.TempDir()

@@ -25,11 +25,12 @@ func (s *Server) viewCluster(ctx context.Context, r *request) (any, error) {
 			return nil, err
 		}
 		return viewOfCluster(s.node.ClusterNow(ctx)), nil
-	case "", stale:
+	case "":
+		s.node.HasLevel(fsm.MaxLevel) // updates the level of the view, by which the libraries reject new options
+	case stale:
 	default:
 		return nil, invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)
 	}
-	s.node.HasLevel(fsm.MaxLevel) // updates the level of the view, by which the libraries reject new options
 	return viewOfCluster(s.node.Cluster()), nil
 }
 

@@ -32,5 +32,8 @@ func TestFollowerAsksForTheLevel(t *testing.T) {
 		}
 	}
 	n.level = fsm.MinLevel
+	if a.must("GET", "/v1/cluster?consistency=stale", ""); n.level != fsm.MinLevel {
+		t.Error("a stale read has asked the leader")
+	}
 	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":-1`), 400, fsm.CodeInvalid, "KeepSeconds must")
 }

@@ -1675,7 +1675,7 @@ paths:
           in: query
           description: |
             With `stale`, the node returns what it knows. With `linearizable`, it asks all members first, which needs a
-            leader.
+            leader. Without the parameter, a follower asks the leader for the level during an upgrade, for at most 0.8 seconds.
           schema: {type: string, enum: [linearizable, stale], default: stale}
       responses:
         '200':

@@ -35,7 +35,9 @@ func (c fakeCaller) ReadStale(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryRe
 
 func fakePage(level uint32, answer func(*fsmpb.Query) (*fsmpb.QueryResult, error)) *page {
 	r := &Request{HTTP: httptest.NewRequest("GET", Path, nil), Node: fakeNode{level: level}, Caller: fakeCaller{answer: answer}}
-	return &page{Request: r, Stale: true, Now: time.Now(), Query: url.Values{}, Form: url.Values{}}
+	p := &page{Request: r, Stale: true, Now: time.Now(), Query: url.Values{}, Form: url.Values{}}
+	p.Cluster.Level = level
+	return p
 }
 
 func TestSearchReadsAllPagesAndPutsJobsFirst(t *testing.T) {

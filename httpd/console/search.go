@@ -83,7 +83,7 @@ func (p *page) limitsOfSearch(text string, jobs int) (notes []string) {
 		notes = append(notes, "More queues have such a job. These are the first "+number(pageRows)+".")
 	}
 	notes = append(notes, "A finished job is found only while it is kept. A key finds one job in each queue.")
-	if !p.Node.HasLevel(fsm.JobsLevel) {
+	if p.Cluster.Level < fsm.JobsLevel {
 		notes = append(notes, "The upgrade of the cluster is unfinished, so a key is found only during its deduplication window.")
 	}
 	keysOfGroups := p.queuesWith(func(q *queue) bool { return q.Settings.GetDeduplicatePerGroup() != 0 })

@@ -27,7 +27,7 @@ func (q *queue) ShowsTopics() bool {
 }
 
 // KnowsTopics reports whether the level of the cluster allows topics and temporary queues.
-func (p *page) KnowsTopics() bool { return p.needLevel(fsm.TopicsLevel) == nil }
+func (p *page) KnowsTopics() bool { return p.Cluster.Level >= fsm.TopicsLevel }
 
 // flagBlockedTopics marks the topics that have a full blocking subscriber, as far as the user may see it.
 func (p *page) flagBlockedTopics() {
