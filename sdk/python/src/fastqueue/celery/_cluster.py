@@ -41,15 +41,15 @@ def connect_deadline() -> float:
     return time.monotonic() + _CONNECT_SECONDS if _is_worker else math.inf
 
 
-def _warn_once(text: str) -> None:
-    if text not in _warned:
-        _warned.add(text)
-        log.warning("%s", text)
+def _warn_once(text: str, *values: str) -> None:
+    if text % values not in _warned:
+        _warned.add(text % values)
+        log.warning(text, *values)
 
 
 def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
     for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"}):
-        _warn_once(f'The transport option "{name}" has no effect with FastQueue.')
+        _warn_once('The transport option "%s" has no effect with FastQueue.', name)
 
 
 def warn_of_ssl() -> None:
@@ -60,8 +60,9 @@ def _warn_of_plain_text(settings: Settings) -> None:
     """An error would stop programs that work with version 0.3."""
     if plain := ", ".join(address.url for address in settings.addresses if not address.is_tls):
         _warn_once(
-            f"The connection to {plain} is not encrypted, although fastqueues:// asks for TLS. "
-            "Write each node as fastqueues://HOST:PORT, or name no host and use https:// in FASTQUEUE_URL."
+            "The connection to %s is not encrypted, although fastqueues:// asks for TLS. "
+            "Write each node as fastqueues://HOST:PORT, or name no host and use https:// in FASTQUEUE_URL.",
+            plain,
         )
 
 
