@@ -117,9 +117,12 @@ func (n *Node) Pause() error {
 	return n.Signal(syscall.SIGSTOP)
 }
 
-// Resume continues a paused process.
+// Resume continues a paused process. It fails if the process is gone, because the next fault would then end the majority.
 func (n *Node) Resume() error {
 	n.paused.Store(false)
+	if !n.Running() {
+		return errors.New(n.Name + " has exited before the end of its pause: " + n.Process().Result())
+	}
 	return n.Signal(syscall.SIGCONT)
 }
 
