@@ -20,16 +20,17 @@ import (
 
 // The released commits.
 const (
-	Schema2 = "5412592" // version 0.1: its data directories need scripts/migrate
-	Level1  = "2e21edc" // version 0.2: state schema 4, cluster level 1
-	Level2  = "151b220" // version 0.3: cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
+	Schema2 = "5412592"  // version 0.1: its data directories need scripts/migrate
+	Level1  = "2e21edc"  // version 0.2: state schema 4, cluster level 1
+	Level2  = "151b220"  // version 0.3: cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
+	Level3  = "de36f777" // version 0.4: cluster level 3, step records, topics, standbys, the library for Java
 
 	// Latest can run in one cluster with the working tree.
-	Latest = Level2
+	Latest = Level3
 )
 
 // Commits lists all releases, the oldest first.
-var Commits = []string{Schema2, Level1, Level2}
+var Commits = []string{Schema2, Level1, Level2, Level3}
 
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
@@ -57,7 +58,7 @@ func Program(t testing.TB, commit string) string {
 	t.Helper()
 	source := Source(t, commit)
 	return cached(t, commit, "fastqueue-"+runtime.Version(), func(path string) error {
-		_, err := run(source, "go", "build", "-buildvcs=false", "-o", path, "./cmd/fastqueue")
+		_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cmd/fastqueue")
 		return err
 	})
 }
