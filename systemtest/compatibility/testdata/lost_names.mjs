@@ -1,20 +1,20 @@
-// Prints what the TypeScript library has lost since a release, and the type errors of a program:
+// Prints what the TypeScript library has lost since a release, and the type errors of programs:
 //
-//   lost_names.mjs RELEASED-PACKAGE TODAYS-PACKAGE PROGRAM
+//   lost_names.mjs RELEASED-PACKAGE TODAYS-PACKAGE PROGRAM...
 //
 // It writes a statement about each exported name and each member, and lets the compiler check them.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 
-const [released, today, usersProgram] = process.argv.slice(2);
+const [released, today, ...programs] = process.argv.slice(2);
 const require = createRequire(join(today, "package.json"));
 const ts = require("typescript");
 
 /** Programs create values of these types, so the types may only get wider. All others may only get narrower. */
-const inputs = /Options$|Settings$|^(Message|Logger|Schema)$/;
+const inputs = /Options$|Settings$|^(Message|Logger|Schema|IfExists|Middleware|Module|QueueUpdate)$/;
 
 const options = {
   strict: true,
@@ -42,7 +42,7 @@ for (const [i, [path, entry]] of entries.entries()) {
     if (symbol.flags & ts.SymbolFlags.Value) statements.push([name, `New${i}.${name} satisfies typeof Old${i}.${name};`]);
     if (!(symbol.flags & ts.SymbolFlags.Type)) continue;
 
-    const parameters = symbol.declarations[0].typeParameters?.map((_, n) => `"${n}"`);
+    const parameters = symbol.declarations[0].typeParameters?.map((one, n) => one.constraint?.getText() ?? `"${n}"`);
     const [before, now] = ["Old", "New"].map((version) => `${version}${i}.${name}${parameters ? `<${parameters}>` : ""}`);
     statements.push([name, inputs.test(name) ? `(x: ${before}): ${now} => x;` : `(x: ${now}): ${before} => x;`]);
     const type = checker.getDeclaredTypeOfSymbol(symbol);
@@ -53,10 +53,10 @@ for (const [i, [path, entry]] of entries.entries()) {
 }
 assert(statements.length > 200, `found only ${statements.length} statements`);
 
-const comparison = join(dirname(usersProgram), "comparison.mts");
+const comparison = join(dirname(programs[0]), "comparison.mts");
 writeFileSync(comparison, statements.map(([, code]) => code).join("\n"));
-for (const { file, start, messageText } of ts.getPreEmitDiagnostics(ts.createProgram([comparison, usersProgram], options, host))) {
+for (const { file, start, messageText } of ts.getPreEmitDiagnostics(ts.createProgram([comparison, ...programs], options, host))) {
   const line = file?.getLineAndCharacterOfPosition(start).line;
-  const where = file?.fileName === comparison ? statements[line][0] : `${file?.fileName}:${line + 1}`;
+  const where = file?.fileName === comparison ? statements[line][0] : `${basename(file?.fileName ?? "")}:${line + 1}`;
   console.log(`${where}: ${ts.flattenDiagnosticMessageText(messageText, "")}`);
 }

@@ -19,6 +19,9 @@ def is_private_base_moved(change: griffe.Breakage) -> bool:
 for change in griffe.find_breaking_changes(released, today):
     if is_private_base_moved(change):
         continue
+    is_new_value = change.kind == griffe.BreakageKind.ATTRIBUTE_CHANGED_VALUE
+    if is_new_value and change.obj.name == "__version__":
+        continue
     # The value of an instance's attribute is only the code that computes it.
-    if change.kind != griffe.BreakageKind.ATTRIBUTE_CHANGED_VALUE or change.obj.labels != {"instance-attribute"}:
+    if not is_new_value or change.obj.labels != {"instance-attribute"}:
         print(f"{change.obj.path}: {change.kind.value} ({change.old_value}, {change.new_value})")
