@@ -211,7 +211,7 @@ def upgraded(serve, node):
     def copy(source: socket.socket, target: socket.socket) -> None:
         with contextlib.suppress(OSError):
             while data := source.recv(1 << 16):
-                target.sendall(data if risen.is_set() else data.replace(b'"level":3', b'"level":2'))
+                target.sendall(data if risen.is_set() else re.sub(rb'"level":\d', b'"level":2', data))
             target.shutdown(socket.SHUT_RDWR)
 
     def forward(client: socket.socket) -> None:
