@@ -226,7 +226,11 @@ func TestNewTermIgnoresSlowClock(t *testing.T) {
 		}
 	}, func(c *virtualCluster) {
 		c.createQueue(0, "q")
-		for range 4 {
+		// Either survivor can win an election, so the test continues until the slow node has won.
+		for elections, slowWins := 0, 0; elections < 4 || slowWins == 0; elections++ {
+			if elections == 40 {
+				c.t.Fatalf("the node with the slow clock has won none of %d elections", elections)
+			}
 			time.Sleep(5 * time.Second)
 			leader := c.leader()
 			if leader == 1 {
@@ -240,6 +244,9 @@ func TestNewTermIgnoresSlowClock(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			c.crash(leader)
 			next := c.leader()
+			if next == 1 {
+				slowWins++
+			}
 			c.send(next, "q", "job")
 			if behind := time.Now().UnixMilli() - c.nodes[next].FSM().Now(); behind < -10 || behind > 50 {
 				c.t.Errorf("%s leads, and the state's clock is %d ms behind", name(next), behind)

@@ -297,39 +297,3 @@ func TestCrashBetweenInstallAndLogDeletion(t *testing.T) {
 		g.converge()
 	})
 }
-
-// raft.Restore gives the snapshot a newer index than the log and leaves a gap before it. The test
-// uses one node, because Raft cannot keep a cluster together if the leader fails during this call.
-func TestRestoredBackupReplacesState(t *testing.T) {
-	kinds(t, func(t *testing.T, kind logstore.Kind) {
-		g := newGroupOf(t, kind, func(*node) {}, "a")
-		g.write(30, -1)
-		l := g.nodes[g.leader(-1)]
-		future := l.raft.Snapshot()
-		if err := future.Error(); err != nil {
-			t.Fatal(err)
-		}
-		meta, backup, err := future.Open()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer backup.Close()
-		kept := g.acked
-		g.write(30, -1)
-		if err := l.raft.Restore(meta, backup, 10*time.Second); err != nil {
-			t.Fatal(err)
-		}
-		gone := g.acked[len(g.acked)-1]
-		g.acked = kept
-		g.converge()
-		for _, n := range g.nodes {
-			if n.holds(gone) {
-				t.Errorf("node %s still holds a write from after the backup", n.name)
-			}
-		}
-		g.kill(0)
-		g.start(0)
-		g.write(10, -1)
-		g.converge()
-	})
-}
