@@ -172,11 +172,11 @@ mistake_system:helm() {
   sed -i 's/\[3, 5, 7]/[3, 5]/' deploy/helm/fastqueue/values.schema.json
 }
 mistake_kubernetes() {
-  sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*_test.go
+  sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*/*_test.go
   sed -i 's/size: 20Gi/size: 30Gi/' deploy/helm/fastqueue/values.yaml
 }
 mistake_relay() {
-  sed -i '/^func TestSystemRelayKilledBeforeDelete(/!s/^func TestSystemRelay/func TestSystemLeftOut/' systemtest/*_test.go
+  sed -i '/^func TestSystemRelayKilledBeforeDelete(/!s/^func TestSystemRelay/func TestSystemLeftOut/' systemtest/relay/*_test.go
   sed -i 's/ Key: r.id,//' cmd/fastqueue/relay/row.go
 }
 # The known inputs pass, so only a search finds the mistake.

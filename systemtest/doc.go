@@ -4,6 +4,6 @@
 // build tag "system" and a name that begins with TestSystem. scripts/check.sh runs those that begin with TestSystemQuick, and
 // "scripts/check.sh all" runs all of them.
 //
-// The folder compatibility compares the working tree with each release, migration tests scripts/migrate, libraries installs the
-// libraries as users do, and sdk runs the AWS SDKs.
+// The tests are in subpackages, which share the package harness. A test calls t.Parallel and waits
+// for conditions, or has a comment that begins with "Runs alone, because".
 package systemtest

@@ -15,6 +15,7 @@ import (
 
 // Rules 2 and 4.
 func TestSystemLoneJobSharesTheProcess(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "beside a long job", run: loneJobsWaitForLongJob, applies: onStream},
 		check{name: "many", run: manyLoneJobsLetOthersRun, applies: onStream},

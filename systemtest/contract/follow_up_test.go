@@ -15,6 +15,7 @@ import (
 
 // Rule 11. No queue limits the attempts, so only the worker can make a job dead.
 func TestSystemFinishedJobDoesNotRunAgain(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "full queue", run: cardIsChargedOnce, applies: ofLibrary},
 		check{name: "its own worker drains it", run: waitingJobFreesItsSlot, applies: ofLibrary},

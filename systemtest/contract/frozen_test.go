@@ -12,6 +12,7 @@ import (
 
 // Rule 4.
 func TestSystemFrozenWorkerHoldsOnlyItsSlots(t *testing.T) {
+	t.Parallel()
 	runChecks(t, check{name: "after short jobs", run: func(s *scene) {
 		s.create(client.QueueSettings{})
 		s.send(short("early", 100)...)

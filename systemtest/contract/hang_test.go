@@ -11,6 +11,7 @@ import (
 
 // Rule 5.
 func TestSystemHungJobLosesItsSlot(t *testing.T) {
+	t.Parallel()
 	inProcess := func(v variant) bool { return !v.hasProcesses && !v.hasChildren && !v.posts }
 	runChecks(t,
 		check{name: "cancelled", run: cancelledJobLosesItsSlot},

@@ -15,6 +15,7 @@ import (
 )
 
 func TestSystemQuickWorkerContract(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "a panic fails one attempt", run: panicFailsOneAttempt},
 		check{name: "a slow job holds up no other slot", run: slowJobHoldsUpNoSlot},
@@ -27,6 +28,7 @@ func TestSystemQuickWorkerContract(t *testing.T) {
 
 // Rule 1.
 func TestSystemJobThatNeverBeganIsNotDead(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "one attempt", run: func(s *scene) { onlyBegunJobsDie(s, client.QueueSettings{MaxAttempts: 1}) }},
 		check{name: "FIFO", run: func(s *scene) { onlyBegunJobsDie(s, client.QueueSettings{MaxAttempts: 2, FIFO: true}) }},
@@ -50,6 +52,7 @@ func onlyBegunJobsDie(s *scene, settings client.QueueSettings) {
 
 // Rule 2.
 func TestSystemJobFailsAlone(t *testing.T) {
+	t.Parallel()
 	runChecks(t, check{name: "a crash", run: crashKillsOneJob, applies: onStream})
 }
 
@@ -79,6 +82,7 @@ func crashKillsOneJob(s *scene) {
 
 // Rule 3.
 func TestSystemLeaseBelongsToOneWorker(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "a job that blocks keeps it", run: blockingJobKeepsItsLease},
 		check{name: "it outlasts the connection, and the job does not outlast it", run: jobEndsWithItsLease},
@@ -145,6 +149,7 @@ func suspendedWorkerBeginsNoOldJob(s *scene) {
 
 // Rule 4.
 func TestSystemFreeSlotsGetWork(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "FIFO groups run side by side", run: groupsRunSideBySide},
 		check{name: "a new worker gets what another has fetched", run: newWorkerGetsJobs},
@@ -212,6 +217,7 @@ func blockedLoopTakesNoJobs(s *scene) {
 
 // Rule 5.
 func TestSystemJobIsTold(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "cancelled", run: func(s *scene) {
 			jobIsTold(s, func(m client.Ref) error { return s.admin.Cancel(s.Context(), s.queue, m) })

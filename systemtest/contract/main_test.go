@@ -4,11 +4,9 @@ package contract
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -19,6 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // margin is added to each limit of the contract, for a busy machine. Without the feature, each case takes much longer.
@@ -27,7 +26,7 @@ const margin = 3 * time.Second
 // kind is a library or command that runs jobs.
 type kind struct {
 	name         string
-	command      func() []string
+	command      func(t testing.TB) []string
 	panicked     string // part of the reason after the action panic, which says where it happened
 	hasProcesses bool   // each job has its own
 	hasChildren  bool   // its jobs run in reused child processes, which it kills if they do not end
@@ -39,12 +38,12 @@ type kind struct {
 }
 
 var kinds = []kind{
-	{name: "go", command: func() []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", isLibrary: true},
-	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func() []string {
-		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, built("fastqueue")), fmt.Sprint(execHasResults())}
+	{name: "go", command: func(t testing.TB) []string { return []string{built("goworker")} }, panicked: "goworker/main.go:", isLibrary: true},
+	{name: "exec", panicked: "exec_job.sh", hasProcesses: true, command: func(t testing.TB) []string {
+		return []string{"sh", "testdata/exec_worker.sh", cmp.Or(*execProgram, harness.Program(t)), fmt.Sprint(execHasResults())}
 	}},
-	{name: "post", panicked: "application_test.go:", posts: true, command: func() []string {
-		return []string{"sh", "testdata/post_worker.sh", built("fastqueue")}
+	{name: "post", panicked: "application_test.go:", posts: true, command: func(t testing.TB) []string {
+		return []string{"sh", "testdata/post_worker.sh", harness.Program(t)}
 	}},
 	{name: "python", command: python("thread"), panicked: "contract_worker.py", isLibrary: true, needsStream: true},
 	{name: "asyncio", command: python("async"), panicked: "contract_worker.py", isLibrary: true, needsStream: true, sharesLoop: true},
@@ -55,26 +54,25 @@ var kinds = []kind{
 	{name: "java", command: java, panicked: "ContractWorker.java:", isLibrary: true, needsStream: true, isSlow: true},
 }
 
-func python(style string) func() []string {
-	return func() []string {
+func python(style string) func(t testing.TB) []string {
+	return func(t testing.TB) []string {
 		return []string{"../../sdk/python/.venv/bin/python", "../../sdk/python/tests/contract_worker.py", style}
 	}
 }
 
-func typescript(flags ...string) func() []string {
-	return func() []string {
+func typescript(flags ...string) func(t testing.TB) []string {
+	return func(t testing.TB) []string {
 		return append([]string{"node", "../../sdk/typescript/test/contract-worker.mjs"}, flags...)
 	}
 }
 
-func java() []string {
+func java(testing.TB) []string {
 	return []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractWorker"}
 }
 
 var (
 	execProgram = flag.String("exec-program", "", "program that runs --exec (default: that of the working tree)")
 	onlyKinds   = flag.String("kinds", "", "names of the kinds of workers to test, with commas (default: all)")
-	programs    = flag.String("programs", "", "directory that keeps the built programs for the next run (default: a temporary one)")
 )
 
 // execHasResults lets an older program run the other cases.
@@ -82,26 +80,16 @@ var execHasResults = sync.OnceValue(func() bool {
 	return *execProgram == "" || exec.Command(*execProgram, "receive", "--result", "--help").Run() == nil
 })
 
-func built(name string) string { return filepath.Join(*programs, name) }
+func built(name string) string { return filepath.Join(harness.Scratch(), name) }
 
-var build = sync.OnceValue(func() error {
+var buildGoWorker = sync.OnceValue(func() error {
 	if out, err := exec.Command("go", "build", "-o", built("goworker"), "./goworker").CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	return nodes.Build(context.Background(), built("fastqueue"))
+	return nil
 })
 
-func TestMain(m *testing.M) {
-	if flag.Parse(); *programs == "" {
-		var err error
-		if *programs, err = os.MkdirTemp("", "contract"); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		defer os.RemoveAll(*programs)
-	}
-	m.Run()
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // cluster is a cluster of real processes.
 type cluster struct {
@@ -110,14 +98,9 @@ type cluster struct {
 }
 
 func startCluster(t *testing.T, size int, flags ...string) *cluster {
-	must(t, build())
-	c, err := nodes.New(built("fastqueue"), t.TempDir(), size, append(flags, "--disk-reserve=64MiB")...)
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
-	must(t, c.Open(t.Context()))
-	admin, err := c.NewClient(client.Config{URLs: c.URLs(0), Token: c.Token(), RetryTimeout: nodes.Timeout, Protocol: client.OnlyHTTP})
-	must(t, err)
-	return &cluster{c, admin}
+	must(t, buildGoWorker())
+	c := harness.StartNodes(t, harness.Program(t), size, append(flags, "--disk-reserve=64MiB")...)
+	return &cluster{c, harness.AdminClient(t, c)}
 }
 
 // variant is a kind of worker with a protocol.
@@ -189,9 +172,4 @@ func within(t *testing.T, limit time.Duration, what string, isTrue func() bool) 
 	}))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = harness.Must

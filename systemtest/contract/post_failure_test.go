@@ -12,6 +12,7 @@ import (
 )
 
 func TestSystemPostFailures(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "a job that may have run ends", run: doubtfulJobEnds, applies: withPosts},
 		check{name: "the longer delay counts", run: longerDelayCounts, applies: withPosts},

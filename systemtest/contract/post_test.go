@@ -16,6 +16,7 @@ import (
 
 // TestSystemPostWaitsForTheApplication has the cases that only "receive --post" has.
 func TestSystemPostWaitsForTheApplication(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "an outage uses no attempt", run: outageUsesNoAttempt, applies: withPosts},
 		check{name: "jobs that are always rejected die alone", run: rejectedJobsDieAlone, applies: withPosts},

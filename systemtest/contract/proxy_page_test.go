@@ -29,6 +29,7 @@ var pages = []page{
 
 // Rule 8. A job ends during each outage, and its message is deleted afterwards.
 func TestSystemWorkerOutlivesPagesOfProxy(t *testing.T) {
+	t.Parallel()
 	var checks []check
 	for _, p := range pages {
 		checks = append(checks, check{name: p.name, run: func(s *scene) {

@@ -17,6 +17,7 @@ import (
 
 // Rule 12.
 func TestSystemQueuesShareSlots(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "five queues with four slots", run: fourSlotsRunFourJobs, applies: ofLibrary},
 		check{name: "in order", run: earlierQueueGoesFirst, applies: ofLibrary},
@@ -103,6 +104,7 @@ func waitingForASlotUsesNothing(s *scene) {
 }
 
 func TestSystemJobThatHasNotBegunUsesNoRate(t *testing.T) {
+	t.Parallel()
 	runChecks(t, check{name: "the worker stalls", run: func(s *scene) {
 		s.create(client.QueueSettings{KeepFinished: 3600, MaxPerPeriod: 2, RatePeriod: 3600})
 		s.send("first ok")
@@ -119,6 +121,7 @@ func TestSystemJobThatHasNotBegunUsesNoRate(t *testing.T) {
 
 // Rule 13.
 func TestSystemWorkerEndsWhenEmpty(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "follow-up jobs", run: followUpsAreNotMissed, applies: ofLibrary},
 		check{name: "paused and delayed", run: pausedAndDelayedJobsStay, applies: ofLibrary},
@@ -167,6 +170,7 @@ func leasedJobIsWaitedFor(s *scene) {
 
 // Rule 14.
 func TestSystemJobKnowsItsHistory(t *testing.T) {
+	t.Parallel()
 	runChecks(t, check{name: "in a dead-letter queue", applies: ofLibrary, run: func(s *scene) {
 		refunds := s.another(client.QueueSettings{MaxAttempts: 2, RetryDelay: -1, FreshAttempts: true})
 		s.create(client.QueueSettings{MaxAttempts: 2, RetryDelay: -1, DeadLetterQueue: refunds.queue})

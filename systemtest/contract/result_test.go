@@ -15,6 +15,7 @@ import (
 
 // Rule 9.
 func TestSystemResultIsStored(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "the largest one", run: largestResultIsStored},
 		check{name: "with a follow-up job", run: resultIsStoredWithFollowUp, applies: ofLibrary},
@@ -77,6 +78,7 @@ func unfitResultRunsOnce(s *scene, action, reason string) {
 
 // Rule 10.
 func TestSystemProgressIsStored(t *testing.T) {
+	t.Parallel()
 	runChecks(t, check{name: "soon, and once a second", run: progressIsStored, applies: func(v variant) bool { return !v.posts }})
 }
 

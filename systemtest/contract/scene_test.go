@@ -140,7 +140,7 @@ func (s *scene) start(o options) *nodes.Process {
 	for _, other := range o.more {
 		queues += "," + other.queue
 	}
-	words := append(s.command(), queues)
+	words := append(s.command(s.T), queues)
 	for _, n := range []int{max(o.slots, 1), o.visibility, o.timeLimit, o.drainTime} {
 		words = append(words, strconv.Itoa(n))
 	}

@@ -16,6 +16,7 @@ const shortLease = 9 * time.Second
 
 // Rule 8.
 func TestSystemWorkerLeavesSilentNode(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "two addresses", run: func(s *scene) {
 			spare := newProxy(s.T, []*nodes.Node{{HTTP: s.proxy.nodes[0]}}, s.overHTTP)
@@ -47,6 +48,7 @@ func TestSystemWorkerLeavesSilentNode(t *testing.T) {
 }
 
 func TestSystemWorkerStaysOnSlowLink(t *testing.T) {
+	t.Parallel()
 	stays := func(s *scene) {
 		if n := s.proxy.usedStreams.Load(); n > 1 {
 			s.Errorf("the worker has used %d streams", n)

@@ -17,6 +17,7 @@ import (
 
 // No queue limits the attempts, so only the worker can make a job dead.
 func TestSystemWorkerStepsInvalid(t *testing.T) {
+	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "3 values and names", run: badValueRunsOnce},
 		check{name: "3 no free entry", run: fullJobRunsNoStep},

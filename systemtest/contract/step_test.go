@@ -15,6 +15,7 @@ import (
 
 // The numbers are those of the rules of steps. Rule 12 needs no node, so the tests of each library check it.
 func TestSystemWorkerSteps(t *testing.T) {
+	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "1 a killed worker repeats no saved step", run: killedBetweenSteps},
 		check{name: "2 a step that was not saved runs again", run: killedInStep},

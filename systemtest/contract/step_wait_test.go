@@ -11,6 +11,7 @@ import (
 )
 
 func TestSystemWorkerStepsWait(t *testing.T) {
+	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "a wait takes its time", run: waitTakesItsTime},
 		check{name: "a late signal goes to the next wait", run: lateSignalIsKept},

@@ -18,6 +18,7 @@ import (
 
 // Rule 6.
 func TestSystemStopIsGraceful(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "the drain time ends a job", run: drainTimeEndsAJob},
 		check{name: "the signal also reaches the job", run: signalReachesTheJob},
@@ -114,6 +115,7 @@ func stopWithoutNodes(s *scene) {
 
 // Rule 7.
 func TestSystemNothingOutlivesTheWorker(t *testing.T) {
+	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) { // under nohup, the workers would ignore it, too
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}

@@ -13,6 +13,7 @@ import (
 
 // Rule 8. An idle worker keeps its temporary queue. If it is cut off for too long, it says that the queue is gone.
 func TestSystemWorkerOfATemporaryQueue(t *testing.T) {
+	t.Parallel()
 	const idle = 10
 	runChecks(t, check{name: "cut off", run: func(s *scene) {
 		s.create(client.QueueSettings{DeleteWhenIdle: idle})

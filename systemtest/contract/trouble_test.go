@@ -15,6 +15,7 @@ import (
 
 // Rule 8. Each worker has a job that runs through all troubles, and takes a new one after each.
 func TestSystemWorkerOutlivesTroubles(t *testing.T) {
+	t.Parallel()
 	const drainTime = time.Second
 	c := startCluster(t, 3, "--drain-time="+drainTime.String())
 	var all []*scene
@@ -100,6 +101,7 @@ func TestSystemWorkerOutlivesTroubles(t *testing.T) {
 }
 
 func TestSystemWorkerSaysWhyItEnds(t *testing.T) {
+	t.Parallel()
 	runChecks(t,
 		check{name: "revoked key", run: func(s *scene) {
 			endsAfter(s, "401 ", func() {

@@ -15,16 +15,18 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // TestSystemCeleryGuide runs all examples of docs/celery.md, with the queues and the key that it creates.
 func TestSystemCeleryGuide(t *testing.T) {
+	t.Parallel()
 	guide := fixture.RepositoryFile(t, "docs/celery.md")
 	block := func(language string) string {
 		return regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(guide)[1]
 	}
 	celeryPython(t)
-	s := &shop{startCluster(t, program(t), 1), t, t.TempDir()}
+	s := &shop{startCluster(t, harness.Program(t), 1), t, t.TempDir()}
 	for _, file := range regexp.MustCompile("(?s)```python\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(guide, -1) {
 		s.write(file[1], file[2])
 	}
@@ -33,7 +35,7 @@ broker_transport_options = {"priority_steps": list(range(10)), "sep": ":"}`)
 	app, err := os.ReadFile(s.dir + "/shop.py")
 	must(t, err)
 	s.write("shop.py", string(app)+`app.config_from_object("settings")`)
-	s.key = run(t, s.dir, "env", "PATH="+filepath.Dir(program(t))+":"+os.Getenv("PATH"), "FASTQUEUE_URL="+s.Nodes[0].URL(), "FASTQUEUE_TOKEN="+s.Token(),
+	s.key = run(t, s.dir, "env", "PATH="+filepath.Dir(harness.Program(t))+":"+os.Getenv("PATH"), "FASTQUEUE_URL="+s.Nodes[0].URL(), "FASTQUEUE_TOKEN="+s.Token(),
 		"sh", "-ec", "{\n"+block("sh")+"} >setup.log 2>&1 || cat setup.log\necho $FASTQUEUE_API_KEY")
 
 	// On Redis: a result, a failure, a countdown in the memory of a worker, and three tasks in the queue, of which one is revoked.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 const celeryPatience = 5 * time.Minute
@@ -37,7 +38,7 @@ type shop struct {
 
 func startShop(t *testing.T, settings string) *shop {
 	celeryPython(t)
-	s := &shop{startCluster(t, program(t), 3), t, t.TempDir()}
+	s := &shop{startCluster(t, harness.Program(t), 3), t, t.TempDir()}
 	must(t, s.CreateQueue(t.Context(), "celery", client.QueueSettings{MaxLength: 100_000}))
 	must(t, s.CreateQueue(t.Context(), "celery.results", client.QueueSettings{MaxLength: 100_000, DeduplicationWindow: -1}))
 	must(t, os.CopyFS(s.dir, os.DirFS("testdata/celery_shop")))
@@ -122,6 +123,7 @@ func (s *shop) wantRuns(want ...string) {
 
 // TestSystemCeleryRunsEachTaskOnce kills each node as the leader, while a producer sends and two workers run tasks.
 func TestSystemCeleryRunsEachTaskOnce(t *testing.T) {
+	t.Parallel()
 	for name, settings := range map[string]string{"defaults": `{}`, "acks_late": `{"task_acks_late": true}`} {
 		t.Run(name, func(t *testing.T) {
 			s := startShop(t, settings)
@@ -160,6 +162,7 @@ func TestSystemCeleryRunsEachTaskOnce(t *testing.T) {
 }
 
 func TestSystemCeleryBeat(t *testing.T) {
+	t.Parallel()
 	s := startShop(t, `{"beat_schedule": {"tick": {"task": "tasks.now", "schedule": 0.5, "args": ["tick"]}}}`)
 	beat, worker := s.celery("beat"), s.celery("worker --task-events --max-tasks-per-child 2")
 	s.waitForRuns(3, beat, worker)
@@ -172,6 +175,7 @@ func TestSystemCeleryBeat(t *testing.T) {
 
 // A pool of two runs the tasks a and b, and holds c and d.
 func TestSystemCeleryLosesNoTaskWithAcksLate(t *testing.T) {
+	t.Parallel()
 	killChild := func(s *shop, _ *nodes.Process) {
 		pid, err := strconv.Atoi(s.lines("a.pid")[0])
 		must(s.t, err)
@@ -220,6 +224,7 @@ func TestSystemCeleryLosesNoTaskWithAcksLate(t *testing.T) {
 }
 
 func TestSystemCeleryPools(t *testing.T) {
+	t.Parallel()
 	s := startShop(t, `{}`)
 	s.write("go", "")
 	for i, pool := range []string{"solo", "threads", "gevent", "prefork"} {
@@ -236,6 +241,7 @@ assert isinstance(add.delay(1, "x", "wrong").get(60, propagate=False), TypeError
 }
 
 func TestSystemCeleryWorkerWaitsForTheCluster(t *testing.T) {
+	t.Parallel()
 	s := startShop(t, `{}`)
 	s.eval(`now.delay("early")`)
 	for _, n := range s.Nodes {

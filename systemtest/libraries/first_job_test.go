@@ -16,6 +16,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // devCluster is a running "fastqueue dev", and the line that a reader has pasted.
@@ -36,7 +37,7 @@ func startWithoutCluster(t *testing.T, dir string, line ...string) *nodes.Proces
 func startDev(t *testing.T, port int, home string) *devCluster {
 	t.Helper()
 	p := startWithoutCluster(t, home, "HOME="+home, "XDG_CONFIG_HOME="+home, "TMPDIR="+t.TempDir(),
-		program(t), "dev", "--nodes", "1", "--port", strconv.Itoa(port), "--disk-reserve", "64MiB")
+		harness.Program(t), "dev", "--nodes", "1", "--port", strconv.Itoa(port), "--disk-reserve", "64MiB")
 	must(t, p.WaitOutput(t.Context(), "receive jobs"))
 	t.Cleanup(func() { // before its directory is removed
 		if !p.Exited() {
@@ -58,7 +59,7 @@ func startDev(t *testing.T, port int, home string) *devCluster {
 // paste runs commands in a shell that has the export line, and the program in its PATH.
 func (d *devCluster) paste(t *testing.T, dir, commands string) *nodes.Process {
 	t.Helper()
-	path := "PATH=" + dir + "/venv/bin:" + filepath.Dir(program(t)) + ":" + os.Getenv("PATH")
+	path := "PATH=" + dir + "/venv/bin:" + filepath.Dir(harness.Program(t)) + ":" + os.Getenv("PATH")
 	return startWithoutCluster(t, dir, path, "bash", "-euc", d.export+"\n"+commands)
 }
 
@@ -67,6 +68,7 @@ type firstJob struct{ name, dir, command string }
 
 // TestSystemFirstJob runs each program of the README as a reader does: again and again, and after a restart of dev.
 func TestSystemFirstJob(t *testing.T) {
+	t.Parallel()
 	programs := installFirstJobs(t)
 	port, home := fixture.FreeDevPort(t), t.TempDir()
 	dev := startDev(t, port, home)

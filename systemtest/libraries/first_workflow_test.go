@@ -36,6 +36,7 @@ threading.Thread(target=customer).start()
 `
 
 func TestSystemFirstWorkflow(t *testing.T) {
+	t.Parallel()
 	firstScreen, _, _ := strings.Cut(fixture.RepositoryFile(t, "README.md"), "\n## ")
 	dir := wheelProject(t)
 	must(t, os.WriteFile(filepath.Join(dir, "checkout.py"), []byte(codeIn(firstScreen, "python")[0]), 0o644))

@@ -25,6 +25,7 @@ func codeIn(text, language string) (blocks []string) {
 
 // TestSystemGoGuide runs the commands, the programs and the test of docs/go.md in a module of their own.
 func TestSystemGoGuide(t *testing.T) {
+	t.Parallel()
 	guide, dir := fixture.RepositoryFile(t, "docs/go.md"), t.TempDir()
 	names, programs := []string{"main.go", "send/main.go", "main_test.go"}, codeIn(guide, "go")
 	if len(programs) != len(names) {

@@ -6,11 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 var (
@@ -22,25 +23,29 @@ var (
 // python is the interpreter in a project.
 const python = "venv/bin/python"
 
-// prepared has the directories that are complete. The tests do not run in parallel.
-var prepared = map[string]bool{}
+// sharedDirectory is a directory that several tests use. Its lock is held while a test fills it.
+type sharedDirectory struct {
+	sync.Mutex
+	isComplete bool
+}
+
+var sharedDirectories sync.Map
 
 // once returns a directory outside the checkout. The first test that needs it fills it.
 func once(t *testing.T, name string, fill func(dir string)) string {
 	t.Helper()
-	dir := filepath.Join(scratch, name)
-	if !prepared[name] {
+	entry, _ := sharedDirectories.LoadOrStore(name, &sharedDirectory{})
+	shared := entry.(*sharedDirectory)
+	shared.Lock()
+	defer shared.Unlock()
+	dir := filepath.Join(harness.Scratch(), name)
+	if !shared.isComplete {
 		must(t, os.RemoveAll(dir))
 		must(t, os.Mkdir(dir, 0o755))
 		fill(dir)
-		prepared[name] = true
+		shared.isComplete = true
 	}
 	return dir
-}
-
-// program returns the program fastqueue of the working tree.
-func program(t *testing.T) string {
-	return once(t, "bin", func(dir string) { must(t, nodes.Build(t.Context(), dir+"/fastqueue")) }) + "/fastqueue"
 }
 
 // released returns the path of the wheel or the tarball.
@@ -99,6 +104,7 @@ func application(t *testing.T) string {
 }
 
 func TestSystemPackagesHaveVersionAndLicense(t *testing.T) {
+	t.Parallel()
 	license := strings.TrimSpace(fixture.RepositoryFile(t, "LICENSE"))
 	const versions = "import fastqueue, importlib.metadata as m; print(m.version('fastqueue'), fastqueue.__version__)"
 	for _, c := range []struct {
@@ -120,6 +126,7 @@ func TestSystemPackagesHaveVersionAndLicense(t *testing.T) {
 
 // The files have marked mistakes, which the type checkers must find. So a library without types fails, too.
 func TestSystemPackagesHaveTypes(t *testing.T) {
+	t.Parallel()
 	app := application(t)
 	run(t, app, "venv/bin/mypy", "--strict", "typed.py", "web.py", "traced.py", "old_cluster.py")
 	project := tarballProject(t)

@@ -17,24 +17,19 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-var (
-	repository string // root of the working tree
-	scratch    string // directory for all tests
-)
+// repository is the root of the working tree.
+var repository string
 
 func TestMain(m *testing.M) {
 	var err error
-	if repository, err = nodes.Repository(context.Background()); err == nil {
-		scratch, err = os.MkdirTemp("", "libraries")
-	}
-	if err != nil {
+	if repository, err = nodes.Repository(context.Background()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	defer os.RemoveAll(scratch)
-	m.Run()
+	harness.Main(m)
 }
 
 // command prepares a program that sees none of the developer's settings for FastQueue, OpenTelemetry and module paths.
@@ -67,17 +62,13 @@ type cluster struct {
 
 func startCluster(t *testing.T, binary string, size int, queues ...string) *cluster {
 	t.Helper()
-	c, err := nodes.New(binary, t.TempDir(), size, "--disk-reserve=64MiB")
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
-	must(t, c.Open(t.Context()))
+	c := harness.StartNodes(t, binary, size, "--disk-reserve=64MiB")
 	var rights []string
 	for _, queue := range queues {
 		rights = append(rights, "send "+queue, "receive "+queue)
 		must(t, c.CreateQueue(t.Context(), queue, client.QueueSettings{}))
 	}
-	admin, err := c.NewClient(client.Config{URLs: c.URLs(0), Token: c.Token(), RetryTimeout: nodes.Timeout, Protocol: client.OnlyHTTP})
-	must(t, err)
+	admin := harness.AdminClient(t, c)
 	key, err := admin.CreateAPIKey(t.Context(), "application", rights, 0)
 	must(t, err)
 	return &cluster{c, admin, key.Key}
@@ -164,9 +155,4 @@ func stop(t *testing.T, p *nodes.Process) {
 	finish(t, p)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = harness.Must

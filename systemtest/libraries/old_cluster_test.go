@@ -13,6 +13,7 @@ import (
 
 // TestSystemLibrariesWithOldCluster uses a release without the stream and without kept jobs.
 func TestSystemLibrariesWithOldCluster(t *testing.T) {
+	t.Parallel()
 	app := application(t)
 	for language, line := range map[string][]string{"python": {python, "old_cluster.py"}, "typescript": {"node", "old_cluster.mjs"}} {
 		t.Run(language, func(t *testing.T) {

@@ -15,10 +15,12 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // TestSystemPythonRecipes runs the web servers of docs/python.md, and sends SIGTERM during a job.
 func TestSystemPythonRecipes(t *testing.T) {
+	t.Parallel()
 	guide := fixture.RepositoryFile(t, "docs/python.md")
 	// The job goes on until the worker has noticed the stop, however slow the machine is.
 	const untilReleased = `while not __import__("os").path.exists("released"): `
@@ -42,7 +44,7 @@ func TestSystemPythonRecipes(t *testing.T) {
 			for _, file := range regexp.MustCompile("(?s)```python\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(text, -1) {
 				must(t, os.WriteFile(filepath.Join(dir, file[1]), []byte(file[2]), 0o644))
 			}
-			c := startCluster(t, program(t), 1, "reports")
+			c := startCluster(t, harness.Program(t), 1, "reports")
 			address, err := nodes.FreeAddress()
 			must(t, err)
 			_, port, _ := net.SplitHostPort(address)

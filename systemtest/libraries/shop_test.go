@@ -14,6 +14,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // shopEffects has every line of the ledger, as often as it must be there.
@@ -36,6 +37,7 @@ var shopEffects = map[string][]string{
 
 // TestSystemShop runs docs/examples/shop with an API key that can only send and receive.
 func TestSystemShop(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(repository, "docs/examples/shop"))))
 	must(t, os.WriteFile(filepath.Join(dir, "ledger.txt"), nil, 0o644))
@@ -44,12 +46,12 @@ func TestSystemShop(t *testing.T) {
 	npmInstall(t, dir)
 	run(t, dir, "env", "FASTQUEUE_URL=http://"+fixture.FreeAddress(t), "venv/bin/pytest") // without a node
 
-	c := startCluster(t, program(t), 3, "unused")
+	c := startCluster(t, harness.Program(t), 3, "unused")
 	key, err := c.admin.CreateAPIKey(t.Context(), "shop", []string{"send shop.*", "receive shop.*"}, 0)
 	must(t, err)
 	c.key = key.Key
 	fastqueue := func(args ...string) string {
-		line := []string{"env", "FASTQUEUE_URL=" + strings.Join(c.URLs(0), ","), "FASTQUEUE_TOKEN=" + c.Token(), program(t)}
+		line := []string{"env", "FASTQUEUE_URL=" + strings.Join(c.URLs(0), ","), "FASTQUEUE_TOKEN=" + c.Token(), harness.Program(t)}
 		return run(t, dir, append(line, args...)...)
 	}
 	ledger := func() []string {

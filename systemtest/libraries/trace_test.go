@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // The programs traced.* in testdata use the OpenTelemetry SDK of their language, and print each span that has ended.
@@ -42,10 +43,11 @@ var routes = [][3]string{
 // TestSystemTracesCrossLanguages follows each route with a healthy cluster. Then it kills each node as the leader while the first
 // job of each route runs, so every worker loses its connection.
 func TestSystemTracesCrossLanguages(t *testing.T) {
+	t.Parallel()
 	app := application(t)
 	run(t, repository+"/sdk/go/otelfastqueue", "go", "build", "-o", app+"/traced", app+"/traced.go")
 	programs := map[string][]string{"python": {python, "traced.py"}, "typescript": {"node", "traced.mjs"}, "go": {"./traced"}}
-	c := startCluster(t, program(t), 3, "python", "typescript", "go")
+	c := startCluster(t, harness.Program(t), 3, "python", "typescript", "go")
 	started := map[*nodes.Process]string{}
 	start := func(language string, args ...string) *nodes.Process {
 		p := c.start(t, app, slices.Concat(programs[language], args)...)

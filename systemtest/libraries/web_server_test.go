@@ -17,11 +17,13 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // TestSystemWebServersOutliveLeaders lets web servers send a job for each request, with the default settings of the libraries.
 // Each node is killed once as the leader, so the producers also lose the node that they use.
 func TestSystemWebServersOutliveLeaders(t *testing.T) {
+	t.Parallel()
 	for _, server := range []struct {
 		name, line string
 		processes  int
@@ -32,7 +34,7 @@ func TestSystemWebServersOutliveLeaders(t *testing.T) {
 	} {
 		t.Run(server.name, func(t *testing.T) {
 			app := application(t)
-			c := startCluster(t, program(t), 3, "orders", "starts")
+			c := startCluster(t, harness.Program(t), 3, "orders", "starts")
 			address, err := nodes.FreeAddress()
 			must(t, err)
 			_, port, _ := net.SplitHostPort(address)

@@ -29,6 +29,7 @@ type schema struct {
 
 // TestSystemQuickLibrariesHaveEveryField fails for a new field of the API until each library sends it.
 func TestSystemQuickLibrariesHaveEveryField(t *testing.T) {
+	t.Parallel()
 	type api struct {
 		Components struct{ Schemas map[string]schema }
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 // library is a way to send messages.
@@ -36,14 +37,11 @@ var libraries = []library{
 	{name: "java", command: []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractProducer"}},
 }
 
-var (
-	asDriver = flag.String("driver", "", "be the driver of the Go client, with http or stream")
-	program  = flag.String("program", "", "the program of the node (default: that of the working tree)")
-)
+var asDriver = flag.String("driver", "", "be the driver of the Go client, with http or stream")
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); *asDriver == "" {
-		m.Run()
+		harness.Main(m)
 	} else if err := drive(*asDriver, flag.Arg(0)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -166,9 +164,4 @@ func until(t *testing.T, what string, isTrue func() bool) {
 	}))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = harness.Must

@@ -4,28 +4,19 @@ package producers
 
 import (
 	"fmt"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
 func TestSystemProducerContract(t *testing.T) {
-	path := *program
-	if path == "" {
-		path = filepath.Join(t.TempDir(), "fastqueue")
-		must(t, nodes.Build(t.Context(), path))
-	}
-	c, err := nodes.New(path, t.TempDir(), 1, "--disk-reserve=64MiB")
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Close()) })
-	must(t, c.Open(t.Context()))
-	admin, err := c.NewClient(client.Config{URLs: c.URLs(0), Token: c.Token(), RetryTimeout: nodes.Timeout, Protocol: client.OnlyHTTP})
-	must(t, err)
+	t.Parallel()
+	c := harness.StartNodes(t, harness.Program(t), 1, "--disk-reserve=64MiB")
+	admin := harness.AdminClient(t, c)
 	run := func(name string, rule func(*scene)) {
 		t.Run(name, func(t *testing.T) {
 			forEachLibrary(t, func(t *testing.T, l library) { rule(newScene(t, l, admin, c.Nodes[0].HTTP)) })

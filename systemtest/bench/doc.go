@@ -1,0 +1,2 @@
+// Package bench has the benchmarks of results, steps, idle workers and standbys.
+package bench

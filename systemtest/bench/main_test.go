@@ -1,0 +1,11 @@
+package bench
+
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+var must = harness.Must

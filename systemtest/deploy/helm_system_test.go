@@ -1,0 +1,302 @@
+//go:build system
+
+package deploy
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/kubernetes"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+const chart = "../../deploy/helm/fastqueue"
+
+// TestSystemKubernetesGuide runs the commands of docs/kubernetes.md with real nodes.
+func TestSystemKubernetesGuide(t *testing.T) {
+	t.Parallel()
+	k := startKubelet(t)
+	k.linkDeploy()
+	guide, _, _ := strings.Cut(fixture.RepositoryFile(t, "docs/kubernetes.md"), restoreHeading)
+	var printed string
+	for _, b := range regexp.MustCompile("(?s)```(\\w+)\n(.*?)```").FindAllStringSubmatch(guide, -1) {
+		if b[1] == "yaml" {
+			must(t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), []byte(harness.ReadText(t, filepath.Join(k.dir, "values.yaml"))+b[2]), 0o600))
+			continue
+		}
+		printed += k.mustBash(b[2], "FASTQUEUE_URL=http://"+k.service()) // instead of "kubectl port-forward"
+	}
+	for _, want := range []string{"emails.failed", "5 of 5 voters up", "All 3 pods are up to date", "fastqueue-3 is no longer a member"} {
+		if !strings.Contains(printed, want) {
+			t.Errorf("the commands did not print %q", want)
+		}
+	}
+	k.waitPods("the cluster has three nodes again", "0:registry.example/fastqueue:v2 1:registry.example/fastqueue:v2 2:registry.example/fastqueue:v2")
+	k.mustBash("fastqueue cluster status --wait | grep '3 of 3 voters up'", "FASTQUEUE_URL=http://"+k.service())
+}
+
+func (k *kubelet) linkDeploy() {
+	deploy, err := filepath.Abs("../../deploy")
+	must(k.t, err)
+	must(k.t, os.Symlink(deploy, filepath.Join(k.dir, "deploy")))
+	must(k.t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), nil, 0o600))
+}
+
+// TestSystemKubernetesNodes starts the nodes and Jobs of a packaged chart, loses a node, and upgrades.
+func TestSystemKubernetesNodes(t *testing.T) {
+	t.Parallel()
+	k := startKubelet(t)
+	k.Helm("package", chart, "--version=1.0.0", "--app-version=v1", "--destination", k.dir)
+	must(t, os.WriteFile(filepath.Join(k.dir, "values.yaml"), []byte(`
+update: {image: kubectl}
+backups: {existingClaim: backups}
+trustedProxies: [10.1.0.0/16]
+metrics: {open: true}
+apply: {existingSecret: keys}
+config:
+  queues:
+    - {name: emails, max_length: 10000000}
+    - {name: old}
+  schedules:
+    - {name: nightly, queue: emails, cron: "0 2 * * *", message: {MessageBody: digest}}
+  api_keys:
+    - {name: mailer, can: [send emails], key_env: MAILER_KEY}
+`), 0o600))
+	k.mustBash(`echo "fqk_$(openssl rand -base64 32 | tr '+/' '-_' | tr -d =)" >key && kubectl create secret generic keys --from-literal=MAILER_KEY="$(cat key)"`)
+	k.mustBash("helm install fastqueue fastqueue-1.0.0.tgz --values values.yaml")
+	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
+	must(t, os.WriteFile(filepath.Join(k.dir, "ca.pem"), []byte(k.secret("fastqueue-tls")["ca.crt"]), 0o600))
+	password := k.secret("fastqueue")["admin-password"]
+	client := func(commands, want string) {
+		t.Helper()
+		urls := "https://" + k.addresses["fastqueue-0"] + ",https://" + k.addresses["fastqueue-1"] + ",https://" + k.addresses["fastqueue-2"]
+		got := k.mustBash(commands, "FASTQUEUE_URL="+urls, "FASTQUEUE_CA_FILE=ca.pem", "FASTQUEUE_USERNAME=admin", "FASTQUEUE_PASSWORD="+password)
+		if !strings.Contains(got, want) {
+			t.Fatalf("%s printed %q, want %q", commands, got, want)
+		}
+	}
+	client("fastqueue cluster status --wait && env -u FASTQUEUE_USERNAME fastqueue send emails before --api-key-file key && fastqueue schedule list", "nightly")
+	client("fastqueue queue list -o json", "10000000")
+
+	k.down = "fastqueue-0"
+	must(t, k.running[k.down].Kill())
+	client("fastqueue send emails during && fastqueue receive emails --delete --wait 20s", "before")
+	delete(k.running, k.down)
+	k.down = ""
+	client("fastqueue cluster status --wait", "3 of 3 voters up")
+	k.until("all nodes are ready", func() bool { return len(k.ready()) == 3 })
+
+	k.fewest = 3
+	k.mustBash(`helm upgrade fastqueue fastqueue-1.0.0.tgz --values values.yaml --timeout 7m --set image.tag=v2,apply.prune=true \
+		--set-json 'config.queues=[{"name": "emails"}, {"name": "new"}]'`)
+	k.waitPods("the Job has replaced all pods", "0:fastqueue:v2 1:fastqueue:v2 2:fastqueue:v2")
+	if k.fewest != 2 {
+		t.Errorf("%d nodes were running at one time, want 2", k.fewest)
+	}
+	client("fastqueue receive emails --delete --wait 20s", "during")
+	client("fastqueue queue list --prefix new; fastqueue queue list >list; if grep -w old list; then exit 1; fi", "new")
+
+	out, code := k.bash(`helm upgrade fastqueue fastqueue-1.0.0.tgz --reuse-values --set-json 'config.queues=[{"name": "emails", "max_atempts": 1}]'`)
+	if code == 0 || !strings.Contains(out, "fastqueue-apply") || k.Kubectl("get", "job/fastqueue-apply", "--output=jsonpath={.status.failed}") != "1" {
+		t.Errorf("a typo must fail the upgrade after one attempt: exit code %d, %s", code, out)
+	}
+}
+
+// TestSystemKubernetesChart gives the chart to the API server. No node runs.
+func TestSystemKubernetesChart(t *testing.T) {
+	t.Parallel()
+	k := controlPlane{kubernetes.Start(t, "statefulset"), t}
+	rejects := func(want string, args ...string) {
+		t.Helper()
+		if _, err := k.Run("helm", args...); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("helm %q: %v, want an error with %q", args, err, want)
+		}
+	}
+	upgrade := func(values string) []string { return []string{"upgrade", "fastqueue", chart, "--set", values} }
+	k.Kubectl("label", "namespace/default", "pod-security.kubernetes.io/enforce=restricted")
+	k.Helm("lint", "--strict", chart)
+	k.Kubectl("create", "namespace", "idle")
+	rejects("post-install", "install", "fastqueue", chart, "--namespace=idle", "--wait", "--timeout=15s")
+	k.Helm("install", "fastqueue", chart, "--set=jobs.waitForNodes=false")
+	secrets := func() map[string]string {
+		all := k.secret("fastqueue")
+		maps.Copy(all, k.secret("fastqueue-tls"))
+		return all
+	}
+	k.waitPods("the pods exist", "0:default 1:default 2:default")
+	first := secrets()
+	checkCertificate(t, first, "fastqueue", "fastqueue.default.svc", "fastqueue.default.svc.cluster.local", "fastqueue-4.fastqueue-peers")
+
+	k.Kubectl("create", "secret", "generic", "empty")
+	for values, want := range map[string]string{
+		"existingSecret=empty":                             "needs the keys",
+		"tls.existingSecret=empty,config.queues[0].name=a": "no key ca.crt",
+		"replicas=0": "replicas", "replicas=1": "replicas", "replicas=2": "replicas", "replicas=4": "replicas", "replicas=null": "replicas",
+		"replica=5": "replica", "storage.size=20": "size", "backups.to=/tmp": "/to", "backups.every=daily": "every", "config.queues=emails": "queues",
+		"backups.recipients={AGE-SECRET-KEY-1}":                 "recipients",
+		"backups.recipients={age1abc}":                          "backups need",
+		"storage.size=30Gi":                                     "--cascade=orphan",
+		"storage.className=fast":                                "--cascade=orphan",
+		"jobs.podLabels.app=other":                              "label app",
+		"restore.source=/backups":                               "only for",
+		"podLabels.app=other":                                   "label app",
+		"fullnameOverride=1st":                                  "begin with a letter",
+		"ingress.enabled=true":                                  "ingress.host",
+		"metrics.serviceMonitor.enabled=true":                   "apiKeySecret",
+		"ingress.enabled=true,ingress.host=a.example":           "trustedProxies",
+		"tls.existingSecret=a,tls.certManager.issuerRef.name=b": "either",
+	} {
+		rejects(want, upgrade(values)...)
+	}
+
+	k.Helm(upgrade("replicas=5")...)
+	k.waitPods("the cluster grows", "0:default 1:default 2:default 3:default 4:default")
+	k.setReady(4, true)
+	rejects("cluster remove fastqueue-3", upgrade("replicas=3")...)
+	rejects("cluster remove fastqueue-4", upgrade("replicas=3,removedNodes={fastqueue-3}")...)
+	rejects("still a member", upgrade("replicas=3,removedNodes={fastqueue-3,fastqueue-4}")...)
+	k.setReady(4, false)
+	k.Kubectl("scale", "statefulset/fastqueue", "--replicas=3")
+	if _, err := k.Run("../../deploy/kubernetes_update.sh", "fastqueue"); err == nil || !strings.Contains(err.Error(), "cluster remove fastqueue-3") {
+		t.Errorf("the script must stop no pod of a cluster that has lost two voters: %v", err)
+	}
+	k.Helm(upgrade("replicas=3,removedNodes={fastqueue-3,fastqueue-4}")...)
+	script := harness.StartProcess(t, "update", "../../deploy/kubernetes_update.sh", k.Env, nil)
+	script.Says("Waiting: 0 of 3 pods are available")
+	must(t, script.Kill())
+	rejects("delete its volume claim", upgrade("replicas=5,removedNodes={fastqueue-3,fastqueue-4}")...)
+
+	// The volumes outlive the release, so the secrets and the number of nodes must, too.
+	k.Helm("uninstall", "fastqueue")
+	rejects("count towards the quorum", "install", "fastqueue", chart)
+	k.Helm("install", "fastqueue", chart, "--set", "replicas=5")
+	if !maps.Equal(first, secrets()) {
+		t.Error("an upgrade or a second install has changed the secrets")
+	}
+	rendered := filepath.Join(t.TempDir(), "rendered.yaml")
+	must(t, os.WriteFile(rendered, []byte(k.Helm("template", "fastqueue", chart, "--show-only=templates/secrets.yaml")), 0o600))
+	if _, err := k.Run("kubectl", "apply", "--filename", rendered); err == nil || !maps.Equal(first, secrets()) {
+		t.Error("the output of helm template has replaced the secrets")
+	}
+	k.Kubectl("delete", "secret/fastqueue")
+	rejects("Secret fastqueue is missing", upgrade("replicas=5")...)
+
+	for _, encryption := range []string{"tls.existingSecret=own-tls", "tls.enabled=false"} {
+		k.Helm("upgrade", "--install", "shop", chart, "--values=testdata/helm_values.yaml", "--no-hooks", "--set", encryption,
+			"--set=tls.certManager.issuerRef=null,metrics.serviceMonitor.enabled=false,metrics.rules.enabled=false") // these need operators
+	}
+	k.Kubectl("get", "ingress/shop-fastqueue", "configmap/shop-fastqueue-dashboard")
+	k.Kubectl("wait", "--for=create", "pod/shop-fastqueue-4", "--timeout=1m")
+
+	// Helm takes over what the file of a release has created.
+	k.Kubectl("create", "namespace", "old")
+	k.Kubectl("apply", "--namespace=old", "--filename", release.Source(t, release.Level1)+"/deploy/kubernetes.yaml")
+	k.Kubectl("apply", "--namespace=old", "--filename=../deploy/kubernetes.yaml")
+	k.Helm("install", "fastqueue", chart, "--namespace=old", "--take-ownership", "--force-conflicts",
+		"--set=existingSecret=fastqueue,tls.existingSecret=fastqueue-tls,image.tag=v2")
+	k.Helm("upgrade", "fastqueue", chart, "--namespace=old", "--reuse-values", "--set=image.tag=v3")
+}
+
+func checkCertificate(t *testing.T, secret map[string]string, names ...string) {
+	t.Helper()
+	pair, err := tls.X509KeyPair([]byte(secret["tls.crt"]), []byte(secret["tls.key"]))
+	must(t, err)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM([]byte(secret["ca.crt"]))
+	for _, name := range names {
+		if _, err := pair.Leaf.Verify(x509.VerifyOptions{DNSName: name, Roots: roots}); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestSystemKubernetesTemplates renders the chart without a cluster, as Argo CD does.
+func TestSystemKubernetesTemplates(t *testing.T) {
+	t.Parallel()
+	run := func(program string, args ...string) string {
+		t.Helper()
+		stdout, stderr, code := harness.RunProgram(t, program, []string{"KUBECONFIG=" + filepath.Join(t.TempDir(), "none")}, "", args...)
+		if code != 0 {
+			t.Fatal(stderr)
+		}
+		return stdout
+	}
+	if file := fixture.RepositoryFile(t, "deploy/kubernetes.yaml"); file != run("../../deploy/kubernetes_generate.sh") || strings.Contains(file, "kind: Secret") {
+		t.Error("deploy/kubernetes.yaml is out of date or has a Secret: run deploy/kubernetes_generate.sh >deploy/kubernetes.yaml")
+	}
+	render := func() string {
+		return run("helm", "template", "shop", chart, "--namespace=team", "--values=testdata/helm_values.yaml")
+	}
+	text := render()
+	if text != render() || strings.Contains(text, "kind: Secret") {
+		t.Error("with existing secrets, the chart must generate nothing")
+	}
+	objects := map[string]string{}
+	for document := range strings.SplitSeq(text, "\n---\n") {
+		var o struct {
+			Kind     string
+			Metadata struct{ Name string }
+		}
+		must(t, yaml.Unmarshal([]byte(document), &o))
+		objects[o.Kind+strings.TrimPrefix(o.Metadata.Name, "shop-fastqueue")] = document
+	}
+	has := func(object, path string, want any) {
+		t.Helper()
+		var got any
+		p, err := yaml.PathString(path)
+		must(t, err)
+		if err := p.Read(strings.NewReader(objects[object]), &got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%s has %s = %.200v (%v), want %.200v", object, path, got, err, want)
+		}
+	}
+	var alerts any
+	must(t, yaml.Unmarshal([]byte(strings.ReplaceAll(fixture.RepositoryFile(t, "deploy/prometheus/alerts.yaml"), `job="fastqueue"`, `job="team/shop-fastqueue"`)), &alerts))
+	var rule struct{ Spec any }
+	var dashboard struct{ Data map[string]string }
+	must(t, yaml.Unmarshal([]byte(objects["PrometheusRule"]), &rule))
+	must(t, yaml.Unmarshal([]byte(objects["ConfigMap-dashboard"]), &dashboard))
+	if !reflect.DeepEqual(rule.Spec, alerts) || dashboard.Data["fastqueue.json"] != fixture.RepositoryFile(t, "deploy/grafana/fastqueue.json") {
+		t.Error("the rules or the dashboard differ from deploy/prometheus and deploy/grafana")
+	}
+	has("ServiceMonitor", "$.spec.endpoints[0].relabelings[0].replacement", "team/shop-fastqueue")
+	has("ServiceMonitor", "$.spec.endpoints[0].authorization.credentials.name", "monitoring")
+	has("ServiceMonitor", "$.spec.endpoints[0].tlsConfig.ca.secret.name", "shop-fastqueue-certificate")
+	has("Certificate", "$.spec.secretName", "shop-fastqueue-certificate")
+	has("Certificate", "$.spec.dnsNames[2]", "shop-fastqueue.team.svc")
+	has("StatefulSet", "$.spec.template.spec.volumes[1].secret.secretName", "shop-fastqueue-certificate")
+	has("StatefulSet", "$.spec.template.spec.topologySpreadConstraints[0].whenUnsatisfiable", "DoNotSchedule")
+	has("StatefulSet", "$.spec.template.spec.containers[0].envFrom[0].secretRef.name", "aws")
+	has("Service", "$.spec.ports[0].appProtocol", "https")
+	has("Job-apply", "$.spec.template.metadata.annotations.sidecar", "native")
+	has("Job-update", "$.spec.template.metadata.labels.team", "jobs")
+	has("Job-apply", "$.spec.template.spec.containers[0].env[0].valueFrom.secretKeyRef.name", "own")
+	has("ConfigMap-config", "$.data.'config.yaml'", "a_later_section:\n- name: passed\nqueues:\n- max_length: 10000000\n  name: emails")
+}
+
+func TestSystemKubernetesImageTag(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"image.repository=registry:5000/fastqueue":     "registry:5000/fastqueue:v" + client.Version,
+		"image.repository=registry:5000/fastqueue:old": "registry:5000/fastqueue:old",
+		"image.repository=fastqueue@sha256:ab":         "fastqueue@sha256:ab",
+		"image.tag=latest":                             "fastqueue:latest",
+	} {
+		stdout, stderr, _ := harness.RunProgram(t, "helm", []string{"KUBECONFIG=" + filepath.Join(t.TempDir(), "none")}, "",
+			"template", "shop", chart, "--set=existingSecret=own,tls.existingSecret=own-tls", "--set", values)
+		if !strings.Contains(stdout, `image: "`+want+`"`) {
+			t.Errorf("with %s, the chart does not use the image %s\n%s", values, want, stderr)
+		}
+	}
+}

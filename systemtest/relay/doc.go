@@ -1,0 +1,2 @@
+// Package relay tests "fastqueue relay" with a real PostgreSQL.
+package relay

@@ -1,0 +1,13 @@
+//go:build system
+
+package relay
+
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }
+
+var must = harness.Must
