@@ -8,6 +8,8 @@
 # Further arguments go to Maven, such as: sdk/java/check.sh quick --projects client
 set -euo pipefail
 cd "$(dirname "$0")"
+# shellcheck source=scripts/check/environment.sh
+source ../../scripts/check/environment.sh
 
 # These runs are too short for the optimizing compiler.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
@@ -28,16 +30,33 @@ case $mode in
   *) echo "unknown argument \"$mode\"; use quick, slow or install" >&2 && exit 2 ;;
 esac
 
-sources=$(echo "$PWD" && find pom.xml client/pom.xml client/src -type f -exec cksum {} + | sort | cksum)
-if [[ $mode != install ]]; then
+# The programs are compiled in a copy, because the other modes replace classes while they run.
+install_programs() {
+  local target=$PWD/client/target copy=$PWD/client/target/programs sources classes
+  sources=$(echo "$copy" && find pom.xml client/pom.xml client/src -type f -exec cksum {} + | sort | cksum)
+  [[ $sources != "$(cat "$target/installed" 2>/dev/null)" ]] || return 0
+  rm -rf "$copy"
+  mkdir -p "$copy"
+  cp -R --parents .mvn pom.xml client/pom.xml client/src "$copy"
+  maven --file "$copy/client/pom.xml" test-compile dependency:build-classpath \
+    -Dmdep.outputFile="$target/classpath" -DincludeArtifactIds=gson
+  # "java @programs.args CLASS" runs a class of the tests.
+  classes=$copy/client/target/classes:$copy/client/target/test-classes:$(<"$target/classpath")
+  echo "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp \"$classes\"" >"$target/programs.args"
+  echo "$sources" >"$target/installed"
+}
+
+run_tests() {
   bin=$(mktemp -d)
   trap 'rm -rf "$bin"' EXIT
   go -C ../.. run -exec 'cp -f' ./cmd/fastqueue "$bin/fastqueue" # unlike "go build", this caches the linked program
   [[ $mode != quick ]] || rm -rf ./*/target/classes ./*/target/test-classes # Error Prone sees only what is compiled
-  PATH=$bin:$PATH maven "${options[@]}" "${@:2}" verify
-elif [[ $sources != "$(cat client/target/installed 2>/dev/null)" ]]; then
-  maven --projects client test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath -DincludeArtifactIds=gson
-  # "java @programs.args CLASS" runs a class of the tests.
-  echo "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp \"$PWD/client/target/classes:$PWD/client/target/test-classes:$(<client/target/classpath)\"" >client/target/programs.args
-  echo "$sources" >client/target/installed
+  PATH=$bin:$PATH maven "${options[@]}" "$@" verify
+}
+
+# Several steps of scripts/check.sh can run this script concurrently, so each build has a lock.
+if [[ $mode == install ]]; then
+  { flock 9 && install_programs; } 9<check.sh
+else
+  { flock 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
 fi

@@ -3,7 +3,12 @@
 set -eu
 cd "$(dirname "$0")"
 PATH=$PWD/node_modules/.bin:$PATH
+# shellcheck source=scripts/check/environment.sh
+. ../../scripts/check/environment.sh
 
+# Several steps of scripts/check.sh can run this script concurrently, and only one may install.
+exec 9<check.sh
+flock 9
 if ! cmp -s package-lock.json node_modules/.installed; then
   npm ci --ignore-scripts --no-audit --no-fund --loglevel error
   cp package-lock.json node_modules/.installed
@@ -17,6 +22,7 @@ if [ ! -f dist/index.js ] || [ "$sources" != "$(cat node_modules/.built 2>/dev/n
   node build-commonjs.mjs
   echo "$sources" >node_modules/.built
 fi
+exec 9<&-
 [ "${1:-}" != install ] || exit 0
 
 biome ci --error-on-warnings .

@@ -1,0 +1,70 @@
+# shellcheck shell=bash
+# Says which steps a change needs. The first rule that matches a path counts.
+
+library_steps() { echo "documents system:$1 contract:$1 compatibility:$1"; }
+
+steps_of_path() {
+  local node_steps='quick system_slow compatibility contract'
+  case $1 in
+    *.md) steps_of_page "$1" ;;
+
+    sdk/python/django_tests/*) echo python django ;;
+    sdk/python/tests/test_*) echo python ;;
+    sdk/python/*) echo python django libraries:python "$(library_steps python)" ;;
+    sdk/typescript/test/*.test.*) echo typescript ;;
+    sdk/typescript/* | package.json) echo typescript libraries:typescript "$(library_steps typescript)" ;;
+    sdk/java/*Test.java) echo java java_slow ;;
+    sdk/java/spring-boot-starter/*) echo java java_slow spring documents compatibility:java ;;
+    sdk/java/*) echo java java_slow spring manual "$(library_steps java)" ;;
+    client/*_test.go) echo test race ;;
+    client/*) echo test race libraries:go "$(library_steps go)" ;;
+    sdk/go/*) echo test libraries:go compatibility:go ;;
+
+    systemtest/bench/* | systemtest/scale/*) ;; # the static steps compile these benchmarks
+    systemtest/cli/* | systemtest/cluster/* | systemtest/migration/*) echo test system system_slow ;;
+    systemtest/compatibility/*) echo system compatibility kubernetes python typescript ;;
+    systemtest/contract/* | systemtest/producers/*) echo system contract ;;
+    systemtest/deploy/*) echo deploy kubernetes release spring ;;
+    systemtest/libraries/* | docs/examples/*) echo documents libraries python typescript ;;
+    systemtest/manual/*) echo documents system manual ;;
+    systemtest/relay/*) echo relay ;;
+    systemtest/sdk/*) echo sdk ;;
+
+    httpd/console/*) echo test race console ;;
+    httpd/sqs/*) echo test race sdk fuzz:httpd/sqs ;;
+    fsm/*) echo "$node_steps" race_slow seeded_bugs model fuzz:fsm ;;
+    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes fuzz:cluster ;;
+    httpd/* | auth/*) echo "$node_steps" console deploy kubernetes sdk "fuzz:${1%%/*}" ;;
+    cmd/fastqueue/relay/*) echo test system relay spring ;;
+    cmd/fastqueue/worker/*) echo test system manual contract:go ;;
+    cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them
+    cmd/torture/* | scripts/seeded_bugs/*) echo test system system_slow seeded_bugs ;;
+    deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
+    deploy/*) echo test deploy manual system_slow sdk release ;;
+    scripts/compare/*) echo test python typescript ;;
+    scripts/migrate/*) echo test system system_slow ;;
+    *) echo all ;;
+  esac
+}
+
+# Tests run the examples of the manual, so a page also needs the slow tests that name it.
+steps_of_page() {
+  local reader
+  echo quick manual
+  git grep --untracked --files-with-matches --fixed-strings "${1##*/}" -- \
+    systemtest sdk/python/django_tests 'sdk/java/*Test.java' '*_system_test.go' ':!*.md' \
+    ':!*/doc.go' ':!systemtest/harness' | while read -r reader; do steps_of_path "$reader"; done
+}
+
+# Prints the steps for all paths that differ from a commit, also the uncommitted and the deleted
+# ones. The default is the upstream branch, or main if there is none.
+changed_steps() {
+  local since=$1 base paths path
+  [[ -n $since ]] || since=$(git rev-parse --abbrev-ref '@{upstream}' 2>/dev/null) || since=main
+  base=$(git merge-base HEAD "$since") || usage_error "\"$since\" is no commit of this history"
+  paths=$(git diff --name-only --no-renames "$base" && git ls-files --others --exclude-standard)
+  [[ -n $paths ]] ||
+    usage_error "nothing has changed since $since; name an earlier commit, as in: changed HEAD~3"
+  while read -r path; do steps_of_path "$path" || true; done <<<"$paths" |
+    tr ' ' '\n' | sort -u | xargs echo static
+}

@@ -1,0 +1,154 @@
+// Package check tests scripts/check.sh in a repository that has only the scripts.
+package check
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+type repository struct {
+	*testing.T
+	dir string
+}
+
+func newRepository(t *testing.T) repository {
+	t.Parallel()
+	if exec.Command("bash", "-c", "hash git curl flock && declare -A a").Run() != nil {
+		t.Skip("the checks need Bash 4, git, curl and flock")
+	}
+	r := repository{t, t.TempDir()}
+	scripts, _ := filepath.Glob("*.sh")
+	for _, name := range append(scripts, "../check.sh") {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.write(filepath.Join("scripts/check", name), string(text))
+	}
+	r.write("fsm/old.go", "package fsm")
+	r.write("systemtest/relay/page_test.go", `open("docs/outbox.md")`)
+	r.ok("git init --initial-branch main && git add . && commit")
+	return r
+}
+
+func (r repository) write(name, text string) {
+	path := filepath.Join(r.dir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		r.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r repository) run(commands string) (string, error) {
+	cmd := exec.Command("bash", "-ec", `unset "${!CHECK_@}" "${!GIT_@}"
+		export GIT_CONFIG_GLOBAL=/dev/null
+		check() { bash scripts/check.sh "$@"; }
+		commit() { git -c user.name=test -c user.email=test@example.com commit -qm test; }
+		`+commands)
+	cmd.Dir = r.dir
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func (r repository) ok(commands string) string {
+	r.Helper()
+	out, err := r.run(commands)
+	if err != nil {
+		r.Fatalf("%s: %v\n%s", commands, err, out)
+	}
+	return out
+}
+
+func (r repository) fails(commands string, texts ...string) {
+	r.Helper()
+	out, err := r.run(commands)
+	for _, text := range texts {
+		if err == nil || !strings.Contains(out, text) {
+			r.Errorf("%s: %v, want a failure with %q:\n%s", commands, err, text, out)
+		}
+	}
+}
+
+// selects checks the steps of "changed". A name after a minus sign must be missing.
+func (r repository) selects(arguments, want string) {
+	r.Helper()
+	steps := strings.Fields(r.ok("check --list changed " + arguments))
+	for word := range strings.FieldsSeq(want) {
+		if step, missing := strings.CutPrefix(word, "-"); slices.Contains(steps, step) == missing {
+			r.Errorf("the steps are %q, want %s", steps, word)
+		}
+	}
+}
+
+func TestChangedPathsSelectSteps(t *testing.T) {
+	for paths, want := range map[string]string{
+		"sdk/java/client/A.java":   "java java_slow contract:java compatibility:java -contract -python",
+		"sdk/python/a.py fsm/a.go": "contract -contract:python libraries:python fuzz:fsm model",
+		"docs/outbox.md":           "test manual relay -contract",
+		"docs/new.md":              "test manual -relay",
+	} {
+		t.Run(paths, func(t *testing.T) {
+			r := newRepository(t)
+			for path := range strings.FieldsSeq(paths) {
+				r.write(path, "new")
+			}
+			r.selects("", want)
+		})
+	}
+}
+
+func TestPathWithoutRuleRunsEverything(t *testing.T) {
+	r := newRepository(t)
+	r.write("new folder/a file", "new")
+	if got, want := r.ok("check --list changed"), r.ok("check --list all"); got != want {
+		t.Errorf("the steps are %s, want %s", got, want)
+	}
+}
+
+func TestMovedFileCountsInBothPlaces(t *testing.T) {
+	r := newRepository(t)
+	r.ok("git switch -c work && git mv fsm/old.go systemtest/relay && commit")
+	r.selects("", "model relay")
+	r.selects("HEAD~1", "model relay")
+	r.fails("check changed HEAD", "nothing has changed")
+}
+
+func TestWrongArguments(t *testing.T) {
+	r := newRepository(t)
+	r.fails("check changed nowhere", `"nowhere" is no commit`)
+	r.fails("check vat", `unknown step "vat"`)
+	r.fails("check contract:rust", "the libraries are")
+	r.fails("check vet:java", "takes no argument")
+	r.fails("CHECK_STEPS=0 check vet", "CHECK_STEPS must be")
+}
+
+// replaceSteps adds functions after those of the scripts.
+func (r repository) replaceSteps(functions string) {
+	r.write("steps", "prepare() { :; }\n"+functions)
+	r.ok("cat steps >>scripts/check/run.sh")
+}
+
+func TestFailedStepsHideNoOthers(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`step_vet() { false; true; }
+		step_test() { kill -KILL $BASHPID; }
+		step_race() { echo done; }`)
+	r.fails("CHECK_STEPS=1 check vet test race", "[race] done", "these steps failed: vet test\n")
+}
+
+// Each step ends only when the output of both has appeared.
+func TestStepsOverlapAndPrintImmediately(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`step_test() {
+			echo began
+			timeout 60 bash -c 'until [[ $(grep -c began printed) == 2 ]]; do sleep 0.1; done'
+		}
+		step_race() { step_test; }`)
+	r.ok("check test race >printed")
+}

@@ -1,0 +1,66 @@
+# shellcheck shell=bash
+# The steps that test Go packages without the build tag "system".
+
+step_test() {
+  go test ./...
+  # shellcheck disable=SC2154 # from static.sh
+  for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
+}
+
+# The part of the step "test" that reads the files of the libraries.
+step_documents() { go test ./internal/version ./systemtest/manual; }
+
+# The step "test" draws other rounds each time. These are always the same, so a failure comes from a change.
+step_model() { go test -vet=off ./fsm -run '^TestStateMachineMatchesModel$' -rapid.seed 1 -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
+
+# Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
+race() {
+  locked need gcc:gcc,libc6-dev
+  go test -race -vet=off -parallel "$(nproc)" -timeout 30m "$@"
+}
+
+# The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
+quick_race_packages=(./httpd/... ./client/... ./auth/... ./cluster/replica ./cluster/transport)
+quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
+
+step_race() {
+  race "${quick_race_packages[@]}"
+  race -run "$quick_race_tests" ./cluster
+}
+
+# The model test uses one goroutine, and the race detector would slow it down to minutes.
+step_race_slow() {
+  local packages
+  mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list "${quick_race_packages[@]}" | sort))
+  race -skip "$quick_race_tests|^TestStateMachineMatchesModel\$" "${packages[@]}"
+}
+
+# The torture test must find these three bugs. "go run ./cmd/torture seeded-bugs" tries all of them.
+step_seeded_bugs() { go run ./cmd/torture seeded-bugs --any ack-before-commit retry-without-number superseded-receipt; }
+
+# Go 1.26 can report the end of -fuzztime itself as the failure "context deadline exceeded", without an input: internal/fuzz
+# compares it with the error of a context that has not ended yet. Only such a run is repeated, and the second one counts.
+fuzz() {
+  local output attempt
+  for attempt in 1 2; do
+    output=$(go test -run '^$' -fuzz "^$1\$" -fuzztime "${FUZZ_TIME:-10s}" -fuzzminimizetime 5s "$2") && attempt=passed
+    tail -n 30 <<<"$output"
+    [[ $attempt != passed ]] || return 0
+    [[ $output == *$'\n    context deadline exceeded\nFAIL'* && $output != *'Failing input'* ]] || break
+  done
+  return 1
+}
+
+# "go test" only replays the known inputs of a fuzz target. This step lets each one search for new inputs.
+# The argument is a folder.
+step_fuzz() {
+  local targets file target status=0
+  targets=$(git grep --untracked --only-matching '^func Fuzz[A-Za-z0-9_]*' -- "${1:-.}/*_test.go") ||
+    { echo "$1 has no fuzz target" >&2; return 1; }
+  while IFS=: read -r file target; do
+    target=${target#func }
+    echo "$target in $file"
+    fuzz "$target" "./$(dirname "$file")" || status=1
+  done <<<"$targets"
+  return "$status"
+}

@@ -1,0 +1,52 @@
+# shellcheck shell=bash
+# The steps that run the own checks of the libraries for Python, TypeScript and Java.
+
+# The next two steps run the linter, the type checker and the quick tests of a library. They also check the programs in these folders.
+library_users=(systemtest/compatibility/testdata systemtest/libraries/testdata scripts/compare/libraries docs/examples/shop)
+
+step_python() {
+  locked need_python
+  locked need openssl # for the certificates of the tests
+  sdk/python/check.sh
+  export PATH=$PWD/sdk/python/.venv/bin:$PATH MYPY_CACHE_DIR=$PWD/sdk/python/.mypy_cache
+  for folder in "${library_users[@]}"; do
+    (cd "$folder" && ruff check && ruff format --check && mypy --strict ./*.py)
+  done
+}
+
+# Runs the project of docs/django.md with three nodes. The library is installed as users install it.
+step_django() {
+  local python venv
+  python=$(locked python_for_django)
+  venv=$(mktemp -d)
+  # shellcheck disable=SC2064 # the variable is local
+  trap "rm -rf '$venv'" EXIT # of the subshell of this step
+  "$python" -m venv "$venv"
+  "$venv/bin/pip" install --quiet --disable-pip-version-check --constraint sdk/python/requirements-dev.txt \
+    --requirement sdk/python/django_tests/requirements.txt './sdk/python[django]' pytest
+  go run -exec 'cp -f' ./cmd/fastqueue "$venv/bin/fastqueue"
+  PATH=$venv/bin:$PATH pytest --quiet sdk/python/django_tests
+}
+
+step_typescript() {
+  locked need_node
+  locked need openssl
+  sdk/typescript/check.sh
+  PATH=$PWD/sdk/typescript/node_modules/.bin:$PATH
+  for folder in "${library_users[@]}"; do
+    (cd "$folder" && biome ci --error-on-warnings)
+  done
+  tsc --project docs/examples
+}
+
+step_java() {
+  locked need_java
+  sdk/java/check.sh
+}
+
+step_java_slow() {
+  locked need_java
+  locked need openssl
+  locked need_postgresql
+  sdk/java/check.sh slow
+}

@@ -1,0 +1,104 @@
+# shellcheck shell=bash
+# Runs steps concurrently, and reports their results.
+
+# Prints the directory for the output and the result of a step.
+step_directory() { echo "$CHECK_LOGS/${1//\//-}"; }
+
+# Runs NAME or NAME:ARGUMENT. Each line of the output appears immediately, after the step's name.
+run_step() {
+  local name argument dir status
+  IFS=: read -r name argument <<<"$1"
+  dir=$(step_directory "$1")
+  echo "==> $1"
+  # Bash ignores "set -e" inside "if" and "||", so the step runs in its own subshell.
+  set +e
+  local TIMEFORMAT='%0R s (CPU: %0U s user, %0S s system)'
+  { time (set -e; "step_$name" "$argument" </dev/null 2>&1); } 2>"$dir/time" |
+    tee "$dir/output" | while IFS= read -r line || [[ -n $line ]]; do echo "[$1] $line"; done
+  status=${PIPESTATUS[0]}
+  set -e
+  if ((status == 0)); then
+    touch "$dir/passed"
+    echo "==> $1 passed in $(<"$dir/time")"
+  else
+    echo "==> $1 FAILED after $(<"$dir/time")"
+  fi
+}
+
+# Runs in turn those steps that no other process has taken. A failure does not stop later steps.
+take_steps() {
+  local step
+  for step in "$@"; do
+    if mkdir "$(step_directory "$step")" 2>/dev/null; then run_step "$step"; fi
+  done
+}
+
+# Usage: take_concurrently PROCESSES STEP...
+# Unlike "&", a pipeline ends on Ctrl-C. Descriptor 3 is the standard output of the script.
+take_concurrently() {
+  (($1 > 0)) || return 0
+  { take_steps "${@:2}" >&3; } | take_concurrently $(($1 - 1)) "${@:2}"
+}
+
+take_in_background() {
+  renice -n 10 -p "$BASHPID" >/dev/null || true
+  take_steps "$@"
+}
+
+# Concurrent Go commands do not share their work, so the program is compiled before the steps.
+prepare() {
+  locked need git curl
+  # Some steps build the released commits.
+  [[ $(git rev-parse --is-shallow-repository) == false ]] || git fetch --quiet --unshallow
+  (($# == 1)) || go run -exec true ./cmd/fastqueue
+}
+
+print_slowest_tests() {
+  compgen -G "$CHECK_LOGS/*.tests" >/dev/null || return 0
+  echo "==> the slowest system tests:"
+  sed -nE 's/^(PASS|FAIL) (\S*\.Test\S*) \(([0-9]+)\.[0-9]+s\)$/\3 \2/p' "$CHECK_LOGS"/*.tests |
+    sort --numeric-sort --reverse |
+    awk '{ test = $2; sub(/.*\.Test/, "", test); sub("/.*", "", test) }
+      !seen[test]++ && ++printed <= 10 { printf "%6d s  %s\n", $1, $2 }'
+}
+
+# A step without a result has failed, too. Its process may have been killed.
+report() {
+  local step dir failed=()
+  print_slowest_tests
+  for step in "$@"; do
+    dir=$(step_directory "$step")
+    [[ ! -e $dir/passed ]] || continue
+    failed+=("$step")
+    if (($# > 1)); then
+      echo "==> the last lines of $step:"
+      tail -n 30 "$dir/output" || true
+    fi
+  done
+  ((${#failed[@]} == 0)) || { echo "==> these steps failed: ${failed[*]}" >&2; return 1; }
+  echo "==> $# steps passed in $SECONDS s"
+}
+
+run_steps() {
+  local step foreground=() background=()
+  [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
+  if [[ -z ${CHECK_LOGS:-} ]]; then
+    CHECK_LOGS=$(mktemp -d)
+    trap 'rm -rf "$CHECK_LOGS"' EXIT
+  fi
+  mkdir -p "$CHECK_LOGS"
+  [[ -z $(ls "$CHECK_LOGS") ]] || usage_error "CHECK_LOGS must name an empty directory"
+  for step in "$@"; do
+    # shellcheck disable=SC2154 # from check.sh
+    case " ${background_steps[*]} " in
+      *" ${step%%:*} "*) background+=("$step") ;;
+      *) foreground+=("$step") ;;
+    esac
+  done
+  prepare "$@"
+  {
+    { take_in_background "${background[@]}" >&3; } |
+      take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${background[@]}"
+  } 3>&1
+  report "$@"
+}

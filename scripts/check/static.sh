@@ -1,0 +1,73 @@
+# shellcheck shell=bash
+# The steps that only read the code.
+
+other_modules=(scripts/compare sdk/go/otelfastqueue) # "./..." does not include them
+staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
+
+# Lists the files that match a pattern, without those that Git ignores, such as installed packages.
+own_files() { git grep --untracked --files-with-matches '' -- "$1"; }
+
+step_gofmt() { # gofmt exits with 0 even if it lists files
+  local found
+  found=$(own_files '*.go' | xargs gofmt -l)
+  if [[ -n $found ]]; then
+    echo "run gofmt -w on these files:" >&2
+    echo "$found" >&2
+    return 1
+  fi
+}
+
+# Checks the scripts that are newer than release 0.2.
+step_shellcheck() {
+  locked need shellcheck
+  local scripts
+  scripts=$(git diff --name-only --find-renames --diff-filter=A 2e21edc -- '*.sh' && git ls-files --others --exclude-standard '*.sh')
+  xargs --no-run-if-empty shellcheck --external-sources <<<"$scripts"
+}
+
+# The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
+step_vet() {
+  go vet -tags system ./...
+  go vet -tags faultclock ./cmd/fastqueue/node
+  go vet scripts/screenshots.go
+  for module in "${other_modules[@]}"; do go -C "$module" vet ./...; done
+}
+
+step_staticcheck() {
+  go run "$staticcheck" -tags system ./...
+  go run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
+  for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
+}
+
+step_imports() { scripts/imports.sh; }
+
+# A release needs the license of every module.
+step_licenses() { scripts/licenses.sh >/dev/null; }
+
+step_layout() { scripts/layout.sh; }
+
+# Replicas must compute the same state from the same log. fsm/store may start timers, but must not read the clock.
+step_determinism() {
+  local files found
+  mapfile -t files < <(find fsm -name '*.go' ! -name '*_test.go' ! -name '*.pb.go')
+  found=$(grep -nE '\btime\.(Now|Since|Until|Sleep|Tick|NewTicker)\b|\brand\.|\bos\.(Getenv|LookupEnv|Environ|Hostname|Getpid)\b' "${files[@]}" || true)
+  if [[ -n $found ]]; then
+    echo "fsm must not use a clock, random numbers or the environment:" >&2
+    echo "$found" >&2
+    return 1
+  fi
+}
+
+# The repository contains the generated code, so that a build needs only Go. The version of protoc may differ.
+step_generated() {
+  locked need_protoc
+  local trees status=0
+  trees=$(mktemp -d)
+  mkdir "$trees/committed" "$trees/generated"
+  own_files '*.pb.go' | xargs cp --parents --target-directory="$trees/committed"
+  scripts/generate.sh "$trees/generated"
+  diff --recursive --brief --ignore-matching-lines='^//.*protoc *v' "$trees/committed" "$trees/generated" >&2 || status=1
+  rm -rf "$trees"
+  ((status == 0)) || echo "the generated code is out of date: run scripts/generate.sh and commit the result" >&2
+  return "$status"
+}

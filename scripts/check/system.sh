@@ -1,0 +1,160 @@
+# shellcheck shell=bash
+# The steps that run the tests with the build tag "system". Each test belongs to one step, and
+# system_slow has all tests that no other step has.
+
+gotestsum=gotest.tools/gotestsum@v1.13.0
+
+# Tests with these names or in these folders have a step of their own.
+own_step_names='^TestSystem(Quick|Kubernetes|Relay|Spring|Release$)'
+own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers})
+
+# A test of only one library has one of these words in its name.
+declare -A library_words=(
+  [go]='Go([A-Z]|$)' [python]='Python|Celery' [typescript]='TypeScript|Jest' [java]='Java'
+)
+declare -A worker_kinds=(
+  [go]='go,exec,post'
+  [python]='python,asyncio,python-processes'
+  [typescript]='typescript,typescript-processes'
+  [java]=java
+)
+
+# Usage: system_tests RUN SKIP [PATHSPEC...]
+#
+# Runs the tests whose names match RUN and not SKIP, with the flags in test_flags. Each test must
+# report a result, so a wrong build tag or pattern cannot hide one.
+test_flags=()
+system_tests() {
+  local files names name any_name packages log status=0
+  mapfile -t files < <(git grep --untracked -l '^//go:build.*\bsystem\b' -- "${@:3}" | grep '_test\.go$')
+  mapfile -t names < <(sed -n 's/^func \(Test\w*\)(t .*/\1/p' "${files[@]}" </dev/null |
+    grep -E "$1" | grep -Ev "$2")
+  ((${#names[@]} > 0)) || { echo "no system test matches $1" >&2; return 1; }
+  any_name=$(IFS='|' && echo "${names[*]}")
+  mapfile -t packages < <(grep -lE "^func ($any_name)\(" "${files[@]}" | xargs dirname | sort -u)
+  log=$(mktemp "$CHECK_LOGS/XXXXXX.tests")
+  # Unlike "go test", gotestsum prints each result when the test ends, and the output of failures.
+  go run "$gotestsum" --format testname --hide-summary output --no-color -- \
+    -tags system -vet=off -count 1 -p 1 -parallel "${CHECK_TESTS:-3}" -timeout 1h \
+    -run "^($any_name)\$" "${packages[@]/#/./}" "${test_flags[@]}" 2>&1 |
+    tee "$log" | grep --text --line-buffered -Ev '^PASS \S*\.Test\w*/' || status=1
+  for name in "${names[@]}"; do
+    grep -qE "^(PASS|FAIL|SKIP) \S*\.$name " "$log" || { echo "$name did not run" >&2; status=1; }
+  done
+  return "$status"
+}
+
+# Prints a pattern for the tests of all libraries but one. Without a library, it matches no test.
+other_libraries() {
+  local library
+  printf '^$'
+  for library in "${!library_words[@]}"; do
+    [[ -z $1 || $library == "$1" ]] || printf '|%s' "${library_words[$library]}"
+  done
+}
+
+# The argument of the next four steps is a library. It leaves out the tests of the other ones.
+
+# Real clusters with a killed leader, a drain, a restore, an upgrade and a migration, and the
+# comparison with the releases.
+step_system() {
+  local folders=()
+  locked need_protoc
+  need_libraries
+  [[ -z $1 ]] || folders=("${own_step_folders[@]}")
+  system_tests '^TestSystemQuick' "$(other_libraries "$1")" "${folders[@]}"
+}
+
+# The contracts of producers and workers.
+step_contract() {
+  local status=0
+  need_libraries
+  system_tests . "$own_step_names" systemtest/producers || status=1
+  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
+  system_tests . "$own_step_names" systemtest/contract || status=1
+  return "$status"
+}
+
+# The data, the upgrades and the tests of all releases.
+step_compatibility() {
+  local run=.
+  locked need openssl promtool:prometheus
+  locked need_postgresql
+  need_libraries
+  [[ -z $1 ]] || run=${library_words[$1]}
+  system_tests "$run" "$own_step_names" systemtest/compatibility
+}
+
+# Installs the packages of the libraries outside the checkout, and runs applications with them.
+step_libraries() {
+  locked need redis-check-rdb:redis-tools
+  need_libraries
+  system_tests . "$own_step_names|$(other_libraries "$1")" systemtest/libraries
+}
+
+# Runs the examples of the guides.
+step_manual() {
+  locked need openssl haproxy
+  need_libraries
+  system_tests . "$own_step_names" systemtest/manual
+}
+
+# Runs the programs that read the files in deploy/.
+step_deploy() {
+  locked need haproxy promtool:prometheus systemd-analyze:systemd
+  need_libraries
+  system_tests . "$own_step_names" systemtest/deploy
+}
+
+# Uses the console in a browser.
+step_console() {
+  locked need_chromium
+  need_libraries
+  system_tests . "$own_step_names" httpd/console
+}
+
+# Clusters with crashes, floods and damaged or full disks, the command line, and the migration.
+step_system_slow() {
+  locked need haproxy
+  locked need_seaweedfs
+  need_libraries
+  system_tests . "$own_step_names" "${own_step_folders[@]/#/:!}"
+}
+
+# Installs the jars of a release in a project outside the checkout, and runs docs/spring.md with Spring Boot 3 and 4.
+step_spring() {
+  locked need_java
+  locked need_postgresql
+  system_tests '^TestSystemSpring' '^$'
+}
+
+# Gives the Helm chart and deploy/kubernetes.yaml to a real API server, and runs their pods as processes.
+step_kubernetes() {
+  locked need openssl
+  locked need_kubernetes
+  need_libraries
+  system_tests '^TestSystemKubernetes' '^$'
+}
+
+# Runs "fastqueue relay" and docs/outbox.md with PostgreSQL, and kills the relay, the leader and the database.
+step_relay() {
+  locked need_postgresql
+  system_tests '^TestSystemRelay' '^$'
+}
+
+step_sdk() {
+  locked need curl haproxy node:nodejs npm mvn:maven,default-jdk-headless
+  locked need_python
+  systemtest/sdk/test.sh
+}
+
+# Builds a release for this platform, and installs its files in containers. This needs root.
+step_release() {
+  locked need_python
+  locked need_node
+  locked need_java
+  locked need buildah crun rpm debootstrap systemd-nspawn:systemd-container update-ca-certificates:ca-certificates
+  locked need_kubernetes
+  go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+  system_tests '^TestSystemRelease$' '^$'
+}
