@@ -34,11 +34,12 @@ func (c *virtualCluster) startAtLevel(dir string, nodes int, level uint32) {
 
 func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 	t.Parallel()
+	const level = fsm.StandbyLevel // a join asks the leader only below this level
 	for way, hasRisen := range map[string]func(testing.TB, *testNode) bool{
-		"ClusterNow": func(t testing.TB, n *testNode) bool { return n.ClusterNow(t.Context()).Level == fsm.MaxLevel },
-		"HasLevel":   func(_ testing.TB, n *testNode) bool { return n.HasLevel(fsm.MaxLevel) },
+		"ClusterNow": func(t testing.TB, n *testNode) bool { return n.ClusterNow(t.Context()).Level == level },
+		"HasLevel":   func(_ testing.TB, n *testNode) bool { return n.HasLevel(level) },
 		"join": func(t testing.TB, n *testNode) bool {
-			return n.admitRemote(t.Context(), nil, nil, &clusterpb.JoinRequest{}).Level == fsm.MaxLevel
+			return n.admitRemote(t.Context(), nil, nil, &clusterpb.JoinRequest{}).Level == level
 		},
 	} {
 		t.Run(way, func(t *testing.T) {
@@ -51,7 +52,7 @@ func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 					}
 				}
 			}, func(c *virtualCluster) {
-				c.startAtLevel(dir, 3, fsm.MaxLevel-1)
+				c.startAtLevel(dir, 3, level-1)
 				c.lead(0)
 				time.Sleep(2 * time.Second)
 				follower := c.nodes[2]
@@ -59,14 +60,14 @@ func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 					c.t.Fatal("the follower reports a level that the cluster does not have")
 				}
 				defer disk.hold()(nil)
-				raise := &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: fsm.MaxLevel}}}
+				raise := &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: level}}}
 				if err := c.nodes[0].replica.Load().Leadership().Record(raise); err != nil {
 					c.t.Fatal(err)
 				}
 				if !hasRisen(c.t, follower) {
 					c.t.Error("the follower reports the old level")
 				}
-				if follower.FSM().Level() == fsm.MaxLevel {
+				if follower.FSM().Level() == level {
 					c.t.Error("the follower does not lag")
 				}
 			})
