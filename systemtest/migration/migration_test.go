@@ -15,9 +15,15 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-func TestSystemQuickKilledClusterIsMigrated(t *testing.T) { migrateKilledCluster(t, "wal") }
+func TestSystemQuickKilledClusterIsMigrated(t *testing.T) {
+	t.Parallel()
+	migrateKilledCluster(t, "wal")
+}
 
-func TestSystemKilledClusterWithBoltIsMigrated(t *testing.T) { migrateKilledCluster(t, "bolt") }
+func TestSystemKilledClusterWithBoltIsMigrated(t *testing.T) {
+	t.Parallel()
+	migrateKilledCluster(t, "bolt")
+}
 
 func migrateKilledCluster(t *testing.T, logStore string) {
 	c := startOld(t, 3, logStore)
@@ -33,6 +39,7 @@ func migrateKilledCluster(t *testing.T, logStore string) {
 }
 
 func TestSystemLaggingFollowerIsRejected(t *testing.T) {
+	t.Parallel()
 	c := startOld(t, 3, "wal")
 	leader, lagging := c.Nodes[0], c.Nodes[2]
 	must(t, lagging.Kill())
@@ -53,6 +60,7 @@ func TestSystemLaggingFollowerIsRejected(t *testing.T) {
 }
 
 func TestSystemLastDirectoryIsMigratedOnRequest(t *testing.T) {
+	t.Parallel()
 	c := startOld(t, 3, "wal")
 	n := c.Nodes[0]
 	d := fill(c, n)
@@ -63,6 +71,7 @@ func TestSystemLastDirectoryIsMigratedOnRequest(t *testing.T) {
 }
 
 func TestSystemSingleNodeIsMigratedAfterCleanStop(t *testing.T) {
+	t.Parallel()
 	c := startOld(t, 1, "bolt")
 	n, migration := c.Nodes[0], c.guide(script+" "+dataDir)
 	d := fill(c, n)
@@ -99,6 +108,7 @@ func TestSystemSingleNodeIsMigratedAfterCleanStop(t *testing.T) {
 }
 
 func TestSystemMistakesChangeNothing(t *testing.T) {
+	t.Parallel()
 	c := startOld(t, 1, "wal")
 	n := c.Nodes[0]
 	fill(c, n)
@@ -126,6 +136,7 @@ func TestSystemMistakesChangeNothing(t *testing.T) {
 // TestSystemKilledMigrationCanBeRepeated kills the migration later and later. The renames at its end are too fast for that,
 // and have a test in scripts/migrate.
 func TestSystemKilledMigrationCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	c := startOld(t, 1, "wal")
 	n := c.Nodes[0]
 	d := fill(c, n)
