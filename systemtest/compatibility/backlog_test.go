@@ -27,7 +27,8 @@ const backlogQueue = "backlog"
 
 // Level 1 stores each message in its own records, and later levels pack them into blocks. A queue of level 1 gets both kinds.
 func TestSystemUpgradeWithBacklog(t *testing.T) {
-	eachReleaseFrom(t, release.Level1, upgradeWithBacklog)
+	t.Parallel()
+	eachReleaseAtOnce(t, release.Level1, upgradeWithBacklog)
 }
 
 func upgradeWithBacklog(t *testing.T, commit string) {
@@ -47,6 +48,7 @@ func upgradeWithBacklog(t *testing.T, commit string) {
 		u.install(u.today, node)
 		b.fill(n / 100)
 	}
+	u.installOnStandby(u.today)
 	u.waitLevel(fsm.MaxLevel)
 	b.fill(n / 10)
 	u.finish()
@@ -59,7 +61,7 @@ func upgradeWithBacklog(t *testing.T, commit string) {
 	u.start(u.today, u.Nodes...)
 	b.drain(u.admin())
 	u.waitSameState()
-	u.kill(u.Nodes...)
+	u.kill(u.All()...)
 	step("delivered")
 
 	c := newCluster(t, u.today, 1)

@@ -21,6 +21,9 @@ type cluster struct {
 	*nodes.Cluster
 	t      *testing.T
 	origin string // release that has created the data; empty: it gets no stock
+
+	// standby is nil until addStandby.
+	standby *nodes.Node
 }
 
 // newCluster prepares nodes without starting them. If the test fails, it prints the end of their logs, unless a single node
@@ -31,7 +34,7 @@ func newCluster(t *testing.T, program string, size int, flags ...string) *cluste
 	must(t, err)
 	t.Cleanup(func() {
 		must(t, c.Close())
-		for _, n := range c.Nodes {
+		for _, n := range c.All() {
 			if t.Failed() && n.Process() != nil && (size > 1 || n.Process().Result() != "signal: killed") {
 				t.Logf("log of %s:\n%s", n.Name, n.Process().LastOutput())
 			}
@@ -54,6 +57,9 @@ func startNode(t *testing.T, program string) *cluster {
 
 // hasLevel2Data reports whether the cluster has had results, sets, issuers and streams from its start.
 func (c *cluster) hasLevel2Data() bool { return c.origin != release.Level1 }
+
+// hasLevel3Data reports whether the cluster has had steps, topics and standbys from its start.
+func (c *cluster) hasLevel3Data() bool { return releasedSince(c.origin, release.Level3) }
 
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {
@@ -180,7 +186,7 @@ func (c *cluster) waitSameState() {
 		}
 		return nil
 	}))
-	for _, n := range c.Nodes {
+	for _, n := range c.All() {
 		log, err := os.ReadFile(n.LogPath)
 		must(c.t, err)
 		if strings.Contains(string(log), "replicas differ") {

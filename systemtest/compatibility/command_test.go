@@ -36,6 +36,7 @@ var choices = map[string][]string{
 		"relay --log-format=text --log-format=json",
 		"restore --log-store=wal --log-store=bolt",
 	},
+	release.Level3: {"send --if-exists=ignore --if-exists=replace --if-exists=update"},
 }
 
 // Nothing here runs a command: each command line has --help.

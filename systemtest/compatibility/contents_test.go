@@ -27,10 +27,24 @@ func (c *cluster) contents() facts {
 	for _, path := range []string{"/v1/auth/users", "/v1/auth/api-keys", "/v1/cluster/join-tokens", "/v1/schedules", "/v1/tasks", "/v1/audit"} {
 		read(http.MethodGet, path, "")
 	}
-	for _, q := range read(http.MethodGet, "/v1/queues?details=true&prefix="+stockPrefix, "")["queues"].([]any) {
+	queues := "/v1/queues?details=true&prefix=" + stockPrefix
+	if c.hasLevel3Data() {
+		queues += "&temporary=true"
+	}
+	for _, q := range read(http.MethodGet, queues, "")["queues"].([]any) {
 		name := q.(map[string]any)["name"].(string)
+		if q.(map[string]any)["topic"] == true {
+			continue
+		}
 		read(http.MethodGet, "/v1/queues/"+name+"/groups", "")
-		read(http.MethodPost, "/v1/queue/"+name, `{"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}`)
+		page := read(http.MethodPost, "/v1/queue/"+name, `{"Action": "PeekMessage", "Filter": {"State": "any"}, "MaxNumberOfMessages": 100}`)
+		for _, item := range page["Messages"].([]any) {
+			// Only a peek at a single job shows its step records.
+			if job := item.(map[string]any); job["StepCount"] != nil {
+				id := job["MessageId"].(string)
+				read(http.MethodPost, "/v1/queue/"+name+"#"+id, `{"Action": "PeekMessage", "MessageId": "`+id+`"}`)
+			}
+		}
 		if q.(map[string]any)["finished"] != 0.0 && c.hasLevel2Data() { // the fragment only names the facts
 			read(http.MethodPost, "/v1/queue/"+name+"#finished", `{"Action": "PeekMessage", "Filter": {"State": "finished"}, "MaxNumberOfMessages": 100}`)
 		}
@@ -76,7 +90,7 @@ func (f facts) addJSON(at string, value any) {
 }
 
 // particulars are the parts of a fact that differ between two items of the same kind.
-var particulars = regexp.MustCompile(`(?s)` + stockPrefix + `\w+-|\[[^]]*\]| = .*| has \d+ items`)
+var particulars = regexp.MustCompile(`(?s)` + stockPrefix + `\w+-|#[0-9a-f-]{16,}|\[[^]]*\]| = .*| has \d+ items`)
 
 // onlyFieldsOf returns the facts about fields that other contents have, too.
 func (f facts) onlyFieldsOf(other facts) facts {

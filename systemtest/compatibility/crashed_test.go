@@ -17,35 +17,34 @@ import (
 
 // The release of level 2 can leave a timer of a deleted queue behind. It panics when the timer is due, and again at each start.
 func TestSystemDirectoryThatCrashesItsRelease(t *testing.T) {
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			today := todaysProgram(t)
-			c := startReleased(t, release.Level2, 1, "--log-store="+logStore)
-			n, s := c.Nodes[0], c.newStock("other")
-			before := c.stockContents()
-			// A busy machine can miss the moment.
-			if !slices.ContainsFunc([]string{"mail-1", "mail-2", "mail-3"}, func(queue string) bool {
-				c.orphanTimer(queue)
-				return c.panics(n)
-			}) {
-				t.Fatal("the release has not crashed")
+	t.Parallel()
+	eachLogStore(t, func(t *testing.T, logStore string) {
+		today := todaysProgram(t)
+		c := startReleased(t, release.Level2, 1, "--log-store="+logStore)
+		n, s := c.Nodes[0], c.newStock("other")
+		before := c.stockContents()
+		// A busy machine can miss the moment.
+		if !slices.ContainsFunc([]string{"mail-1", "mail-2", "mail-3"}, func(queue string) bool {
+			c.orphanTimer(queue)
+			return c.panics(n)
+		}) {
+			t.Fatal("the release has not crashed")
+		}
+		for range 2 {
+			if must(t, n.Start()); !c.panics(n) {
+				t.Fatal("the release has not crashed again")
 			}
-			for range 2 {
-				if must(t, n.Start()); !c.panics(n) {
-					t.Fatal("the release has not crashed again")
-				}
-			}
+		}
 
-			c.shortenLevelDelay()
-			c.start(today, n)
-			c.waitLevel(fsm.MaxLevel)
-			c.requireContents("after the upgrade", before)
-			c.kill(n)
-			c.start(today, n)
-			s.use()
-			c.stop(n)
-		})
-	}
+		c.shortenLevelDelay()
+		c.start(today, n)
+		c.waitLevel(fsm.MaxLevel)
+		c.requireContents("after the upgrade", before)
+		c.kill(n)
+		c.start(today, n)
+		s.use()
+		c.stop(n)
+	})
 }
 
 // orphanTimer lets a set send a delayed message while more messages are due than one turn handles. Then it deletes the queue.

@@ -18,14 +18,35 @@ import (
 
 func TestSystemQuickDirectoryAfterKill(t *testing.T) {
 	t.Parallel()
-	openDirectories(t, "wal", (*cluster).kill)
+	openDirectoriesOf(t, release.Latest, "wal", (*cluster).kill)
 }
 
-func TestSystemDirectoryAfterKillWithBolt(t *testing.T) { openDirectories(t, "bolt", (*cluster).kill) }
+func TestSystemOlderDirectoryAfterKill(t *testing.T) {
+	t.Parallel()
+	for _, commit := range release.Commits {
+		if commit != release.Schema2 && commit != release.Latest {
+			t.Run(commit, func(t *testing.T) {
+				t.Parallel()
+				openDirectoriesOf(t, commit, "wal", (*cluster).kill)
+			})
+		}
+	}
+}
 
-func TestSystemDirectoryAfterStop(t *testing.T) { openDirectories(t, "wal", (*cluster).stop) }
+func TestSystemDirectoryAfterKillWithBolt(t *testing.T) {
+	t.Parallel()
+	openDirectories(t, "bolt", (*cluster).kill)
+}
 
-func TestSystemDirectoryAfterStopWithBolt(t *testing.T) { openDirectories(t, "bolt", (*cluster).stop) }
+func TestSystemDirectoryAfterStop(t *testing.T) {
+	t.Parallel()
+	openDirectories(t, "wal", (*cluster).stop)
+}
+
+func TestSystemDirectoryAfterStopWithBolt(t *testing.T) {
+	t.Parallel()
+	openDirectories(t, "bolt", (*cluster).stop)
+}
 
 // startReleased starts nodes of a release.
 func startReleased(t *testing.T, commit string, size int, flags ...string) *cluster {
@@ -37,7 +58,7 @@ func startReleased(t *testing.T, commit string, size int, flags ...string) *clus
 }
 
 func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes.Node)) {
-	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
+	eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
 }
 
 // openDirectoriesOf ends all nodes of a release at once, and starts today's program in their directories.
@@ -75,10 +96,13 @@ func TestSystemQuickBackup(t *testing.T) {
 	restoreBackup(t, "wal")
 }
 
-func TestSystemBackupWithBolt(t *testing.T) { restoreBackup(t, "bolt") }
+func TestSystemBackupWithBolt(t *testing.T) {
+	t.Parallel()
+	restoreBackup(t, "bolt")
+}
 
 func restoreBackup(t *testing.T, logStore string) {
-	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
+	eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
 }
 
 func restoreBackupOf(t *testing.T, commit, logStore string) {
@@ -94,17 +118,16 @@ func restoreBackupOf(t *testing.T, commit, logStore string) {
 
 // After the loss of a majority, the directory of a stopped node is the source of a restore.
 func TestSystemRestoreDirectory(t *testing.T) {
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
-				old := startReleased(t, commit, 1, "--log-store="+logStore)
-				s := old.newStock("saved")
-				before := old.contents()
-				old.kill(old.Nodes...)
-				restore(s, before, old.Nodes[0].DataDir, logStore)
-			})
+	t.Parallel()
+	eachLogStore(t, func(t *testing.T, logStore string) {
+		eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) {
+			old := startReleased(t, commit, 1, "--log-store="+logStore)
+			s := old.newStock("saved")
+			before := old.contents()
+			old.kill(old.Nodes...)
+			restore(s, before, old.Nodes[0].DataDir, logStore)
 		})
-	}
+	})
 }
 
 // restore starts a new cluster of today's program from a source that holds a stock.

@@ -80,6 +80,29 @@ func eachReleaseFrom(t *testing.T, first string, test func(t *testing.T, commit 
 	}
 }
 
+// eachReleaseAtOnce is eachReleaseFrom with parallel subtests.
+func eachReleaseAtOnce(t *testing.T, first string, test func(t *testing.T, commit string)) {
+	eachReleaseFrom(t, first, func(t *testing.T, commit string) {
+		t.Parallel()
+		test(t, commit)
+	})
+}
+
+// eachLogStore runs a parallel subtest for each log store.
+func eachLogStore(t *testing.T, test func(t *testing.T, logStore string)) {
+	for _, logStore := range []string{"wal", "bolt"} {
+		t.Run(logStore, func(t *testing.T) {
+			t.Parallel()
+			test(t, logStore)
+		})
+	}
+}
+
+// releasedSince reports whether a commit is the release first or a later one.
+func releasedSince(commit, first string) bool {
+	return slices.Index(release.Commits, commit) >= slices.Index(release.Commits, first)
+}
+
 // facts is a set of statements about a version, such as "GET /v1/queues exists".
 type facts map[string]bool
 

@@ -23,6 +23,7 @@ import (
 
 // Numbers are on disks and in the requests between nodes, so their meaning is permanent.
 func TestSystemQuickProtobufNumbers(t *testing.T) {
+	t.Parallel()
 	released, today := compileProtobuf(t, release.Source(t, release.Latest)), compileProtobuf(t, todaysSource(t))
 	reportLost(t, released.facts().requireSome(t, 400).without(today.facts()), nil)
 	for name, m := range today.messages {
@@ -36,6 +37,7 @@ func TestSystemQuickProtobufNumbers(t *testing.T) {
 
 // Nodes of the release stop at what they do not know. The option "level" tells the leader when it may use a field.
 func TestSystemQuickProtobufLevels(t *testing.T) {
+	t.Parallel()
 	level := releasedLevel(t, release.Latest)
 	if oldest := releasedLevel(t, release.Level1); fsm.MinLevel > oldest {
 		t.Errorf("MinLevel in fsm/level.go is %d, but clusters of %s have level %d", fsm.MinLevel, release.Level1, oldest)

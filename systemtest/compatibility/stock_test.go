@@ -47,6 +47,7 @@ type stock struct {
 	sqsReceipt               string
 
 	level2 *level2Stock // nil: the release is older
+	level3 *level3Stock // nil: the release is older
 }
 
 func (c *cluster) newStock(name string) *stock {
@@ -60,6 +61,9 @@ func (c *cluster) newStock(name string) *stock {
 	s.storeSQS()
 	if c.hasLevel2Data() {
 		s.level2 = newLevel2Stock(s)
+	}
+	if c.hasLevel3Data() {
+		s.level3 = newLevel3Stock(s)
 	}
 	return s
 }

@@ -30,6 +30,9 @@ func (s *stock) useRestored() {
 	if s.level2 != nil {
 		s.level2.useData()
 	}
+	if s.level3 != nil {
+		s.level3.useData()
+	}
 }
 
 func (s *stock) useLogins() {

@@ -20,29 +20,33 @@ import (
 
 func TestSystemQuickRollingUpgrade(t *testing.T) {
 	t.Parallel()
+	workers := buildWorkers(t, release.Latest, "go", "python", "typescript")
 	u := startUpgrade(t, release.Latest, "wal", load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond})
-	u.run(func() {})
+	u.run(workers, func() {})
 }
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
 func TestSystemRollingUpgrade(t *testing.T) {
-	for _, logStore := range []string{"wal", "bolt"} {
-		t.Run(logStore, func(t *testing.T) {
-			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
-				o := load.Everything()
-				o.Scenarios = 0 // they expect today's rules
-				if commit == release.Level1 {
-					o.Streams, o.Subscribers = false, 0
-				}
-				if commit == release.Level2 {
-					o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
-				}
-				// raft-wal serves compacted entries until their whole segment is deleted.
-				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
-				u.run(u.sendSnapshot)
-			})
+	t.Parallel()
+	eachLogStore(t, func(t *testing.T, logStore string) {
+		eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) {
+			o := load.Everything()
+			o.Scenarios = 0 // they expect today's rules
+			if commit == release.Level1 {
+				o.Streams, o.Subscribers = false, 0
+			}
+			if commit == release.Level2 {
+				o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
+			}
+			var workers []workerPair
+			if releasedSince(commit, release.Level2) {
+				workers = buildWorkers(t, commit, "go", "python", "typescript")
+			}
+			// raft-wal serves compacted entries until their whole segment is deleted.
+			u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
+			u.run(workers, u.sendSnapshot)
 		})
-	}
+	})
 }
 
 // upgrade is a cluster of a release under load.
@@ -57,6 +61,9 @@ func startUpgrade(t *testing.T, commit, logStore string, o load.Options, flags .
 	today := todaysProgram(t)
 	defaults := []string{"--log-store=" + logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug"} // faults read the log
 	c := startReleased(t, commit, 3, append(defaults, flags...)...)
+	if c.hasLevel3Data() {
+		c.addStandby()
+	}
 	o.Seed, o.Logf = 1, t.Logf
 	o.Clients = func(worker int, base http.RoundTripper) (*client.Client, error) {
 		config := client.Config{URLs: c.URLs(worker), Token: c.Token(), RetryTimeout: nodes.Timeout, Transport: base}
@@ -71,12 +78,12 @@ func startUpgrade(t *testing.T, commit, logStore string, o load.Options, flags .
 }
 
 // run upgrades all nodes, goes back with all of them, and upgrades them until the level has risen. It calls mixed while the leader
-// runs another version than both followers.
-func (u *upgrade) run(mixed func()) {
+// runs another version than both followers. A standby follows a leader of the other version, too.
+func (u *upgrade) run(workers []workerPair, mixed func()) {
 	t := u.t
 	first, others := u.Nodes[0], u.Nodes[1:]
 	if u.hasLevel2Data() {
-		u.workers = u.startWorkers()
+		u.workers = u.startWorkers(workers)
 	}
 	ofRelease := u.newStock("release")
 	shown := u.stockContents()
@@ -85,6 +92,7 @@ func (u *upgrade) run(mixed func()) {
 	ofMixed := u.newStock("mixed") // today's leader writes, and old followers apply
 	mixed()
 	u.install(u.today, others...)
+	u.installOnStandby(u.today)
 	ofToday := u.newStock("today")
 	u.waitLevel(releasedLevel(t, u.origin))
 
@@ -95,10 +103,12 @@ func (u *upgrade) run(mixed func()) {
 	ofToday.use()
 	mixed()
 	u.install(u.released, others...)
+	u.installOnStandby(u.released)
 
 	before = u.stockContents()
 	u.shortenLevelDelay()
 	u.install(u.today, u.Nodes...)
+	u.installOnStandby(u.today)
 	u.waitLevel(fsm.MaxLevel)
 	u.waitProgress()
 	u.requireContents("after the level has risen", before)
@@ -178,6 +188,11 @@ func (u *upgrade) finish() {
 	for _, w := range u.workers {
 		w.finish()
 	}
+	if u.hasLevel3Data() {
+		for _, w := range u.workers {
+			w.handOverWorkflows(w.otherVersion)
+		}
+	}
 	must(u.t, u.load.Finish(u.t.Context()))
 	findings, undecided := u.load.History().Findings()
 	for _, finding := range findings {
@@ -185,6 +200,9 @@ func (u *upgrade) finish() {
 	}
 	if len(undecided) > 0 {
 		u.t.Errorf("undecided: %q", undecided)
+	}
+	if u.standby != nil {
+		u.waitStandby()
 	}
 	u.waitSameState()
 }

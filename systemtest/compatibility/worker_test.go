@@ -32,29 +32,68 @@ type worker struct {
 	producer sync.WaitGroup
 	stopped  atomic.Bool
 	sent     atomic.Int64 // short jobs
+
+	// workflows wait in the queue until the end of the upgrade, and then otherVersion gets them.
+	workflows    map[client.StepKind]client.Ref
+	otherVersion *worker
 }
 
 var shortJobLine = regexp.MustCompile(`begin job-.*\n`)
 
-// startWorkers starts a worker of each library, both of the cluster's release and of today.
-func (c *cluster) startWorkers() (workers []*worker) {
+// workerPair has the workers of one language, with the library of a release and with today's.
+type workerPair struct {
+	language        string
+	released, today *exec.Cmd
+}
+
+// buildWorkers comes before the start of a load, which would slow the compilers down.
+func buildWorkers(t *testing.T, commit string, languages ...string) (pairs []workerPair) {
+	for _, language := range languages {
+		released := workerCommand(t, commit, language, release.Source(t, commit))
+		today := workerCommand(t, commit, language, todaysSource(t))
+		pairs = append(pairs, workerPair{language, released, today})
+	}
+	return pairs
+}
+
+// startWorkers starts each worker with a queue of its own.
+func (c *cluster) startWorkers(pairs []workerPair) (workers []*worker) {
 	t := c.t
-	key := get(c.admin().CreateAPIKey(t.Context(), "workers", []string{"receive worker-*"}, 0))(t)
-	for version, source := range map[string]string{"released": release.Source(t, c.origin), "today": todaysSource(t)} {
-		program := filepath.Join(t.TempDir(), "goworker")
-		output(t, source, "go", "build", "-o", program, get(filepath.Abs("testdata/worker.go"))(t))
-		for language, cmd := range map[string]*exec.Cmd{
-			"go":         command(t, program),
-			"python":     python(t, source, filepath.Join(source, "sdk/python/tests/contract_worker.py"), "thread"),
-			"typescript": command(t, "node", filepath.Join(typeScriptPackage(t, source), "test/contract-worker.mjs")),
-		} {
-			workers = append(workers, c.startWorker("worker-"+version+"-"+language, c.withKey(cmd, key)))
-		}
+	rights := []string{"receive worker-*"}
+	if c.hasLevel3Data() {
+		rights = append(rights, "send worker-*") // for the children of workflows
+	}
+	key := get(c.admin().CreateAPIKey(t.Context(), "workers", rights, 0))(t)
+	for _, pair := range pairs {
+		released := c.startWorker("worker-released-"+pair.language, c.withKey(pair.released, key))
+		today := c.startWorker("worker-today-"+pair.language, c.withKey(pair.today, key))
+		released.otherVersion, today.otherVersion = today, released
+		workers = append(workers, released, today)
 	}
 	for _, w := range workers {
 		w.waitProgress()
+		if c.hasLevel3Data() {
+			w.beginWorkflows()
+		}
 	}
 	return workers
+}
+
+// workerCommand prepares a worker with the library in source, for the upgrade from a release.
+func workerCommand(t *testing.T, commit, language, source string) *exec.Cmd {
+	switch language {
+	case "python":
+		return python(t, source, filepath.Join(source, "sdk/python/tests/contract_worker.py"), "thread")
+	case "typescript":
+		return command(t, "node", filepath.Join(typeScriptPackage(t, source), "test/contract-worker.mjs"))
+	}
+	code := get(filepath.Abs("testdata/worker.go"))(t)
+	if releasedSince(commit, release.Level3) {
+		code = "./systemtest/contract/goworker" // also runs workflows
+	}
+	program := filepath.Join(t.TempDir(), "goworker")
+	output(t, source, "go", "build", "-o", program, code)
+	return command(t, program)
 }
 
 func (c *cluster) startWorker(queue string, cmd *exec.Cmd) *worker {
@@ -106,7 +145,7 @@ func (w *worker) waitProgress() {
 	}))
 }
 
-// finish checks that each job was stored once, has begun once, and is done.
+// finish checks that each job was stored once, has begun once, and is done. Workflows still wait.
 func (w *worker) finish() {
 	t := w.t
 	w.stopped.Store(true)
@@ -115,10 +154,11 @@ func (w *worker) finish() {
 	jobs := w.sent.Load() + 1
 	must(t, nodes.Until(t.Context(), nodes.Timeout, w.queue+" has done all jobs", func() error {
 		q, err := w.api.Queue(t.Context(), w.queue)
-		if err == nil && (q.MessageCount != 0 || q.Finished != jobs) {
+		if err == nil && (q.MessageCount != int64(len(w.workflows)) || q.Finished != jobs) {
 			err = fmt.Errorf("%d of %d are finished, and %d are left", q.Finished, jobs, q.MessageCount)
 		}
 		return err
 	}))
-	equal(t, "jobs that "+w.queue+" has begun", int64(strings.Count("\n"+readFile(t, w.dir, "log"), "\nbegin ")), jobs)
+	begun := strings.Count("\n"+readFile(t, w.dir, "log"), "\nbegin ")
+	equal(t, "jobs that "+w.queue+" has begun", begun, int(jobs)+len(w.workflows))
 }
