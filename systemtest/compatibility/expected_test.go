@@ -19,6 +19,48 @@ var expectedFailures = []expectedFailure{
 	// Libraries
 
 	// Helm values and alerts
+	{
+		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
+		failure: "number as a tag: rejected",
+		outlook: awaitsRepair,
+		reason:  "the chart demands quotes around each number that stands for a text",
+	},
+	{
+		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
+		failure: "boolean as a tag: rejected",
+		outlook: awaitsRepair,
+		reason:  "the chart demands quotes around each boolean that stands for a text",
+	},
+	{
+		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
+		failure: "number as the name of a tag: rejected",
+		outlook: awaitsRepair,
+		reason:  "the chart rejects a name that looks like a number, even in quotes",
+	},
+	{
+		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
+		failure: "lost StatefulSet fastqueue .template.spec.containers[fastqueue].image = fastqueue (",
+		outlook: irreparable,
+		reason:  "since 0.4, an image without a tag gets the version of the chart",
+	},
+	{
+		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
+		failure: "lost installation without a Job",
+		outlook: irreparable,
+		reason:  "since 0.4, a Job waits for the nodes, and a sidecar can keep that Job running",
+	},
+	{
+		test: "TestSystemReleasedAlerts", commit: release.Level2,
+		failure: "false alert FastQueueNoConsumers for celery.chords",
+		outlook: irreparable,
+		reason:  "since 0.4, chords count their tasks in a queue without consumers",
+	},
+	{
+		test: "TestSystemReleasedAlerts", commit: release.Schema2,
+		failure: "missing alert FastQueueNoConsumers for full",
+		outlook: irreparable,
+		reason:  "since 0.2, the states visible and in_flight are called ready and leased",
+	},
 }
 
 type expectedFailure struct {

@@ -1,0 +1,13 @@
+# Values for the chart of 0.3, by name. Its tests and its guide pass most of them with --set.
+five nodes: "replicas: 5"
+removed nodes: "{replicas: 3, removedNodes: [fastqueue-3, fastqueue-4]}"
+one machine: "spread: {machines: preferred}"
+own secrets: "{existingSecret: fastqueue, tls: {existingSecret: fastqueue-tls}}"
+no encryption: "tls: {enabled: false}"
+tag in the repository: "image: {repository: 'registry:5000/fastqueue:old'}"
+pruning: "{image: {tag: v2}, apply: {prune: true}, config: {queues: [{name: emails}, {name: new}]}}"
+issuers: "config: {issuers: [{login: true}, {kubernetes: true}]}"
+service account token: "mountServiceAccountToken: true"
+number as a tag: "config: {queues: [{name: a, tags: {tier: 1}}]}"
+boolean as a tag: "config: {queues: [{name: a, tags: {pii: true}}]}"
+number as the name of a tag: "config: {queues: [{name: a, tags: {'2026': budget}}]}"
