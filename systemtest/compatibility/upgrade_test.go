@@ -26,27 +26,31 @@ func TestSystemQuickRollingUpgrade(t *testing.T) {
 }
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
+//
+// Runs alone, because this load takes all CPUs. A starved leader loses its role, and a stock cannot
+// repeat a request with an unknown outcome, such as the change of a password.
 func TestSystemRollingUpgrade(t *testing.T) {
-	t.Parallel()
-	eachLogStore(t, func(t *testing.T, logStore string) {
-		eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) {
-			o := load.Everything()
-			o.Scenarios = 0 // they expect today's rules
-			if commit == release.Level1 {
-				o.Streams, o.Subscribers = false, 0
-			}
-			if commit == release.Level2 {
-				o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
-			}
-			var workers []workerPair
-			if releasedSince(commit, release.Level2) {
-				workers = buildWorkers(t, commit, "go", "python", "typescript")
-			}
-			// raft-wal serves compacted entries until their whole segment is deleted.
-			u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
-			u.run(workers, u.sendSnapshot)
+	for _, logStore := range []string{"wal", "bolt"} {
+		t.Run(logStore, func(t *testing.T) {
+			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+				o := load.Everything()
+				o.Scenarios = 0 // they expect today's rules
+				if commit == release.Level1 {
+					o.Streams, o.Subscribers = false, 0
+				}
+				if commit == release.Level2 {
+					o.Handlers = 0 // after the pause of sendSnapshot, its nodes push jobs whose leases have expired
+				}
+				var workers []workerPair
+				if releasedSince(commit, release.Level2) {
+					workers = buildWorkers(t, commit, "go", "python", "typescript")
+				}
+				// raft-wal serves compacted entries until their whole segment is deleted.
+				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
+				u.run(workers, u.sendSnapshot)
+			})
 		})
-	})
+	}
 }
 
 // upgrade is a cluster of a release under load.
