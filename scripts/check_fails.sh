@@ -171,6 +171,13 @@ mistake_system:helm() {
   only_system_test TestSystemQuickHelmValues
   sed -i 's/\[3, 5, 7]/[3, 5]/' deploy/helm/fastqueue/values.schema.json
 }
+# With another hash of their names, a node finds the steps that it has saved, but not those of a release.
+cases+=(system:steps)
+expected[system:steps]='final step records of .*step charge: paid twice'
+mistake_system:steps() {
+  only_system_test TestSystemQuickDirectoryAfterKill
+  sed -i 's/fnv.New32a()/fnv.New32()/' fsm/step.go
+}
 mistake_kubernetes() {
   sed -i '/^func TestSystemKubernetesTemplates(/!s/^func TestSystemKubernetes/func TestSystemLeftOut/' systemtest/*/*_test.go
   sed -i 's/size: 20Gi/size: 30Gi/' deploy/helm/fastqueue/values.yaml
