@@ -11,7 +11,8 @@ import (
 
 // Each chord sends its callback or its error callback once, whichever library starts it, runs its tasks and ends it.
 func TestSystemCeleryChordsDuringAnUpgrade(t *testing.T) {
-	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) {
+	t.Parallel()
+	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
 		for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": todaysProgram(t)} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel() // it mostly waits for the checks of the chords

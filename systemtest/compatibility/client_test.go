@@ -3,7 +3,13 @@
 package compatibility
 
 import (
+	"fmt"
+	"net/url"
+	"path"
 	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,45 +48,74 @@ func TestSystemQuickClientNames(t *testing.T) {
 }
 
 func TestSystemNamesOfOtherGoPackages(t *testing.T) {
+	t.Parallel()
 	for _, dir := range []string{"client/clienttest", "sdk/go/otelfastqueue"} {
-		t.Run(filepath.Base(dir), func(t *testing.T) { comparePackage(t, dir, release.Level2, nil) })
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			t.Parallel()
+			comparePackage(t, dir, release.Level2, nil)
+		})
 	}
+}
+
+var (
+	// inTool matches a change in a package that programs have no reason to import.
+	inTool = regexp.MustCompile(`^(\./|package ` + goModule + `)(cmd|deploy|docs|scripts|systemtest)\b`)
+	// newVersion matches the changes that each release makes.
+	newVersion = regexp.MustCompile(`^(Version|\./client\.Version|\./fsm\.MaxLevel): value changed`)
+)
+
+// From version 0.4, the promise covers client, auth, cluster, fsm, httpd and their subpackages.
+// apidiff itself ignores internal packages.
+func TestSystemNamesOfTheGoModule(t *testing.T) {
+	t.Parallel()
+	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
+		lost := slices.DeleteFunc(lostGoNames(t, commit, "."), inTool.MatchString)
+		reportLost(t, lost, nil)
+	})
 }
 
 // comparePackage compares the exported names of a Go package with those of each release from first on.
 func comparePackage(t *testing.T, dir, first string, exceptions map[string][]string) {
-	exported := func(t *testing.T, source string) string {
-		file := filepath.Join(t.TempDir(), "client.api")
-		output(t, filepath.Join(source, dir), "go", "run", apidiff, "-w", file, ".")
-		return file
-	}
-	today := exported(t, todaysSource(t))
-	eachReleaseFrom(t, first, func(t *testing.T, commit string) {
-		var lost []string
-		for line := range strings.Lines(output(t, "", "go", "run", apidiff, "-incompatible", exported(t, release.Source(t, commit)), today)) {
-			lost = append(lost, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
-		}
-		reportLost(t, lost, exceptions[commit])
+	eachReleaseInParallel(t, first, func(t *testing.T, commit string) {
+		reportLost(t, lostGoNames(t, commit, dir), exceptions[commit])
 	})
+}
+
+// lostGoNames returns the incompatible changes of a package, or of the whole module if dir is ".".
+func lostGoNames(t *testing.T, commit, dir string) (lost []string) {
+	isModule := fmt.Sprint("-m=", dir == ".")
+	exported := func(source string) string {
+		name := url.PathEscape(path.Base(apidiff) + "-" + runtime.Version() + "-" + dir)
+		return builtFrom(t, source, name, func(file string) {
+			output(t, filepath.Join(source, dir), "go", "run", apidiff, isModule, "-w", file, path.Join(goModule, dir))
+		})
+	}
+	released, today := exported(release.Source(t, commit)), exported(todaysSource(t))
+	changes := output(t, "", "go", "run", apidiff, isModule, "-incompatible", released, today)
+	for line := range strings.Lines(changes) {
+		lost = append(lost, strings.TrimSpace(strings.TrimPrefix(line, "- ")))
+	}
+	return slices.DeleteFunc(lost, newVersion.MatchString)
 }
 
 func TestSystemQuickReleasedClientWithTodaysNode(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, commit string) {
+	eachReleaseInParallel(t, release.Schema2, func(t *testing.T, commit string) {
 		runUsersProgram(t, commit, release.Source(t, commit), todaysProgram(t))
 	})
 }
 
 func TestSystemQuickTodaysClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
 		runUsersProgram(t, commit, todaysSource(t), release.Program(t, commit))
 	})
 }
 
 // The programs expect nothing that their own release did not do.
-func TestSystemReleasedClientWithReleasedNode(t *testing.T) {
-	eachRelease(t, func(t *testing.T, commit string) {
+func TestSystemReleasedGoClientWithReleasedNode(t *testing.T) {
+	t.Parallel()
+	eachReleaseInParallel(t, release.Schema2, func(t *testing.T, commit string) {
 		runUsersProgram(t, commit, release.Source(t, commit), release.Program(t, commit))
 	})
 }

@@ -17,6 +17,98 @@ import (
 // An entry that no longer fails makes its test fail, so remove the entry with the repair.
 var expectedFailures = []expectedFailure{
 	// Libraries
+	{"TestSystemReleasedGoTests", release.Schema2,
+		"client: TestTokensAreRefreshedAndALoginIsTheLastResort",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestTokensAreRefreshedBeforeALogin",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestTokensAreRefreshedBeforeALogin",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestRejectedTokenIsRenewedOnce",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestRejectedTokenIsRenewedOnce",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestFailoverOnlyWithoutASecondEffect/send,_not_found",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestFailoverOnlyWithoutASecondEffect/send,_not_found",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestFailoverOnlyWithoutASecondEffect/send,_server's_fault",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestFailoverOnlyWithoutASecondEffect/send,_server's_fault",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestWorkEndsOnlyAfterPermanentErrors/40",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestWorkEndsOnlyAfterPermanentErrors/40",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestAPIKeyFileIsReadAgain",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestSetRoleChangesRightsOnlyWithTheRole",
+		awaitsRepair, "A mock's 200 without a body counts as the response of a proxy."},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestClientLeavesAStoppingNode",
+		irreparable, streamFirst},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestLostConnectionStaysUnknownAfterARefusedOne",
+		irreparable, streamFirst},
+	{"TestSystemReleasedGoTests", release.Schema2,
+		"client: TestPatienceEndsBeforeTheKeyIsForgotten",
+		intended, shorterRetries},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestRetriesEndBeforeTheKeyExpires",
+		intended, shorterRetries},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestRetriesEndBeforeTheKeyExpires",
+		intended, shorterRetries},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestResultsAndSets/sealed-",
+		intended, "A job that sends to a sealed set is dead at once, because no retry can succeed."},
+
+	{"TestSystemReleasedPythonTests", release.Level2,
+		"test_types.py: test_invalid_payload_is_dead_at_once",
+		irreparable, "A missing result in a text queue was None, and is now the empty text."},
+	{"TestSystemReleasedPythonTests", release.Level2,
+		"test_bad_input.py: test_wrong_message[1-{'priority': 10}-Priority]",
+		irreparable, "The error began with the field Priority, and now with the option priority."},
+	{"TestSystemReleasedCeleryTests", release.Level2,
+		"test_celery.py: test_what_cannot_work_says_so",
+		intended, "The test expects an error from remote control, which now works."},
+
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"producer.test.mjs: without the right manage, a handle cancels its job",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"released node: producer.test.mjs: without the right manage, a handle cancels its job",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"bad-input.test.mjs: a worker waits once a proxy has responded",
+		awaitsRepair, mockedError},
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"bad-input.test.mjs: a cluster whose level is too low",
+		awaitsRepair, "The advice for upgrade_unfinished no longer names level 2."},
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"bad-input.test.mjs: an address that is not FastQueue",
+		intended, "A send that got a foreign response may have run, so its outcome is unknown."},
+	{"TestSystemReleasedTypeScriptTests", release.Level2,
+		"worker.test.mjs: follow-up jobs are sent only with a success",
+		intended, "The test expects an error for 11 follow-up jobs, and the limit is now 500."},
+	{"TestSystemQuickTypeScriptNames", release.Level2,
+		"151b220-fakes.mts:6:",
+		irreparable, "Job has ten more required members, which a user's fake lacks."},
+	{"TestSystemQuickTypeScriptNames", release.Level2,
+		"151b220-fakes.mts:22: Property 'errors' is missing",
+		irreparable, "JobStatus has one more required member, which a user's fake lacks."},
 
 	// Helm values and alerts
 	{
@@ -63,6 +155,16 @@ var expectedFailures = []expectedFailure{
 	},
 }
 
+// The reasons that several entries share.
+const (
+	mockedError = "An error from a user's mock of a node counts as the response of a proxy, unless " +
+		"it has an outcome, or a detail and a request_id."
+	streamFirst = "From version 0.3 the client first tries to open a stream, so a mock that counts " +
+		"requests sees one more."
+	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
+		"cluster can forget its idempotency key after two minutes."
+)
+
 type expectedFailure struct {
 	// test is the name of a top-level test that calls expectFailures.
 	test   string
@@ -80,6 +182,8 @@ const (
 	awaitsRepair outlook = "awaits a repair"
 	// The programs for two releases need opposite things, and the later release wins.
 	irreparable outlook = "cannot be repaired for both releases"
+	// The test insists on a limit that was lifted, or on a wrong result that was corrected.
+	intended outlook = "is intended"
 )
 
 // expectations are the expected failures of one top-level test. Parallel subtests can share them.
@@ -131,7 +235,7 @@ func (e *expectations) report(t *testing.T, commit string, failures ...string) {
 		}
 		e.occurred[i].Store(true)
 		entry := e.entries[i]
-		t.Logf("known break, which %s: %s: %s", entry.outlook, entry.failure, entry.reason)
+		t.Logf("expected failure, which %s: %s: %s", entry.outlook, entry.failure, entry.reason)
 	}
 }
 
@@ -148,7 +252,7 @@ func TestSystemQuickExpectedFailuresHaveTests(t *testing.T) {
 		if !strings.Contains(body, "expectFailures(t)") {
 			t.Errorf("%q: there is no test %s that calls expectFailures", entry.failure, entry.test)
 		}
-		hasOutlook := entry.outlook == awaitsRepair || entry.outlook == irreparable
+		hasOutlook := slices.Contains([]outlook{awaitsRepair, irreparable, intended}, entry.outlook)
 		hasRelease := slices.Contains(release.Commits, entry.commit)
 		if !hasRelease || entry.failure == "" || !hasOutlook || entry.reason == "" {
 			t.Errorf("%+v needs a released commit, a failure, an outlook and a reason", entry)

@@ -17,7 +17,12 @@ import (
 
 // Version 0.3 knows neither Overflow nor the pool of a subscription, so the worker must do without them.
 func TestSystemGoWorkerWaitsForRoomOnAReleasedNode(t *testing.T) {
-	c := startNode(t, release.Program(t, release.Level2))
+	t.Parallel()
+	eachReleaseInParallel(t, release.Level2, checkWorkerWaitsForRoom)
+}
+
+func checkWorkerWaitsForRoom(t *testing.T, commit string) {
+	c := startNode(t, release.Program(t, commit))
 	for name, protocol := range map[string]client.Protocol{"stream": client.OnlyStream, "http": client.OnlyHTTP} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), nodes.Timeout)

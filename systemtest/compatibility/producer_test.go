@@ -65,3 +65,23 @@ func TestSystemQuickProducersWithOlderClusters(t *testing.T) {
 	t.Run("today's node at level 2", check)
 	c.waitLevel(2)
 }
+
+// A producer that uses nothing new sends the requests of version 0.4, which its nodes understand.
+func TestSystemPythonAndTypeScriptProducersAtLevel3(t *testing.T) {
+	t.Parallel()
+	c := startReleased(t, release.Level3, 1)
+	check := func(t *testing.T) {
+		for _, language := range []string{"python", "typescript"} {
+			released := c.requestsOf(t, language, release.Source(t, release.Level3), "old")
+			today := c.requestsOf(t, language, todaysSource(t), "old")
+			if len(released) < 10 || !slices.Equal(today, released) {
+				t.Errorf("%s sends\n%s\nwant\n%s", language, strings.Join(today, "\n"), strings.Join(released, "\n"))
+			}
+		}
+	}
+	t.Run("released node", check)
+	c.stop(c.Nodes...)
+	c.start(todaysProgram(t), c.Nodes...)
+	t.Run("today's node at level 3", check)
+	c.waitLevel(3)
+}

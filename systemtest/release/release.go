@@ -35,7 +35,7 @@ var Commits = []string{Schema2, Level1, Level2, Level3}
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
 	t.Helper()
-	return cached(t, commit, "source", func(dir string) error {
+	return Cached(t, commit, "source", func(dir string) error {
 		root, err := run(".", "git", "rev-parse", "--show-toplevel")
 		if err != nil {
 			return err
@@ -57,15 +57,18 @@ func Source(t testing.TB, commit string) string {
 func Program(t testing.TB, commit string) string {
 	t.Helper()
 	source := Source(t, commit)
-	return cached(t, commit, "fastqueue-"+runtime.Version(), func(path string) error {
+	return Cached(t, commit, "fastqueue-"+runtime.Version(), func(path string) error {
 		_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cmd/fastqueue")
 		return err
 	})
 }
 
-// cached returns the path of a file or directory in the cache of a commit. If it is missing, one process creates it under
+// CommitOf returns the full hash of the commit for a directory that Source has returned.
+func CommitOf(source string) string { return filepath.Base(filepath.Dir(source)) }
+
+// Cached returns the path of a file or directory in the cache of a commit. If it is missing, one process creates it under
 // another name while the others wait, so a killed test leaves nothing half done.
-func cached(t testing.TB, commit, name string, create func(path string) error) string {
+func Cached(t testing.TB, commit, name string, create func(path string) error) string {
 	t.Helper()
 	check := func(err error) {
 		t.Helper()

@@ -1,0 +1,125 @@
+//go:build system
+
+package compatibility
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+const (
+	pytestDir  = "sdk/python/tests/"
+	vitestDir  = "sdk/typescript/test/"
+	starterDir = "sdk/java/spring-boot-starter/src/test/java/com/github/fastqueue/spring/"
+)
+
+// leftOut lists the released tests that do not run. A test that shows a break does not belong
+// here, but in expectedFailures.
+//
+// In Go, the type checker finds the tests that use private names (see goTests). In the other
+// languages, a test that only borrows a private name runs for as long as that name exists.
+var leftOut = []omission{
+	{
+		reason:  "They test private modules.",
+		commits: []string{release.Level2, release.Level3},
+		tests:   []releasedTest{{file: pytestDir + "test_http.py"}},
+	},
+	{
+		reason:  "They test private modules.",
+		commits: []string{release.Level3},
+		tests: []releasedTest{
+			{file: pytestDir + "test_gate.py"},
+			{file: pytestDir + "test_slots.py"},
+			{file: vitestDir + "frame.test.mjs"},
+			{file: vitestDir + "gate.test.mjs"},
+			{file: vitestDir + "leases.test.mjs"},
+			{file: vitestDir + "pool.test.mjs"},
+		},
+	},
+	{
+		reason: "Their fixtures import a private name, and Django 6 needs a newer Python than the " +
+			"one that the library's tools are installed for.",
+		commits: []string{release.Level2, release.Level3},
+		tests: []releasedTest{
+			{file: "sdk/python/django_tests/test_failures.py"},
+			{file: "sdk/python/django_tests/test_tasks.py"},
+		},
+	},
+	{
+		reason:  "It fails as soon as the library or the node gains a setting, which breaks no program.",
+		commits: []string{release.Level2},
+		tests: []releasedTest{
+			{pytestDir + "test_producer.py", "test_library_knows_all_settings_of_a_queue"},
+		},
+	},
+	{
+		reason:  "It calls methods whose signatures differ between the releases (see clientExceptions).",
+		commits: []string{release.Schema2},
+		tests:   []releasedTest{{"client/calls_test.go", "TestCallsOnTheWire"}},
+	},
+	{
+		reason: "It has a literal of Group without field names. As in Go's own promise, " +
+			"a struct may gain fields.",
+		commits: []string{release.Level1, release.Level2},
+		tests:   []releasedTest{{"client/calls_test.go", "TestRequestsOfCalls"}},
+	},
+	{
+		reason:  "They compare files of the repository with each other, and do not use the library.",
+		commits: []string{release.Level3},
+		tests: []releasedTest{
+			{file: "client/explanation_test.go"},
+			{pytestDir + "test_explanations.py", "test_the_django_backend_explains_its_options"},
+			{pytestDir + "test_explanations.py", "test_the_celery_module_explains_its_options"},
+			{vitestDir + "package.test.mjs", "the package.json for Git URLs describes this package"},
+			{starterDir + "StartTest.java", "idesGetDescriptionsOfAllProperties"},
+		},
+	},
+}
+
+type omission struct {
+	reason  string
+	commits []string
+	tests   []releasedTest
+}
+
+// A releasedTest without a name stands for the whole file.
+type releasedTest struct{ file, name string }
+
+func testsLeftOut(commit, file string) (names []string) {
+	for _, entry := range leftOut {
+		for _, test := range entry.tests {
+			if test.file == file && slices.Contains(entry.commits, commit) {
+				names = append(names, test.name)
+			}
+		}
+	}
+	return names
+}
+
+func isFileLeftOut(commit, file string) bool {
+	return slices.Contains(testsLeftOut(commit, file), "")
+}
+
+func TestSystemQuickLeftOutTestsExist(t *testing.T) {
+	t.Parallel()
+	for _, entry := range leftOut {
+		if entry.reason == "" || len(entry.commits) == 0 {
+			t.Errorf("%q need a reason and a release", entry.tests)
+		}
+		for _, commit := range entry.commits {
+			source := release.Source(t, commit)
+			for _, test := range entry.tests {
+				code, err := os.ReadFile(filepath.Join(source, test.file))
+				declaration := `(func |def |void |\(")` + regexp.QuoteMeta(test.name) + `[("]`
+				if err != nil || test.name != "" && !regexp.MustCompile(declaration).Match(code) {
+					t.Errorf("release %s has no test %q: remove it from leftOut", commit, test)
+				}
+			}
+		}
+	}
+}
