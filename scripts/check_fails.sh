@@ -186,6 +186,48 @@ mistake_relay() {
   sed -i '/^func TestSystemRelayKilledBeforeDelete(/!s/^func TestSystemRelay/func TestSystemLeftOut/' systemtest/relay/*_test.go
   sed -i 's/ Key: r.id,//' cmd/fastqueue/relay/row.go
 }
+# Keeps one of the tests of the compatibility guard.
+only_guard_test() {
+  sed -i "/^func $1(/!s/^func TestSystem/func leftOut/" systemtest/compatibility/*_test.go
+}
+# These four change a behaviour but no name, so only the released tests show them.
+cases+=(compatibility:go compatibility:python compatibility:typescript compatibility:java)
+expected[compatibility:go]='incompatible with .*TestEnsureQueueFailsIfMessagesWouldBeLost'
+mistake_compatibility:go() {
+  only_guard_test TestSystemReleasedGoTests
+  sed -i '/cannot become a topic/s/CodeQueueExists/CodeQueueFull/' client/ensure.go
+}
+# Deleting a missing schedule fails, instead of returning false.
+break_unschedule() { git grep -l '"schedule_not_found"' "$1" | xargs sed -i 's/"schedule_not_found"/"mistake"/'; }
+expected[compatibility:python]='incompatible with .*test_producer\.py: test_.*schedule'
+mistake_compatibility:python() {
+  only_guard_test TestSystemReleasedPythonTests
+  break_unschedule sdk/python/src
+}
+expected[compatibility:typescript]='incompatible with .*producer\.test\.mjs: .*schedule'
+mistake_compatibility:typescript() {
+  only_guard_test TestSystemReleasedTypeScriptTests
+  break_unschedule sdk/typescript/src
+}
+expected[compatibility:java]='incompatible with .*ProducerTest\.java: .*[sS]chedule'
+mistake_compatibility:java() {
+  only_guard_test TestSystemReleasedJavaClientTests
+  break_unschedule sdk/java/client/src/main
+}
+# The libraries still compile, but a user's own Tracer does not.
+cases+=(compatibility:java_interface)
+expected[compatibility:java_interface]='Tracer\.mistake: METHOD_ADDED_TO_INTERFACE'
+mistake_compatibility:java_interface() {
+  only_guard_test TestSystemJavaNames
+  git grep -lE '(interface|implements) Tracer \{' sdk/java | xargs sed -i \
+    's/interface Tracer {/& void mistake();/; s/implements Tracer {/& public void mistake() {}/'
+}
+cases+=(compatibility:go_module)
+expected[compatibility:go_module]='auth\.NewHasher: changed'
+mistake_compatibility:go_module() {
+  only_guard_test TestSystemNamesOfTheGoModule
+  sed -i 's/^func NewHasher()/func NewHasher(...int)/' auth/*.go
+}
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests
