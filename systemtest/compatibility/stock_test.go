@@ -19,6 +19,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
 const (
@@ -74,10 +75,30 @@ func (s *stock) n(name string) string { return s.prefix + name }
 // producer returns a client with the stock's API key. It has its own idempotency keys, which no load of the admin displaces.
 func (s *stock) producer() *client.Client { return s.c.connect(client.Config{APIKey: s.key.Key}) }
 
+// retryTimeouts repeats a request that hashes a password, which can time out on a busy machine.
+func (s *stock) retryTimeouts(what string, request func() error) {
+	s.t.Helper()
+	must(s.t, nodes.Until(s.t.Context(), nodes.Timeout, what, func() error {
+		err := request()
+		if err != nil && codeOf(err) != client.CodeTimeout {
+			return nodes.Permanent(err)
+		}
+		return err
+	}))
+}
+
 func (s *stock) storeCredentials() {
 	ctx := s.t.Context()
-	must(s.t, s.api.Register(ctx, s.n("ada"), "her first password", "look *"))
-	must(s.t, s.api.ResetPassword(ctx, s.n("ada"), userPassword))
+	s.retryTimeouts("the registration", func() error {
+		err := s.api.Register(ctx, s.n("ada"), "her first password", "look *")
+		if codeOf(err) == client.CodeUserExists { // an attempt has succeeded after its timeout
+			return nil
+		}
+		return err
+	})
+	s.retryTimeouts("the change of a password", func() error {
+		return s.api.ResetPassword(ctx, s.n("ada"), userPassword)
+	})
 	must(s.t, s.api.SetRights(ctx, s.n("ada"), []string{"look *", "send " + s.n("jobs"), "receive " + s.n("fi*"), "manage " + s.n("her-*"), "backup"}))
 	for _, tokens := range []*client.Tokens{&s.login, &s.endedLogin} {
 		body := fmt.Sprintf(`{"username": %q, "password": %q}`, s.n("ada"), userPassword)
