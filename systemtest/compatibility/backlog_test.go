@@ -28,7 +28,7 @@ const backlogQueue = "backlog"
 // Level 1 stores each message in its own records, and later levels pack them into blocks. A queue of level 1 gets both kinds.
 func TestSystemUpgradeWithBacklog(t *testing.T) {
 	t.Parallel()
-	eachReleaseAtOnce(t, release.Level1, upgradeWithBacklog)
+	eachReleaseInParallel(t, release.Level1, upgradeWithBacklog)
 }
 
 func upgradeWithBacklog(t *testing.T, commit string) {

@@ -20,7 +20,7 @@ import (
 func TestSystemKubernetesReleasedValues(t *testing.T) {
 	t.Parallel()
 	expected := expectFailures(t)
-	eachReleaseAtOnce(t, release.Level2, func(t *testing.T, commit string) {
+	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
 		releasedChart := filepath.Join(release.Source(t, commit), chart)
 		todaysChart := filepath.Join(todaysSource(t), chart)
 		compare := func(name, values, newChart string) {

@@ -58,7 +58,7 @@ func startReleased(t *testing.T, commit string, size int, flags ...string) *clus
 }
 
 func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes.Node)) {
-	eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
+	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) { openDirectoriesOf(t, commit, logStore, end) })
 }
 
 // openDirectoriesOf ends all nodes of a release at once, and starts today's program in their directories.
@@ -102,7 +102,7 @@ func TestSystemBackupWithBolt(t *testing.T) {
 }
 
 func restoreBackup(t *testing.T, logStore string) {
-	eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
+	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
 }
 
 func restoreBackupOf(t *testing.T, commit, logStore string) {
@@ -120,7 +120,7 @@ func restoreBackupOf(t *testing.T, commit, logStore string) {
 func TestSystemRestoreDirectory(t *testing.T) {
 	t.Parallel()
 	eachLogStore(t, func(t *testing.T, logStore string) {
-		eachReleaseAtOnce(t, release.Level1, func(t *testing.T, commit string) {
+		eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
 			old := startReleased(t, commit, 1, "--log-store="+logStore)
 			s := old.newStock("saved")
 			before := old.contents()

@@ -80,14 +80,6 @@ func eachReleaseFrom(t *testing.T, first string, test func(t *testing.T, commit 
 	}
 }
 
-// eachReleaseAtOnce is eachReleaseFrom with parallel subtests.
-func eachReleaseAtOnce(t *testing.T, first string, test func(t *testing.T, commit string)) {
-	eachReleaseFrom(t, first, func(t *testing.T, commit string) {
-		t.Parallel()
-		test(t, commit)
-	})
-}
-
 // eachLogStore runs a parallel subtest for each log store.
 func eachLogStore(t *testing.T, test func(t *testing.T, logStore string)) {
 	for _, logStore := range []string{"wal", "bolt"} {

@@ -17,7 +17,7 @@ import (
 func TestSystemRestoreStandby(t *testing.T) {
 	t.Parallel()
 	eachLogStore(t, func(t *testing.T, logStore string) {
-		eachReleaseAtOnce(t, release.Level3, func(t *testing.T, commit string) {
+		eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
 			old := startReleased(t, commit, 1, "--log-store="+logStore)
 			old.addStandby()
 			s := old.newStock("copied")
@@ -32,7 +32,7 @@ func TestSystemRestoreStandby(t *testing.T) {
 // The release has switched to its standby, and the new cluster is still paused at the upgrade.
 func TestSystemPausedClusterStaysPaused(t *testing.T) {
 	t.Parallel()
-	eachReleaseAtOnce(t, release.Level3, func(t *testing.T, commit string) {
+	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
 		today, old := todaysProgram(t), startReleased(t, commit, 1)
 		old.addStandby()
 		s := old.newStock("paused")

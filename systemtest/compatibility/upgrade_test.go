@@ -28,7 +28,7 @@ func TestSystemQuickRollingUpgrade(t *testing.T) {
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
 //
 // Runs alone, because this load takes all CPUs. A starved leader loses its role, and a stock cannot
-// repeat a request with an unknown outcome, such as the change of a password.
+// repeat a request with an unknown outcome, such as the creation of a join token.
 func TestSystemRollingUpgrade(t *testing.T) {
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
