@@ -22,6 +22,11 @@ func TestSystemGoWorkerWaitsForRoomOnAReleasedNode(t *testing.T) {
 }
 
 func checkWorkerWaitsForRoom(t *testing.T, commit string) {
+	// From version 0.4, follow-up jobs fill a queue to twice its limit, so only the second one waits.
+	charges, want := 2, "[charge charge earlier receipt receipt]"
+	if commit == release.Level2 {
+		charges, want = 1, "[charge earlier receipt]"
+	}
 	c := startNode(t, release.Program(t, commit))
 	for name, protocol := range map[string]client.Protocol{"stream": client.OnlyStream, "http": client.OnlyHTTP} {
 		t.Run(name, func(t *testing.T) {
@@ -32,7 +37,9 @@ func checkWorkerWaitsForRoom(t *testing.T, commit string) {
 			get(api.EnsureQueue(ctx, source, client.QueueSettings{}))(t)
 			get(api.EnsureQueue(ctx, target, client.QueueSettings{MaxLength: 1, Paused: true}))(t)
 			get(api.Send(ctx, target, client.Message{Body: "earlier"}))(t)
-			get(api.Send(ctx, source, client.Message{Body: "charge"}))(t)
+			for range charges {
+				get(api.Send(ctx, source, client.Message{Body: "charge"}))(t)
+			}
 
 			var ran []string
 			var resume sync.Once
@@ -54,7 +61,7 @@ func checkWorkerWaitsForRoom(t *testing.T, commit string) {
 				})
 			}}
 			err := api.WorkQueues(ctx, o, client.Handler{Queue: source, Job: job}, client.Handler{Queue: target, Job: job})
-			if err = errors.Join(err, ctx.Err()); err != nil || fmt.Sprint(ran) != "[charge earlier receipt]" {
+			if err = errors.Join(err, ctx.Err()); err != nil || fmt.Sprint(ran) != want {
 				t.Errorf("these jobs have run: %q; error %v", ran, err)
 			}
 		})
