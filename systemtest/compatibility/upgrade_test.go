@@ -18,11 +18,21 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
+var lightLoad = load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond}
+
 func TestSystemQuickRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	workers := buildWorkers(t, release.Latest, "go", "python", "typescript")
-	u := startUpgrade(t, release.Latest, "wal", load.Options{Plain: 8, Registers: 1, Interval: 10 * time.Millisecond})
+	u := startUpgrade(t, release.Latest, "wal", lightLoad)
 	u.run(workers, func() {})
+}
+
+func TestSystemRollingUpgradeWithJava(t *testing.T) {
+	t.Parallel()
+	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
+		workers := buildWorkers(t, commit, "java")
+		startUpgrade(t, commit, "wal", lightLoad).run(workers, func() {})
+	})
 }
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.

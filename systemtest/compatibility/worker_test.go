@@ -84,6 +84,14 @@ func workerCommand(t *testing.T, commit, language, source string) *exec.Cmd {
 	switch language {
 	case "python":
 		return python(t, source, filepath.Join(source, "sdk/python/tests/contract_worker.py"), "thread")
+	case "java":
+		// The worker passes values of Gson to the library, and the jar has a relocated Gson.
+		dir := t.TempDir()
+		paths := append(javaClient.dependencies(t, source), javaClient.built(t, source, "classes"), dir)
+		classPath := strings.Join(paths, ":")
+		output(t, source, "javac", "-proc:none", "-d", dir, "-cp", classPath,
+			"sdk/java/client/src/test/java/com/github/fastqueue/ContractWorker.java")
+		return javaCommand(t, "-cp", classPath, "com.github.fastqueue.ContractWorker")
 	case "typescript":
 		return command(t, "node", filepath.Join(typeScriptPackage(t, source), "test/contract-worker.mjs"))
 	}
