@@ -195,6 +195,8 @@ func TestSystemCeleryLosesNoTaskWithAcksLate(t *testing.T) {
 			replace(s, worker)
 		}},
 		{"cold shutdown", "", "", "a a b b c d", func(s *shop, worker *nodes.Process) {
+			// Celery cancels a task only if its main process already knows that the task has begun.
+			s.eval(`while sum(map(len, (app.control.inspect().active() or {}).values())) < 2: pass`)
 			must(s.t, worker.Signal(syscall.SIGQUIT))
 			replace(s, worker)
 		}},
