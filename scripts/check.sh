@@ -26,11 +26,8 @@ source scripts/check/run.sh
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
 static_steps=(gofmt shellcheck imports layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system java race python typescript)
-slow_steps=(contract system_slow compatibility libraries race_slow java_slow deploy kubernetes sdk
-  spring console relay django manual seeded_bugs model release fuzz)
-
-# These steps mostly compute. They run in turn, with a low priority, while the others wait.
-background_steps=("${static_steps[@]}" release fuzz)
+slow_steps=(alone contract system_slow compatibility libraries race_slow fuzz java_slow deploy
+  kubernetes sdk release spring console relay django manual seeded_bugs model)
 
 usage_error() {
   echo "$1" >&2

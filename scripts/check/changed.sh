@@ -4,7 +4,8 @@
 library_steps() { echo "documents system:$1 contract:$1 compatibility:$1"; }
 
 steps_of_path() {
-  local node_steps='quick system_slow compatibility contract'
+  local node_steps='quick alone system_slow compatibility contract'
+  if grep -qs '^[[:space:]]// Runs alone, because' "$1"; then echo alone; fi
   case $1 in
     *.md) steps_of_page "$1" ;;
 
@@ -21,8 +22,9 @@ steps_of_path() {
     sdk/go/*) echo test libraries:go compatibility:go ;;
 
     systemtest/bench/* | systemtest/scale/*) ;; # the static steps compile these benchmarks
-    systemtest/cli/* | systemtest/cluster/* | systemtest/migration/*) echo test system system_slow ;;
-    systemtest/compatibility/*) echo system compatibility kubernetes python typescript ;;
+    systemtest/cli/* | systemtest/migration/*) echo test system system_slow ;;
+    systemtest/cluster/*) echo test system alone system_slow ;;
+    systemtest/compatibility/*) echo system alone compatibility kubernetes python typescript ;;
     systemtest/contract/* | systemtest/producers/*) echo system contract ;;
     systemtest/deploy/*) echo deploy kubernetes release spring ;;
     systemtest/libraries/* | docs/examples/*) echo documents libraries python typescript ;;
@@ -40,7 +42,7 @@ steps_of_path() {
     cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them
     cmd/torture/* | scripts/seeded_bugs/*) echo test system system_slow seeded_bugs ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
-    deploy/*) echo test deploy manual system_slow sdk release ;;
+    deploy/*) echo test deploy manual alone compatibility sdk release ;;
     scripts/compare/*) echo test python typescript ;;
     scripts/migrate/*) echo test system system_slow ;;
     *) echo all ;;

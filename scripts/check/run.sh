@@ -40,6 +40,7 @@ take_concurrently() {
   { take_steps "${@:2}" >&3; } | take_concurrently $(($1 - 1)) "${@:2}"
 }
 
+# The static steps have no time limits, so they can use the CPU time that the tests leave.
 take_in_background() {
   renice -n 10 -p "$BASHPID" >/dev/null || true
   take_steps "$@"
@@ -90,12 +91,13 @@ run_steps() {
   [[ -z $(ls "$CHECK_LOGS") ]] || usage_error "CHECK_LOGS must name an empty directory"
   for step in "$@"; do
     # shellcheck disable=SC2154 # from check.sh
-    case " ${background_steps[*]} " in
+    case " ${static_steps[*]} " in
       *" ${step%%:*} "*) background+=("$step") ;;
       *) foreground+=("$step") ;;
     esac
   done
   prepare "$@"
+  [[ " $* " != *" alone "* ]] || take_steps alone
   {
     { take_in_background "${background[@]}" >&3; } |
       take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${background[@]}"

@@ -4,8 +4,16 @@
 
 gotestsum=gotest.tools/gotestsum@v1.13.0
 
+# Prints a pattern for the tests whose first line is a comment that begins with "Runs alone".
+tests_that_run_alone() {
+  git grep --untracked -h -B 1 '^[[:space:]]// Runs alone, because' -- '*_test.go' |
+    sed -n 's/^func \(TestSystem\w*\)(.*/|^\1$/p' | tr -d '\n'
+}
+
 # Tests with these names or in these folders have a step of their own.
-own_step_names='^TestSystem(Quick|Kubernetes|Relay|Spring|Release$)'
+named_step_tests='^TestSystem(Quick|Kubernetes|Relay|Spring|Release$)'
+alone_tests="^\$$(tests_that_run_alone || true)"
+own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers})
 
 # A test of only one library has one of these words in its name.
@@ -113,10 +121,16 @@ step_console() {
   system_tests . "$own_step_names" httpd/console
 }
 
-# Clusters with crashes, floods and damaged or full disks, the command line, and the migration.
-step_system_slow() {
+# Floods, measurements of memory, and rolling upgrades under full load.
+step_alone() {
   locked need haproxy
   locked need_seaweedfs
+  need_libraries
+  system_tests "$alone_tests" "$named_step_tests"
+}
+
+# Clusters with crashes and damaged or full disks, the command line, and the migration.
+step_system_slow() {
   need_libraries
   system_tests . "$own_step_names" "${own_step_folders[@]/#/:!}"
 }
