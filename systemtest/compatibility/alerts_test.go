@@ -17,6 +17,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -26,7 +27,7 @@ import (
 func TestSystemReleasedAlerts(t *testing.T) {
 	t.Parallel()
 	expected := expectFailures(t)
-	c := newCluster(t, todaysProgram(t), 3, "--metrics-open")
+	c := newCluster(t, harness.Program(t), 3, "--metrics-open")
 	must(t, c.Open(t.Context()))
 	s := &stock{t: t, c: c, api: c.admin()}
 	want := facts{}

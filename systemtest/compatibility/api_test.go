@@ -13,6 +13,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -24,7 +25,7 @@ var apiExceptions = map[string][]string{
 // The tests of httpd compare each version's OpenAPI document and table of errors with its handlers.
 func TestSystemQuickRoutesFieldsAndErrors(t *testing.T) {
 	t.Parallel()
-	today := describeAPI(t, todaysProgram(t), todaysSource(t))
+	today := describeAPI(t, harness.Program(t), todaysSource(t))
 	eachRelease(t, func(t *testing.T, commit string) {
 		released := describeAPI(t, release.Program(t, commit), release.Source(t, commit))
 		lost := released.facts.requireSome(t, 300).without(today.facts)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestSystemCeleryChordsDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
-		for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": todaysProgram(t)} {
+		for name, program := range map[string]string{"released node": release.Program(t, commit), "today's node": harness.Program(t)} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel() // it mostly waits for the checks of the chords
 				c, today := newCluster(t, program, 1), todaysSource(t)

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -101,7 +102,7 @@ func lostGoNames(t *testing.T, commit, dir string) (lost []string) {
 func TestSystemQuickReleasedClientWithTodaysNode(t *testing.T) {
 	t.Parallel()
 	eachReleaseInParallel(t, release.Schema2, func(t *testing.T, commit string) {
-		runUsersProgram(t, commit, release.Source(t, commit), todaysProgram(t))
+		runUsersProgram(t, commit, release.Source(t, commit), harness.Program(t))
 	})
 }
 

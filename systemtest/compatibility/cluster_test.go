@@ -13,6 +13,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -26,20 +27,10 @@ type cluster struct {
 	standby *nodes.Node
 }
 
-// newCluster prepares nodes without starting them. If the test fails, it prints the end of their logs, unless a single node
-// ran until the end.
+// newCluster prepares nodes without starting them.
 func newCluster(t *testing.T, program string, size int, flags ...string) *cluster {
 	t.Helper()
-	c, err := nodes.New(program, t.TempDir(), size, append(flags, "--drain-time=0s", "--disk-reserve=64MiB")...)
-	must(t, err)
-	t.Cleanup(func() {
-		must(t, c.Close())
-		for _, n := range c.All() {
-			if t.Failed() && n.Process() != nil && (size > 1 || n.Process().Result() != "signal: killed") {
-				t.Logf("log of %s:\n%s", n.Name, n.Process().LastOutput())
-			}
-		}
-	})
+	c := harness.NewNodes(t, program, size, append(flags, "--drain-time=0s", "--disk-reserve=64MiB")...)
 	return &cluster{Cluster: c, t: t}
 }
 

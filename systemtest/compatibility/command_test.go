@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -42,7 +43,7 @@ var choices = map[string][]string{
 // Nothing here runs a command: each command line has --help.
 func TestSystemQuickCommandsAndFlags(t *testing.T) {
 	t.Parallel()
-	today := &cli{t: t, program: todaysProgram(t), pages: map[string]helpPage{}}
+	today := &cli{t: t, program: harness.Program(t), pages: map[string]helpPage{}}
 	eachRelease(t, func(t *testing.T, commit string) {
 		today.t = t
 		released := &cli{t: t, program: release.Program(t, commit), pages: map[string]helpPage{}}
@@ -165,7 +166,7 @@ func (c *cli) lostIn(other *cli, path []string) (lost []string) {
 // A setting is a key of the configuration file, and a variable.
 func TestSystemQuickSettings(t *testing.T) {
 	t.Parallel()
-	today := todaysProgram(t)
+	today := harness.Program(t)
 	listed, topics := settingsOf(t, today), helpTopics(t, today)
 	eachRelease(t, func(t *testing.T, commit string) {
 		program := release.Program(t, commit)

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestSystemDirectoryThatCrashesItsRelease(t *testing.T) {
 	t.Parallel()
 	eachLogStore(t, func(t *testing.T, logStore string) {
-		today := todaysProgram(t)
+		today := harness.Program(t)
 		c := startReleased(t, release.Level2, 1, "--log-store="+logStore)
 		n, s := c.Nodes[0], c.newStock("other")
 		before := c.stockContents()

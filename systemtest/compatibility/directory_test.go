@@ -11,6 +11,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -63,7 +64,7 @@ func openDirectories(t *testing.T, logStore string, end func(*cluster, ...*nodes
 
 // openDirectoriesOf ends all nodes of a release at once, and starts today's program in their directories.
 func openDirectoriesOf(t *testing.T, commit, logStore string, end func(*cluster, ...*nodes.Node)) {
-	today := todaysProgram(t)
+	today := harness.Program(t)
 	c := startReleased(t, commit, 3, "--log-store="+logStore)
 	flushed := c.newStock("flushed")
 	c.stop(c.Nodes...) // writes the state to disk
@@ -133,7 +134,7 @@ func TestSystemRestoreDirectory(t *testing.T) {
 // restore starts a new cluster of today's program from a source that holds a stock.
 func restore(s *stock, before facts, source, logStore string) {
 	t := s.t
-	c := newCluster(t, todaysProgram(t), 1, "--log-store="+logStore)
+	c := newCluster(t, harness.Program(t), 1, "--log-store="+logStore)
 	c.origin = s.c.origin
 	c.shortenLevelDelay()
 	n := c.Nodes[0]

@@ -5,9 +5,9 @@ package compatibility
 import (
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -16,7 +16,7 @@ import (
 func builtFrom(t *testing.T, source, name string, build func(path string)) string {
 	t.Helper()
 	if source == todaysSource(t) {
-		return oncePerRun(t, name, build)
+		return harness.Shared(t, name, build)
 	}
 	return release.Cached(t, release.CommitOf(source), name, func(path string) error {
 		build(path)
@@ -24,35 +24,11 @@ func builtFrom(t *testing.T, source, name string, build func(path string)) strin
 	})
 }
 
-// scratchBuilds has a *scratchBuild for each key of oncePerRun.
-var scratchBuilds sync.Map
-
-type scratchBuild struct {
-	once sync.Once
-	path string
-}
-
-// oncePerRun lets the first caller with a key create a file or directory, while the others wait.
-func oncePerRun(t *testing.T, key string, create func(path string)) string {
-	t.Helper()
-	entry, _ := scratchBuilds.LoadOrStore(key, &scratchBuild{})
-	build := entry.(*scratchBuild)
-	build.once.Do(func() {
-		path := filepath.Join(get(os.MkdirTemp(scratch, ""))(t), "built")
-		create(path)
-		build.path = path
-	})
-	if build.path == "" {
-		t.Fatalf("another test has failed to build %s", key)
-	}
-	return build.path
-}
-
 // typeScriptPackage returns a compiled copy of the library in source. Tests may add files to it.
 func typeScriptPackage(t *testing.T, source string) string {
 	t.Helper()
 	library := filepath.Join(source, "sdk/typescript")
-	return oncePerRun(t, library, func(dir string) {
+	return harness.Shared(t, library, func(dir string) {
 		compiled := builtFrom(t, source, "typescript", func(dir string) {
 			compileTypeScript(t, library, dir)
 		})

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -68,7 +69,7 @@ func bothWays(t *testing.T, first string, test func(t *testing.T, commit, source
 	eachReleaseInParallel(t, first, func(t *testing.T, commit string) {
 		t.Run("released library", func(t *testing.T) {
 			t.Parallel()
-			test(t, commit, release.Source(t, commit), todaysProgram(t))
+			test(t, commit, release.Source(t, commit), harness.Program(t))
 		})
 		t.Run("released node", func(t *testing.T) {
 			t.Parallel()

@@ -3,8 +3,6 @@
 package compatibility
 
 import (
-	"context"
-	"flag"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -16,25 +14,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // tree is the root of the working tree.
 const tree = "../.."
 
-// scratch is a directory for all tests.
-var scratch string
-
-func TestMain(m *testing.M) {
-	var err error
-	if scratch, err = os.MkdirTemp("", "compatibility"); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	defer os.RemoveAll(scratch)
-	m.Run()
-}
+func TestMain(m *testing.M) { harness.Main(m) }
 
 // listTree opens all directories. "go test" then reuses no result after a change that only the programs of a test would read.
 var listTree = sync.OnceValue(func() error {
@@ -51,21 +38,6 @@ func todaysSource(t *testing.T) string {
 	t.Helper()
 	must(t, listTree())
 	return get(filepath.Abs(tree))(t)
-}
-
-var givenProgram = flag.String("program", "", "absolute path of today's program (default: build that of the working tree)")
-
-var buildToday = sync.OnceValue(func() error { return nodes.Build(context.Background(), filepath.Join(scratch, "fastqueue")) })
-
-// todaysProgram returns the program of the working tree.
-func todaysProgram(t *testing.T) string {
-	t.Helper()
-	if *givenProgram != "" {
-		return *givenProgram
-	}
-	must(t, listTree())
-	must(t, buildToday())
-	return filepath.Join(scratch, "fastqueue")
 }
 
 // eachRelease runs a subtest for each released commit.
@@ -166,9 +138,4 @@ func readFile(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = harness.Must

@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -29,7 +30,7 @@ var metricExceptions = map[string][]string{
 
 func TestSystemQuickMetrics(t *testing.T) {
 	t.Parallel()
-	scraped := scrapeMetrics(t, todaysProgram(t))
+	scraped := scrapeMetrics(t, harness.Program(t))
 	documented := documentedMetrics(t, todaysSource(t))
 	eachRelease(t, func(t *testing.T, commit string) {
 		released := scrapeMetrics(t, release.Program(t, commit))

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -61,7 +62,7 @@ func TestSystemQuickProducersWithOlderClusters(t *testing.T) {
 	}
 	t.Run("released node", check)
 	c.stop(c.Nodes...)
-	c.start(todaysProgram(t), c.Nodes...)
+	c.start(harness.Program(t), c.Nodes...)
 	t.Run("today's node at level 2", check)
 	c.waitLevel(2)
 }
@@ -81,7 +82,7 @@ func TestSystemPythonAndTypeScriptProducersAtLevel3(t *testing.T) {
 	}
 	t.Run("released node", check)
 	c.stop(c.Nodes...)
-	c.start(todaysProgram(t), c.Nodes...)
+	c.start(harness.Program(t), c.Nodes...)
 	t.Run("today's node at level 3", check)
 	c.waitLevel(3)
 }

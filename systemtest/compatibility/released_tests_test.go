@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -55,7 +56,7 @@ func (s suite) check(t *testing.T, expected *expectations) {
 				}
 			})
 		}
-		files, today, node := s.files(t, commit), todaysSource(t), todaysProgram(t)
+		files, today, node := s.files(t, commit), todaysSource(t), harness.Program(t)
 		for group := range slices.Chunk(files, s.filesPerRun) {
 			start("from "+filepath.Base(group[0]), suiteRun{commit, today, node, group}, "")
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -33,7 +34,7 @@ func TestSystemRestoreStandby(t *testing.T) {
 func TestSystemPausedClusterStaysPaused(t *testing.T) {
 	t.Parallel()
 	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
-		today, old := todaysProgram(t), startReleased(t, commit, 1)
+		today, old := harness.Program(t), startReleased(t, commit, 1)
 		old.addStandby()
 		s := old.newStock("paused")
 		old.waitStandby()

@@ -15,6 +15,7 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -36,10 +37,9 @@ func TestSystemRollingUpgradeWithJava(t *testing.T) {
 }
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
-//
-// Runs alone, because this load takes all CPUs. A starved leader loses its role, and a stock cannot
-// repeat a request with an unknown outcome, such as the creation of a join token.
 func TestSystemRollingUpgrade(t *testing.T) {
+	// Runs alone, because this load takes all CPUs. A starved leader loses its role, and a stock cannot
+	// repeat a request with an unknown outcome, such as the creation of a join token.
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
 			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
@@ -72,7 +72,7 @@ type upgrade struct {
 }
 
 func startUpgrade(t *testing.T, commit, logStore string, o load.Options, flags ...string) *upgrade {
-	today := todaysProgram(t)
+	today := harness.Program(t)
 	defaults := []string{"--log-store=" + logStore, "--snapshot-entries=500", "--trailing-logs=50", "--log-level=debug"} // faults read the log
 	c := startReleased(t, commit, 3, append(defaults, flags...)...)
 	if c.hasLevel3Data() {

@@ -18,7 +18,7 @@ func NewNodes(t testing.TB, binary string, size int, flags ...string) *nodes.Clu
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
-		for _, node := range c.Nodes {
+		for _, node := range c.All() {
 			if p := node.Process(); p != nil {
 				showWhenFailed(t, p)
 			}

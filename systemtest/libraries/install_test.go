@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -23,29 +22,13 @@ var (
 // python is the interpreter in a project.
 const python = "venv/bin/python"
 
-// sharedDirectory is a directory that several tests use. Its lock is held while a test fills it.
-type sharedDirectory struct {
-	sync.Mutex
-	isComplete bool
-}
-
-var sharedDirectories sync.Map
-
 // once returns a directory outside the checkout. The first test that needs it fills it.
 func once(t *testing.T, name string, fill func(dir string)) string {
 	t.Helper()
-	entry, _ := sharedDirectories.LoadOrStore(name, &sharedDirectory{})
-	shared := entry.(*sharedDirectory)
-	shared.Lock()
-	defer shared.Unlock()
-	dir := filepath.Join(harness.Scratch(), name)
-	if !shared.isComplete {
-		must(t, os.RemoveAll(dir))
+	return harness.Shared(t, name, func(dir string) {
 		must(t, os.Mkdir(dir, 0o755))
 		fill(dir)
-		shared.isComplete = true
-	}
-	return dir
+	})
 }
 
 // released returns the path of the wheel or the tarball.

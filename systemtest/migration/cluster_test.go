@@ -3,7 +3,6 @@
 package migration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -26,31 +26,17 @@ const (
 	script     = "scripts/migrate/run.sh"
 )
 
-var binDir string // has today's program
+func TestMain(m *testing.M) { harness.Main(m) }
 
-func TestMain(m *testing.M) {
-	var err error
-	if binDir, err = os.MkdirTemp("", "fastqueue-migration-"); err != nil {
-		panic(err)
-	}
-	defer os.RemoveAll(binDir)
-	m.Run()
-}
-
-// build builds today's program and the migration.
+// build builds the migration.
 var build = sync.OnceValue(func() error {
 	if out, err := exec.Command(filepath.Join(repository, script), "--help").CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)
 	}
-	return nodes.Build(context.Background(), filepath.Join(binDir, "fastqueue"))
+	return nil
 })
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = harness.Must
 
 // cluster begins with nodes of 0.1, which generate their own secrets.
 type cluster struct {
@@ -62,17 +48,8 @@ type cluster struct {
 func startOld(t *testing.T, size int, logStore string) *cluster {
 	program := release.Program(t, release.Schema2)
 	must(t, build())
-	all, err := nodes.New(program, t.TempDir(), size, "--log-store", logStore, "--disk-reserve", "10MiB")
-	must(t, err)
+	all := harness.NewNodes(t, program, size, "--log-store", logStore, "--disk-reserve", "10MiB")
 	c := &cluster{Cluster: all, t: t}
-	t.Cleanup(func() {
-		must(t, c.Close())
-		for _, n := range c.Nodes {
-			if t.Failed() && n.Process() != nil {
-				t.Logf("%s:\n%s", n.Name, n.Process().LastOutput())
-			}
-		}
-	})
 	first := c.Nodes[0]
 	c.runOld(first, first.DataDir, "serve")
 	must(t, first.WaitReady(t.Context()))
@@ -114,7 +91,7 @@ func (c *cluster) guide(pattern string) string {
 func (c *cluster) command(n *nodes.Node, line string) *exec.Cmd {
 	cmd := exec.Command("bash", "-c", strings.ReplaceAll(line, dataDir, n.DataDir))
 	cmd.Dir = repository
-	cmd.Env = append(os.Environ(), "PATH="+binDir+":"+os.Getenv("PATH"), "FLAGS="+strings.Join(flagsOf(n), " "), "FASTQUEUE_CONFIG="+os.DevNull)
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(harness.Program(c.t))+":"+os.Getenv("PATH"), "FLAGS="+strings.Join(flagsOf(n), " "), "FASTQUEUE_CONFIG="+os.DevNull)
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 )
 
 func TestSystemQuickSourceIsExtractedOnce(t *testing.T) {
+	// Runs alone, because it sets an environment variable.
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	var callers sync.WaitGroup
 	for range 4 {
@@ -37,6 +38,7 @@ func (f *failure) Fatalf(format string, args ...any) {
 }
 
 func TestSystemQuickMissingHistoryFails(t *testing.T) {
+	t.Parallel()
 	f := &failure{TB: t}
 	var caller sync.WaitGroup
 	caller.Go(func() { Source(f, strings.Repeat("1", 40)) })
