@@ -21,7 +21,7 @@ func newStandby(c *harness.Cluster, flags ...string) *harness.Node {
 	n, err := c.Add(append(flags, "--standby")...)
 	must(c.T, err)
 	c.Drop(n)
-	return &harness.Node{n, c}
+	return &harness.Node{Node: n, Cluster: c}
 }
 
 // summarySays waits until the summary of the first node contains a text.

@@ -87,7 +87,7 @@ func startUpgradeLoad(c *harness.Cluster) *harness.Load {
 		}})
 	must(c.T, err)
 	c.T.Cleanup(l.Stop)
-	return &harness.Load{l, c.T, c}
+	return &harness.Load{Load: l, T: c.T, Cluster: c}
 }
 
 // install restarts a node with another binary.
