@@ -137,3 +137,11 @@ def lossy(serve, fastqueue_node):
         return serve(forward), lost
 
     return start
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """Some tests log lone surrogates, which xdist cannot send to its main process."""
+    report = yield
+    report.sections = [(title, text.encode(errors="backslashreplace").decode()) for title, text in report.sections]
+    return report
