@@ -25,7 +25,7 @@ source scripts/check/run.sh
 
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
 static_steps=(gofmt shellcheck imports layout determinism generated licenses vet staticcheck)
-quick_steps=("${static_steps[@]}" test system java race python typescript)
+quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone contract system_slow compatibility libraries race_slow fuzz java_slow deploy
   kubernetes sdk release spring console relay django manual seeded_bugs model)
 

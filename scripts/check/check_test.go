@@ -140,6 +140,7 @@ func TestFailedStepsHideNoOthers(t *testing.T) {
 		step_test() { kill -KILL $BASHPID; }
 		step_race() { echo done; }`)
 	r.fails("CHECK_STEPS=1 check vet test race", "[race] done", "these steps failed: vet test\n")
+	r.ok("check vet | grep -E 'vet FAILED after [0-9]+ s'")
 }
 
 // Each step ends only when the output of both has appeared.

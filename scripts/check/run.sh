@@ -4,16 +4,20 @@
 # Prints the directory for the output and the result of a step.
 step_directory() { echo "$CHECK_LOGS/${1//\//-}"; }
 
+# Bash ignores "set -e" inside "if" and "||", so a step runs in its own subshell.
+call_step() {
+  (set -e; "step_$1" "$2") </dev/null 2>&1
+}
+
 # Runs NAME or NAME:ARGUMENT. Each line of the output appears immediately, after the step's name.
 run_step() {
   local name argument dir status
   IFS=: read -r name argument <<<"$1"
   dir=$(step_directory "$1")
   echo "==> $1"
-  # Bash ignores "set -e" inside "if" and "||", so the step runs in its own subshell.
   set +e
   local TIMEFORMAT='%0R s (CPU: %0U s user, %0S s system)'
-  { time (set -e; "step_$name" "$argument" </dev/null 2>&1); } 2>"$dir/time" |
+  { time call_step "$name" "$argument"; } 2>"$dir/time" |
     tee "$dir/output" | while IFS= read -r line || [[ -n $line ]]; do echo "[$1] $line"; done
   status=${PIPESTATUS[0]}
   set -e

@@ -13,7 +13,7 @@ source ../../scripts/check/environment.sh
 
 # These runs are too short for the optimizing compiler.
 export MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}"
-maven() { mvn --batch-mode --no-transfer-progress "$@" | sed 's/\x1b\[0m//g; /^\[INFO]/{/Tests run/!d}'; }
+maven() { mvn --batch-mode --no-transfer-progress "$@" | sed --unbuffered 's/\x1b\[0m//g; /^\[INFO]/{/Tests run/!d}'; }
 
 # Virtual threads need Java 21, so the tests with Boot 4 use the newest JDK of the machine.
 newest_java() {

@@ -7,6 +7,9 @@
 // The tests record nothing. They build each release from the history (package release) and ask its program, so only a list of
 // exceptions can make them accept a change. Each exception needs its remedy in docs/upgrading.md.
 //
-// Tests whose names begin with TestSystemQuick run with every change, and the others at night. They need protoc, and the
-// tools of "sdk/python/check.sh install" and "sdk/typescript/check.sh install".
+// The files released_*_test.go run the released tests of the four libraries. left_out_test.go lists those that do not run,
+// and expected_test.go the known breaks.
+//
+// Tests whose names begin with TestSystemQuick run with every change. "scripts/check.sh compatibility alone kubernetes" runs
+// the others, and installs what they need.
 package compatibility
