@@ -58,6 +58,15 @@ var leftOut = []omission{
 		},
 	},
 	{
+		reason: "Their proxy imitates an old cluster by replacing level 3 in the responses, and a " +
+			"newer node reports another level.",
+		commits: []string{release.Level3},
+		tests: []releasedTest{
+			{pytestDir + "test_celery_control.py", "test_worker_takes_commands_when_the_level_has_risen"},
+			{pytestDir + "test_celery_control.py", "test_worker_names_a_missing_right_when_the_level_has_risen"},
+		},
+	},
+	{
 		reason:  "It calls methods whose signatures differ between the releases (see clientExceptions).",
 		commits: []string{release.Schema2},
 		tests:   []releasedTest{{"client/calls_test.go", "TestCallsOnTheWire"}},
