@@ -160,8 +160,11 @@ func TestFullServer(t *testing.T) {
 	if n := s.openConnections(); n > 2+spareConnections {
 		t.Errorf("%d connections are open", n)
 	}
-	for _, c := range busy {
+	// Either handler can get the first value, so both must leave before a response is certain.
+	for range busy {
 		leave <- true
+	}
+	for _, c := range busy {
 		readResponse(t, c.reader)
 	}
 	untilWaiting(t, s, &s.regular, 2)
