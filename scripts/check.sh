@@ -29,6 +29,10 @@ quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone contract system_slow compatibility libraries race_slow fuzz java_slow deploy
   kubernetes sdk release spring console relay django manual seeded_bugs model)
 
+# These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
+# and only the static steps run at the same time.
+exclusive_steps=(alone test race race_slow)
+
 usage_error() {
   echo "$1" >&2
   exit 2

@@ -146,10 +146,10 @@ func TestFailedStepsHideNoOthers(t *testing.T) {
 // Each step ends only when the output of both has appeared.
 func TestStepsOverlapAndPrintImmediately(t *testing.T) {
 	r := newRepository(t)
-	r.replaceSteps(`step_test() {
+	r.replaceSteps(`step_python() {
 			echo began
 			timeout 60 bash -c 'until [[ $(grep -c began printed) == 2 ]]; do sleep 0.1; done'
 		}
-		step_race() { step_test; }`)
-	r.ok("check test race >printed")
+		step_java() { step_python; }`)
+	r.ok("check python java >printed")
 }

@@ -85,7 +85,7 @@ report() {
 }
 
 run_steps() {
-  local step foreground=() background=()
+  local step exclusive=() foreground=() background=()
   [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
   if [[ -z ${CHECK_LOGS:-} ]]; then
     CHECK_LOGS=$(mktemp -d)
@@ -95,16 +95,20 @@ run_steps() {
   [[ -z $(ls "$CHECK_LOGS") ]] || usage_error "CHECK_LOGS must name an empty directory"
   for step in "$@"; do
     # shellcheck disable=SC2154 # from check.sh
-    case " ${static_steps[*]} " in
-      *" ${step%%:*} "*) background+=("$step") ;;
-      *) foreground+=("$step") ;;
-    esac
+    if [[ " ${static_steps[*]} " == *" $step "* ]]; then
+      background+=("$step")
+    elif [[ " ${exclusive_steps[*]} " == *" $step "* ]]; then
+      exclusive+=("$step")
+    else
+      foreground+=("$step")
+    fi
   done
   prepare "$@"
-  [[ " $* " != *" alone "* ]] || take_steps alone
   {
-    { take_in_background "${background[@]}" >&3; } |
+    { take_in_background "${background[@]}" >&3; } | {
+      take_steps "${exclusive[@]}"
       take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${background[@]}"
+    }
   } 3>&1
   report "$@"
 }
