@@ -211,6 +211,11 @@ func (r *rig) numberOfWaits() {
 		r.t.Errorf("%d waits have ended", len(p.results))
 	}
 	noError(r.t, p.ws.CloseNow())
+	// Each of these waits ends with a read, and later reads must not time out behind them.
+	r.until("the end of the waits", func() bool { return usersOf(r.server.polls) == 0 })
+	r.until("a later read", func() bool {
+		return r.action(r.queue, "PeekMessage", `"MessageId":%q`, id).text("code") == ""
+	})
 
 	r.serve(Config{Limits: Limits{Connections: 8}})
 	p = r.dial()
