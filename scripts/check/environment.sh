@@ -12,3 +12,7 @@ export GOFLAGS
 
 # Many container images set this. Each worker of a test would then compile all its imports again.
 unset PYTHONDONTWRITEBYTECODE
+
+# What does not depend on the checkout is kept here, so that a fresh clone does not build it again.
+CHECK_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue
+export CHECK_CACHE

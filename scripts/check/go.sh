@@ -1,7 +1,11 @@
 # shellcheck shell=bash
 # The steps that test Go packages without the build tag "system".
 
+# Tests have small heaps, which Go would otherwise collect all the time.
+test_gogc=400
+
 step_test() {
+  export GOGC=$test_gogc
   go test ./...
   # shellcheck disable=SC2154 # from static.sh
   for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
@@ -16,7 +20,8 @@ step_model() { go test -vet=off ./fsm -run '^TestStateMachineMatchesModel$' -rap
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
   locked need gcc:gcc,libc6-dev
-  go test -race -vet=off -parallel "$(nproc)" -timeout 30m "$@"
+  # The hash of a password shares no memory, and is many times slower under the detector.
+  GOGC=$test_gogc go test -race -gcflags golang.org/x/crypto/argon2=-race=false -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
 # The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.

@@ -30,20 +30,26 @@ case $mode in
   *) echo "unknown argument \"$mode\"; use quick, slow or install" >&2 && exit 2 ;;
 esac
 
-# The programs are compiled in a copy, because the other modes replace classes while they run.
+# The programs are compiled in a copy, because the other modes replace classes while they run. Clones
+# with the same sources share that copy.
 install_programs() {
-  local target=$PWD/client/target copy=$PWD/client/target/programs sources classes
-  sources=$(echo "$copy" && find pom.xml client/pom.xml client/src -type f -exec cksum {} + | sort | cksum)
-  [[ $sources != "$(cat "$target/installed" 2>/dev/null)" ]] || return 0
-  rm -rf "$copy"
-  mkdir -p "$copy"
-  cp -R --parents .mvn pom.xml client/pom.xml client/src "$copy"
-  maven --file "$copy/client/pom.xml" test-compile dependency:build-classpath \
-    -Dmdep.outputFile="$target/classpath" -DincludeArtifactIds=gson
+  local target=$PWD/client/target copy classes
+  copy=$CHECK_CACHE/java-programs/$(find pom.xml client/pom.xml client/src -type f -exec cksum {} + | sort | cksum | tr ' ' -)
+  if [[ ! -f $copy/classpath ]]; then
+    find "${copy%/*}" -mindepth 1 -maxdepth 1 -mtime +7 -exec rm -rf {} +
+    mkdir -p "$copy"
+    cp -R --parents .mvn pom.xml client/pom.xml client/src "$copy"
+    maven --file "$copy/client/pom.xml" test-compile dependency:build-classpath \
+      -Dmdep.outputFile="$copy/classpath" -DincludeArtifactIds=gson
+  fi
+  touch "$copy"
   # "java @programs.args CLASS" runs a class of the tests.
-  classes=$copy/client/target/classes:$copy/client/target/test-classes:$(<"$target/classpath")
+  classes=$copy/client/target/classes:$copy/client/target/test-classes:$(<"$copy/classpath")
+  [[ $(readlink "$target/programs") != "$copy" ]] || return 0
+  mkdir -p "$target"
   echo "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp \"$classes\"" >"$target/programs.args"
-  echo "$sources" >"$target/installed"
+  rm -rf "$target/programs"
+  ln -s "$copy" "$target/programs"
 }
 
 run_tests() {
@@ -56,7 +62,8 @@ run_tests() {
 
 # Several steps of scripts/check.sh can run this script concurrently, so each build has a lock.
 if [[ $mode == install ]]; then
-  { flock 9 && install_programs; } 9<check.sh
+  mkdir -p "$CHECK_CACHE/java-programs"
+  { flock 9 && install_programs; } 9<"$CHECK_CACHE/java-programs"
 else
   { flock 9 && run_tests "${@:2}" 9<&-; } 9<pom.xml
 fi

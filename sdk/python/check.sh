@@ -8,14 +8,34 @@ cd "$(dirname "$0")"
 # shellcheck source=scripts/check/environment.sh
 source ../../scripts/check/environment.sh
 
+# Copies the environment that an earlier clone has installed, and corrects the paths in it.
+install_from() {
+  local origin
+  rm -rf .venv
+  if [[ -f $1/origin ]]; then
+    origin=$(<"$1/origin")
+    cp -a "$1/venv" .venv
+    grep -rlIFZ "$origin" .venv/bin .venv/pyvenv.cfg .venv/lib/*/site-packages/*fastqueue* |
+      OLD=$origin xargs -0 perl -pi -e 's/\Q$ENV{OLD}/$ENV{PWD}/g'
+  else
+    python3 -m venv .venv
+    .venv/bin/pip install --quiet --disable-pip-version-check --requirement requirements-dev.txt --editable .
+    rm -rf "$1/venv"
+    cp -a .venv "$1/venv"
+    echo "$PWD" >"$1/origin"
+  fi
+  .venv/bin/python -I -c 'import fastqueue, os; assert os.path.samefile(fastqueue.__path__[0], "src/fastqueue")'
+}
+
 # Several steps of scripts/check.sh can run this script concurrently, and only one may install.
 exec 9<check.sh
 flock 9
-wanted=$(echo "$PWD" && cat requirements-dev.txt pyproject.toml)
-if [[ $wanted != "$(cat .venv/installed 2>/dev/null)" ]]; then
-  python3 -m venv --clear .venv
-  .venv/bin/pip install --quiet --disable-pip-version-check --no-compile --requirement requirements-dev.txt --editable .
-  echo "$wanted" >.venv/installed
+wanted=$(python3 -VV && command -v python3 && cat requirements-dev.txt pyproject.toml)
+if [[ "$PWD $wanted" != "$(cat .venv/installed 2>/dev/null)" ]]; then
+  template=$CHECK_CACHE/python-venv/$(cksum <<<"$wanted" | tr ' ' -)
+  mkdir -p "$template"
+  { flock 8 && install_from "$template"; } 8<"$template"
+  echo "$PWD $wanted" >.venv/installed
 fi
 exec 9<&-
 [[ ${1:-} != install ]] || exit 0

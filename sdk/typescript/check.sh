@@ -10,7 +10,7 @@ PATH=$PWD/node_modules/.bin:$PATH
 exec 9<check.sh
 flock 9
 if ! cmp -s package-lock.json node_modules/.installed; then
-  npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+  npm ci --prefer-offline --ignore-scripts --no-audit --no-fund --loglevel error
   cp package-lock.json node_modules/.installed
 fi
 

@@ -127,7 +127,7 @@ func runUsersProgram(t *testing.T, writtenFor, source, node string) {
 	dir, err := filepath.Abs("testdata/program")
 	must(t, err)
 	program := filepath.Join(t.TempDir(), "program")
-	output(t, source, "go", "build", "-o", program, filepath.Join(dir, "main.go"), filepath.Join(dir, writtenFor+".go"))
+	output(t, source, "go", "run", "-exec", "cp -f", filepath.Join(dir, "main.go"), filepath.Join(dir, writtenFor+".go"), program)
 	if out := output(t, "", program, startNode(t, node).Nodes[0].URL(), nodes.AdminPassword); out != "done\n" {
 		t.Errorf("the program printed %q", out)
 	}

@@ -100,7 +100,7 @@ func workerCommand(t *testing.T, commit, language, source string) *exec.Cmd {
 		code = "./systemtest/contract/goworker" // also runs workflows
 	}
 	program := filepath.Join(t.TempDir(), "goworker")
-	output(t, source, "go", "build", "-o", program, code)
+	output(t, source, "go", "run", "-exec", "cp -f", code, program) // unlike "go build", this caches the linked program
 	return command(t, program)
 }
 
