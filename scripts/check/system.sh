@@ -124,13 +124,14 @@ step_console() {
 # Floods, measurements of memory, and rolling upgrades under full load.
 step_alone() {
   locked need haproxy
-  locked need_seaweedfs
   need_libraries
   system_tests "$alone_tests" "$named_step_tests"
 }
 
 # Clusters with crashes and damaged or full disks, the command line, and the migration.
 step_system_slow() {
+  locked need jq
+  locked need_seaweedfs
   need_libraries
   system_tests . "$own_step_names" "${own_step_folders[@]/#/:!}"
 }

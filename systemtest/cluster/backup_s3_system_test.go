@@ -24,8 +24,8 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
-// startSeaweedFS starts an S3 server on this machine, and sets the variables of AWS for all later processes of the test.
-func startSeaweedFS(t *testing.T) *minio.Client {
+// startSeaweedFS starts an S3 server on this machine, and returns the variables of AWS with which programs use it.
+func startSeaweedFS(t *testing.T) (s3 *minio.Client, env []string) {
 	t.Helper()
 	weed, err := exec.LookPath(cmp.Or(os.Getenv("SEAWEEDFS"), "weed"))
 	if err != nil {
@@ -33,7 +33,7 @@ func startSeaweedFS(t *testing.T) *minio.Client {
 	}
 	for _, entry := range os.Environ() {
 		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
+			env = append(env, name+"=")
 		}
 	}
 	dir, address := t.TempDir(), fixture.FreeAddress(t)
@@ -41,7 +41,7 @@ func startSeaweedFS(t *testing.T) *minio.Client {
 		"ACCESS_KEY_ID": "access", "SECRET_ACCESS_KEY": "secret", "REGION": "us-east-1", "ENDPOINT_URL": "http://" + address, "EC2_METADATA_DISABLED": "true",
 		"CONFIG_FILE": os.DevNull, "SHARED_CREDENTIALS_FILE": os.DevNull,
 	} {
-		t.Setenv("AWS_"+name, value) // SeaweedFS creates its admin from the keys
+		env = append(env, "AWS_"+name+"="+value) // SeaweedFS creates its admin from the keys
 	}
 	port := func(address string) string {
 		_, port, err := net.SplitHostPort(address)
@@ -55,11 +55,11 @@ func startSeaweedFS(t *testing.T) *minio.Client {
 	for _, flag := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc"} {
 		args = append(args, "-"+flag+"="+port(fixture.FreeAddress(t)))
 	}
-	harness.StartProcess(t, "SeaweedFS", weed, nil, args)
-	s3, err := minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("access", "secret", ""), Region: "us-east-1"})
+	harness.StartProcess(t, "SeaweedFS", weed, env, args)
+	s3, err = minio.New(address, &minio.Options{Creds: credentials.NewStaticV4("access", "secret", ""), Region: "us-east-1"})
 	must(t, err)
 	harness.EventuallyWithin(t, 2*time.Minute, "SeaweedFS responds", func() error { _, err := s3.ListBuckets(t.Context()); return err })
-	return s3
+	return s3, env
 }
 
 // sendRandom sends messages that cannot be compressed.
@@ -107,9 +107,22 @@ func stopNodes(c *harness.Cluster) {
 // TestSystemBackupsInS3 lets four clusters share a prefix: one of 0.2, one that encrypts, an empty one and a restored one. The
 // shortest schedule is a minute, so the test takes several.
 func TestSystemBackupsInS3(t *testing.T) {
-	// Runs alone, because it sets environment variables.
+	t.Parallel()
 	const location, messages = "s3://backups/of/fastqueue", 130 // more than the 16 MiB of one part of an upload
-	s3 := startSeaweedFS(t)
+	s3, env := startSeaweedFS(t)
+	prepare := func(program string, size int, flags ...string) *harness.Cluster {
+		c := harness.NewCluster(t, program, size, flags...)
+		c.Env = env
+		for _, n := range c.Members {
+			n.Env = append(n.Env, env...)
+		}
+		return c
+	}
+	start := func(program string, size int, flags ...string) *harness.Cluster {
+		c := prepare(program, size, flags...)
+		must(t, c.Open(t.Context()))
+		return c
+	}
 	must(t, s3.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{ObjectLocking: true}))
 	recipient, identity := newBackupKey(t)
 	schedule := func(keep string, more ...string) []string {
@@ -122,7 +135,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 	}
 	want := map[string][]int{} // ready messages in each backup, by cluster
 
-	old := harness.StartClusterOf(t, release.Program(t, release.Level1), 1)
+	old := start(release.Program(t, release.Level1), 1)
 	old.MustCreateQueue("jobs", time.Minute)
 	sendRandom(old, 1)
 	want[id(old)] = []int{1}
@@ -133,7 +146,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 	waitBackup(old, time.Unix(0, 0))
 	stopNodes(old)
 
-	full, empty := harness.StartCluster(t, 3, schedule("2", "--backup-recipient", recipient)...), harness.StartCluster(t, 1, schedule("1")...)
+	full, empty := start(harness.Program(t), 3, schedule("2", "--backup-recipient", recipient)...), start(harness.Program(t), 1, schedule("1")...)
 	want[id(full)], want[id(empty)] = []int{messages, messages + 1}, []int{0}
 	full.MustCreateQueue("jobs", time.Minute)
 	sendRandom(full, messages)
@@ -149,7 +162,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 	stopNodes(full)
 	stopNodes(empty)
 
-	restored := harness.NewCluster(t, harness.Program(t), 1, schedule("1", "--backup-every", "100000h")...)
+	restored := prepare(harness.Program(t), 1, schedule("1", "--backup-every", "100000h")...)
 	for _, b := range listBackups(full, location) {
 		if b.Encrypted && b.Time.Equal(planned) {
 			readyIn(full, b.Source, "--identity-file", identity, "--data-dir", restored.Members[0].DataDir, "--node-name", restored.Members[0].Name)
@@ -176,7 +189,7 @@ func TestSystemBackupsInS3(t *testing.T) {
 	if _, says, code := full.Run("", "restore", location+"/missing.fqb", "--check"); code == 0 || !strings.Contains(says, "does not exist") {
 		t.Errorf("a missing backup: code %d, %s", code, says)
 	}
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
+	full.Env = append(full.Env, "AWS_SECRET_ACCESS_KEY=wrong")
 	if _, says, code := full.Run("", "restore", location, "--list"); code == 0 || !strings.Contains(says, "signature") {
 		t.Errorf("a wrong secret: code %d, %s", code, says)
 	}

@@ -38,13 +38,15 @@ func TestSystemRollingUpgradeWithJava(t *testing.T) {
 
 // At night, the load uses all kinds of requests, and each version also installs a snapshot of the other.
 func TestSystemRollingUpgrade(t *testing.T) {
-	// Runs alone, because this load takes all CPUs. A starved leader loses its role, and a stock cannot
+	// Runs alone, because its clusters take all CPUs. A starved leader loses its role, and a stock cannot
 	// repeat a request with an unknown outcome, such as the creation of a join token.
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
-			eachReleaseFrom(t, release.Level1, func(t *testing.T, commit string) {
+			t.Parallel()
+			eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
 				o := load.Everything()
-				o.Scenarios = 0 // they expect today's rules
+				o.Interval = 1500 * time.Millisecond // as in scripts/faults.sh. Otherwise each request of a stock waits for the load
+				o.Scenarios = 0                      // they expect today's rules
 				if commit == release.Level1 {
 					o.Streams, o.Subscribers = false, 0
 				}

@@ -25,6 +25,7 @@ type Cluster struct {
 	*nodes.Cluster
 	T       *testing.T
 	Members []*Node
+	Env     []string // additional variables for Run
 }
 
 // Node is one of its nodes.
@@ -162,7 +163,7 @@ func (c *Cluster) Run(stdin string, args ...string) (stdout, stderr string, code
 		urls = append(urls, n.URL())
 	}
 	environment := []string{"FASTQUEUE_URL=" + strings.Join(urls, ","), "FASTQUEUE_TOKEN=" + c.Token(), "XDG_CONFIG_HOME=" + c.T.TempDir()}
-	return RunProgram(c.T, c.Binary, environment, stdin, args...)
+	return RunProgram(c.T, c.Binary, append(environment, c.Env...), stdin, args...)
 }
 
 // RunProgram runs a program to its end.
