@@ -9,6 +9,9 @@ func (f *FSM) History() *history.History { return f.history.Load() }
 
 // record moves the activity of a batch to the history.
 func (f *FSM) record(q *queue) {
+	if f.onActivity != nil {
+		f.onActivity(q)
+	}
 	states := history.States{Delayed: uint32(q.rec.Delayed), Ready: uint32(q.rec.Ready), Leased: uint32(q.rec.Leased), Dead: uint32(q.rec.Dead)}
 	f.History().Record(q.rec.Name, f.state.now, states, &q.activity)
 }

@@ -39,11 +39,11 @@ var defaultBudgets = budgets{
 
 // caches are the sizes that change neither a result nor a record, so they can differ between replicas.
 type caches struct {
-	timers, windowItems, groups int
-	store                       store.Sizes
+	timers, windowItems, groups, indexedKeys int
+	store                                    store.Sizes
 }
 
-var defaultCaches = caches{timers: dueWindowItems, windowItems: maxWindowItems, groups: maxWorkingGroups}
+var defaultCaches = caches{timers: dueWindowItems, windowItems: maxWindowItems, groups: maxWorkingGroups, indexedKeys: 16_384}
 
 // resize gives a state that has just been loaded other sizes than the defaults.
 func (s *state) resize(b budgets, c caches) { s.budget, s.cache, s.due.max = b, c, c.timers }

@@ -42,6 +42,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	}
 	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
+	s.listened = 0
 	for _, f := range c.Send {
 		result.Sent = append(result.Sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, &m).GetSend())
 	}
@@ -89,7 +90,7 @@ func (s *state) checkFollowUps(by *caller, q *queue, m *message, c *fsmpb.Delete
 			fullAt, full = i, err
 		}
 	}
-	if full == nil && room.copied > 0 && s.hasCopiedEnough() {
+	if full == nil && room.hasSubscribers && s.hasCopiedEnough() {
 		return 0, reject(CodeTooManyCopies)
 	}
 	return fullAt, full
@@ -100,7 +101,9 @@ type followUpRoom struct {
 	from     *queue
 	overflow bool
 	added    map[*queue]uint64
-	copied   int // bytes
+
+	hasSubscribers   bool
+	copied, listened int // bytes: see requiredBytes and whoMisses
 }
 
 // length returns that of a queue after the delete, and after the follow-up jobs so far.
@@ -132,11 +135,13 @@ func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (f
 	if err := s.uncopyable(all, n); err != nil {
 		return err
 	}
-	if r.copied += sizeOfCopies(all, n); r.copied > s.budget.copiesBytes {
+	if r.copied += s.requiredBytes(all, n); r.copied > s.budget.copiesBytes {
 		return copiesTooLarge(r.copied, s.budget.copiesBytes)
 	}
-	for _, one := range all {
-		if s.misses(one, r.length(one.q), n) {
+	r.hasSubscribers = r.hasSubscribers || len(all) > 0
+	misses := s.whoMisses(all, n, r.length, &r.listened)
+	for i, one := range all {
+		if misses[i] {
 			continue
 		}
 		if err := r.add(one.q); err.GetCode() == CodeNeverFits {

@@ -55,8 +55,9 @@ type FSM struct {
 	options Options
 	state   *state // only Raft's FSM goroutine uses it
 
-	applying entryRange  // likewise
-	failed   atomic.Bool // the store has called Fatal
+	applying   entryRange   // likewise
+	onActivity func(*queue) // sees what each batch of a rehearsal has done; nil: there is none
+	failed     atomic.Bool  // the store has called Fatal
 
 	// ApplyBatch publishes these fields after each commit. Any goroutine may read them.
 	queues  atomic.Pointer[sync.Map] // queue name -> *published. A snapshot from another node replaces the map
@@ -320,6 +321,12 @@ func (f *FSM) ReadyMessages(queue string) (int64, bool) {
 		return 0, false
 	}
 	return n.(*published).ready.Load(), true
+}
+
+// HasQueue reports whether a queue or a topic exists after the last batch.
+func (f *FSM) HasQueue(name string) bool {
+	_, ok := f.queues.Load().Load(name)
+	return ok
 }
 
 // DeliversAtOnce reports whether a new message of a queue can usually be received by the next command.

@@ -57,6 +57,9 @@ func (s *state) addToIndex(q *queue, number uint64, e indexEntry) {
 	q.rec.KeyIndex.Highest = max(q.rec.KeyIndex.Highest, number)
 	s.batch.Add(store.IndexKey(q.rec.Id, e.text, e.ended, number), nil)
 	s.batch.Add(store.IndexOfKey(q.rec.Id, number), e.encode())
+	if w := s.indexWindows[indexedKey{q.rec.Id, e}]; w != nil {
+		w.insert(number)
+	}
 }
 
 // removeFromIndex removes a job from the index, and returns its entry if it had one.
@@ -72,6 +75,9 @@ func (s *state) removeFromIndex(q *queue, number uint64) (e indexEntry, ok bool)
 		*e.counter(all)--
 		s.batch.Delete(key)
 		s.batch.Delete(store.IndexKey(q.rec.Id, e.text, e.ended, number))
+		if w := s.indexWindows[indexedKey{q.rec.Id, e}]; w != nil {
+			w.remove(number)
+		}
 	}
 	return e, ok
 }
@@ -129,22 +135,19 @@ func (s *state) deleteIndex(q *queue) {
 		s.batch.DeleteRange(store.Index(q.rec.Id))
 		s.batch.DeleteRange(store.IndexOf(q.rec.Id))
 		all.Open, all.Ended = 0, 0
+		s.indexWindows = nil
 	}
 }
 
-type scanFunc func(lower, upper []byte, f func(key, value []byte) bool)
-
-// newestIndexed returns the highest number among the open or the ended jobs with a key, or 0. It passes over one job.
-func newestIndexed(scan scanFunc, q *fsmpb.Queue, e indexEntry, except uint64) (number uint64) {
+// newestWithKey returns the highest number among the open or the ended jobs with a key, or 0.
+func (v *View) newestWithKey(q *fsmpb.Queue, e indexEntry) (number uint64) {
 	if q.GetKeyIndex() == nil || *e.counter(q.KeyIndex) == 0 {
 		return 0
 	}
 	lower, upper := store.IndexedUnder(q.Id, e.text, e.ended)
-	scan(lower, upper, func(key, _ []byte) bool {
-		if n := store.IndexedNumber(key); n != except {
-			number = n
-		}
-		return number == 0
+	v.scanFew(lower, upper, func(key, _ []byte) bool {
+		number = store.IndexedNumber(key)
+		return false
 	})
 	return number
 }
@@ -161,9 +164,9 @@ func (s *state) namedByKey(q *queue, text string, ended bool) uint64 {
 			return holder
 		}
 	}
-	number := newestIndexed(s.batch.Scan, q.rec, indexEntry{text, false}, 0)
+	number := s.newestWithKey(q, indexEntry{text, false}, 0)
 	if number == 0 && ended {
-		number = newestIndexed(s.batch.Scan, q.rec, indexEntry{text, true}, 0)
+		number = s.newestWithKey(q, indexEntry{text, true}, 0)
 	}
 	return cmp.Or(number, holder)
 }
@@ -175,7 +178,7 @@ func (s *state) openJob(q *queue, text string, except uint64) *message {
 			return &m
 		}
 	}
-	if number := newestIndexed(s.batch.Scan, q.rec, indexEntry{text, false}, except); number != 0 {
+	if number := s.newestWithKey(q, indexEntry{text, false}, except); number != 0 {
 		m, _ := s.find(q, number)
 		return &m
 	}
@@ -199,11 +202,11 @@ func (v *View) newestInIndex(q *fsmpb.Queue, text string, late uint64, ended boo
 	if v.r == nil { // the job may have entered the index since the caller has read the queue
 		q = get(v, store.QueueKey(q.Name), &fsmpb.Queue{})
 	}
-	if open := max(lateOpen, newestIndexed(v.scanFew, q, indexEntry{text, false}, 0)); open != 0 || !ended {
+	if open := max(lateOpen, v.newestWithKey(q, indexEntry{text, false})); open != 0 || !ended {
 		return open
 	}
 	if v.r == nil { // it may have ended since
 		q = get(v, store.QueueKey(q.GetName()), &fsmpb.Queue{})
 	}
-	return max(lateEnded, newestIndexed(v.scanFew, q, indexEntry{text, true}, 0))
+	return max(lateEnded, v.newestWithKey(q, indexEntry{text, true}))
 }

@@ -17,11 +17,14 @@ const StreamLevel = 2
 // may have been applied. It must not block.
 type PartDone func(results []*fsmpb.OperationResult, doubt bool, err *Error)
 
+// CodeDiskLow rejects a write because the disks are almost full. Nodes decide that before the write reaches the log.
+const CodeDiskLow = "disk_low"
+
 // IsUndecided reports whether the rejection of an operation says nothing about its earlier attempts. The session of the client
 // stores all other results.
 func IsUndecided(e *fsmpb.Error) bool {
 	switch e.GetCode() {
-	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies:
+	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies, CodeDiskLow:
 		return true
 	}
 	return false

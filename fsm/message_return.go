@@ -2,6 +2,9 @@ package fsm
 
 import "github.com/fastqueue/fastqueue/fsm/fsmpb"
 
+// ReturnKeyLevel is the level of the idempotency keys of returns.
+const ReturnKeyLevel = 4
+
 // applyReturnMessage returns messages to their queue. A node does so without a principal if the
 // response to a receive did not reach the client.
 func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *fsmpb.Result {
@@ -15,10 +18,36 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 			return &fsmpb.Result{Error: err}
 		}
 	}
+	if by == nil || c.IdempotencyKey == nil {
+		return s.returnMessages(by, c)
+	}
+	return s.once(by, s.queues[c.Queue], c.IdempotencyKey, func() (*fsmpb.Result, bool) {
+		result := s.returnMessages(by, c)
+		return result, mustRecall(result.GetReturn().Messages)
+	})
+}
+
+// mustRecall reports whether a retry must get these results again. That includes a command of which
+// only a part was put off, because the node derives the key of its next command from that part.
+func mustRecall(results []*fsmpb.ReturnedMessage) bool {
+	putOff := 0
+	for _, r := range results {
+		if r.Error == nil {
+			return true
+		}
+		if r.Error.Code == CodeTooManyMoves {
+			putOff++
+		}
+	}
+	return putOff > 0 && putOff < len(results)
+}
+
+// returnMessages returns the messages of a command whose rights are checked. by is nil for a node.
+func (s *state) returnMessages(by *caller, c *fsmpb.ReturnMessage) *fsmpb.Result {
 	result := &fsmpb.ReturnResult{}
 	for _, r := range c.Returns {
 		q := s.queues[c.Queue]
-		if p == nil {
+		if by == nil {
 			q, r.NotBegun = s.byID[r.GetReceipt().GetQueue()], s.hasLevel(JobsLevel)
 		}
 		if q == nil {
@@ -26,7 +55,7 @@ func (s *state) applyReturnMessage(p *fsmpb.Principal, c *fsmpb.ReturnMessage) *
 			continue
 		}
 		returned := s.returnMessage(by, q, r)
-		if returned.Error.GetCode() == CodeLeaseExpired && s.returnLate(q, r, p == nil) {
+		if returned.Error.GetCode() == CodeLeaseExpired && s.returnLate(q, r, by == nil) {
 			returned = &fsmpb.ReturnedMessage{State: ready}
 		}
 		result.Messages = append(result.Messages, returned)

@@ -315,6 +315,9 @@ func (s *speaker) returns(t *rapid.T, queue string) *fsmpb.ReturnMessage {
 		one.NotBegun = s.atLevel3(t, "not begun", 2)
 		c.Returns = append(c.Returns, one)
 	}
+	if s.model.level >= 4 && draw(t, "with a key", 0, 3) == 3 {
+		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: fmt.Sprint("return ", len(c.Returns)), RequestHash: []byte("return")}
+	}
 	return c
 }
 

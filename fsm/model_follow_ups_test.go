@@ -40,6 +40,7 @@ func (m *model) deleteAndSend(by *modelCaller, q *modelQueue, c *fsmpb.DeleteMes
 			}
 		}
 		m.deleteAll(q, c.Receipts, c.Results)
+		m.listened = 0
 		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}}
 		for _, f := range c.Send {
 			result.Sent = append(result.Sent, m.send(by, m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, x).GetSend())
@@ -65,6 +66,13 @@ func (m *model) signalSuccessor(q *modelQueue, x *modelMessage, last uint64, unr
 func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.DeleteMessage) (int, *fsmpb.Error) {
 	var full []int
 	added, keys, copied := map[*modelQueue]int{}, map[string]bool{}, 0
+	required, listened := 0, 0
+	lengthOf := func(taker *modelQueue) int {
+		if taker == q {
+			return len(taker.messages) + added[taker] - 1
+		}
+		return len(taker.messages) + added[taker]
+	}
 	for i, f := range c.Send {
 		to := m.queues[f.Queue]
 		if to == nil {
@@ -102,22 +110,17 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x *modelMessage, c *f
 			if code := m.cannotCopy(to, f.Message); code != "" {
 				return i, &fsmpb.Error{Code: code}
 			}
-			if copied += m.copiesBytes(to, f.Message); copied > m.budget.copiesBytes {
+			copied += m.copiesBytes(to, f.Message)
+			if required += m.requiredBytes(to, f.Message); required > m.budget.copiesBytes {
 				return i, &fsmpb.Error{Code: CodeMessageTooLong}
 			}
-			takers = m.subscribers(to)
+			takers = m.blockers(to)
+			for listener := range m.servedListeners(to, f.Message, lengthOf, &listened) {
+				added[listener]++
+			}
 		}
 		for _, taker := range takers {
-			length, limit := len(taker.messages)+added[taker], int(taker.settings.MaxLength)
-			if taker == q {
-				length--
-			}
-			if taker != to && !m.blocks(taker, to) {
-				if m.wouldTake(taker, f.Message, length) {
-					added[taker]++
-				}
-				continue
-			}
+			length, limit := lengthOf(taker), int(taker.settings.MaxLength)
 			switch added[taker]++; {
 			case !c.Overflow && length >= limit:
 				return i, &fsmpb.Error{Code: CodeQueueFull}

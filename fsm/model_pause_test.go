@@ -1,9 +1,14 @@
 package fsm
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"pgregory.net/rapid"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
 func pauseCluster(by *fsmpb.Principal, paused bool) *fsmpb.Command {
@@ -17,6 +22,34 @@ func (m *model) pauseCluster(by *modelCaller, paused bool) *fsmpb.Result {
 	was := m.paused
 	m.paused = paused
 	return &fsmpb.Result{Value: &fsmpb.Result_WasPaused{WasPaused: was}}
+}
+
+// cleanUp is all that time does in a pause: sessions end, and keys and finished jobs beyond their limits go.
+func (m *model) cleanUp() {
+	left := m.budget.duePerEntry
+	timers := slices.SortedFunc(maps.Keys(m.due), func(a, b store.Due) int { return cmp.Compare(a.Owner, b.Owner) })
+	for _, d := range timers {
+		if d.Kind == store.DueClient && d.At <= m.now && left > 0 {
+			delete(m.due, d)
+			m.clientDue(d.Owner)
+			left--
+		}
+	}
+	for _, d := range timers {
+		for l := m.list(d.Owner); d.Kind == store.DueResult && l.member == "" && l.dueMS <= m.now && left > 0; left-- {
+			if len(slices.Concat(l.records...)) < m.budget.callerKeys+m.budget.recordKeys {
+				break
+			}
+			d.At = l.dueMS
+			delete(m.due, d)
+			m.resultDue(d)
+		}
+	}
+	for _, q := range slices.SortedFunc(maps.Values(m.queues), func(a, b *modelQueue) int { return cmp.Compare(a.id, b.id) }) {
+		for ; len(q.finished) > 0 && q.mustTrim() && left > 0; left-- {
+			m.trim(q)
+		}
+	}
 }
 
 // pause lets time pass and random commands arrive in a paused cluster. It then ends the pause, unless the admin has lost that right.

@@ -60,7 +60,7 @@ func drawOptions(t *rapid.T, fs vfs.FS, b budgets) Options {
 		ReadyWindow: size(t, "window", defaultReadyWindow),
 		caches: caches{
 			timers: size(t, "cached timers", dueWindowItems), windowItems: size(t, "cached items", maxWindowItems),
-			groups: size(t, "cached groups", maxWorkingGroups),
+			groups: size(t, "cached groups", maxWorkingGroups), indexedKeys: size(t, "cached keys", defaultCaches.indexedKeys),
 			store: store.Sizes{
 				MinPacked:    draw(t, "least of a block", 1, 4),
 				PackedBytes:  one(t, "bytes in a block", []int{0, 0, 30, 1}),

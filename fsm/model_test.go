@@ -13,19 +13,20 @@ import (
 // model is a simple version of the state machine, without regard to speed, memory or disks. It
 // knows the codes of errors but not their texts.
 type model struct {
-	budget budgets
-	now    int64
-	level  uint32 // of the cluster
-	paused bool   // the whole cluster
-	nextID uint64
-	sent   uint64                 // messages of all queues
-	moved  int                    // bytes that the current entry has moved, see moveCost
-	copied int                    // bytes of the copies that it has stored
-	users  map[string]*fsmpb.User // by name
-	keys   []*fsmpb.APIKey        // of all users, oldest first
-	queues map[string]*modelQueue
-	tasks  []*fsmpb.Task        // oldest first
-	rates  map[uint64]modelRate // of tasks, by ID
+	budget   budgets
+	now      int64
+	level    uint32 // of the cluster
+	listened int    // bytes for subscribers that do not block, in this send or delete
+	paused   bool   // the whole cluster
+	nextID   uint64
+	sent     uint64                 // messages of all queues
+	moved    int                    // bytes that the current entry has moved, see moveCost
+	copied   int                    // bytes of the copies that it has stored
+	users    map[string]*fsmpb.User // by name
+	keys     []*fsmpb.APIKey        // of all users, oldest first
+	queues   map[string]*modelQueue
+	tasks    []*fsmpb.Task        // oldest first
+	rates    map[uint64]modelRate // of tasks, by ID
 
 	issuers   map[string]*fsmpb.Issuer   // by name
 	schedules map[string]*fsmpb.Schedule // by name
@@ -146,7 +147,11 @@ func (m *model) entry(now int64, commands []*fsmpb.Command) (results []*fsmpb.Re
 // advance handles the first timers that are due, and leaves the others to the next entry. Queues with many messages that are
 // due take turns.
 func (m *model) advance(now int64) {
+	isNewTenth := now/100 > m.now/100
 	m.now, m.moved, m.copied, m.ended = max(m.now, now), 0, 0, 0
+	if m.paused && m.level >= 4 && isNewTenth {
+		m.cleanUp()
+	}
 	var again []store.Due
 	left := m.budget.duePerEntry
 	for left > 0 && !m.paused {
@@ -259,6 +264,7 @@ func (m *model) updateQueue(by *modelCaller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	if m.unsubscribe(q, c.RemoveSubscribers); c.Topics != nil {
 		m.subscribe(by, q, c.Topics.Names)
 	}
+	q.topics.Blocking = without(q.topics.Blocking, c.NonblockingTopics)
 	q.changedMS = m.now
 	if c.DeadLetterQueue != nil {
 		q.settings.DeadLetterQueue = *c.DeadLetterQueue

@@ -142,6 +142,9 @@ func (s *speaker) topicCommand(t *rapid.T, fifo uint32) (c *fsmpb.Command) {
 	case step == "subscribe":
 		c = updateQueue(&fsmpb.UpdateQueue{Name: queue, Topics: &fsmpb.TopicList{Names: s.topics(t)}})
 		c.Principal = one(t, "by", []*fsmpb.Principal{nil, listener})
+		if s.model.level >= 4 {
+			c.GetUpdateQueue().NonblockingTopics = one(t, "not blocking", [][]string{nil, {"c"}, {"d"}})
+		}
 	case step == "end":
 		c = one(t, "end", []*fsmpb.Command{
 			updateQueue(&fsmpb.UpdateQueue{Name: topic, RemoveSubscribers: []string{queue, "missing"}}), deleteIdleQueue(q.id),

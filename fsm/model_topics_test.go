@@ -70,6 +70,10 @@ func (m *model) cannotSubscribe(by *modelCaller, before []string, next *fsmpb.Qu
 			return coded(CodeQueueNotFound)
 		case !topic.isTopic(), topic.settings.Fifo != next.Fifo:
 			return coded(CodeInvalid)
+		case m.level >= 4 && next.DeleteWhenIdleS == 0 && by.lacks(fsmpb.Verb_MANAGE, name) == nil:
+			if len(m.blockers(topic)) >= m.budget.subscribers || len(m.subscribers(topic)) >= 2*m.budget.subscribers {
+				return coded(CodeLimitReached)
+			}
 		case len(m.subscribers(topic)) >= m.budget.subscribers:
 			return coded(CodeLimitReached)
 		}
@@ -124,6 +128,9 @@ func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.Ne
 			continue
 		}
 		m.takeKey(topic, topic.keyOf(n), result.First+uint64(result.Stored), topic.settings.DeduplicationWindowS)
+		if !isFollowUp {
+			m.listened = 0
+		}
 		m.copy(by, topic, n)
 		result.Stored++
 	}
@@ -136,7 +143,7 @@ func (m *model) copiesBytes(topic *modelQueue, n *fsmpb.NewMessage) int {
 
 // cannotCopy returns an error code if the copies are too large, or if a blocking subscriber rejects its own.
 func (m *model) cannotCopy(topic *modelQueue, n *fsmpb.NewMessage) (code string) {
-	if m.copiesBytes(topic, n) > m.budget.copiesBytes {
+	if m.requiredBytes(topic, n) > m.budget.copiesBytes {
 		return CodeMessageTooLong
 	}
 	for _, q := range m.subscribers(topic) {
@@ -152,8 +159,9 @@ func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage) {
 	if topic.topics.Published++; len(m.subscribers(topic)) == 0 {
 		topic.topics.Unheard++
 	}
+	served := m.servedListeners(topic, n, func(q *modelQueue) int { return len(q.messages) }, &m.listened)
 	for _, q := range m.subscribers(topic) {
-		if m.blocks(q, topic) || m.wouldTake(q, n, len(q.messages)) {
+		if m.blocks(q, topic) || served[q] {
 			m.push(by.id, q, n, "", nil, nil).topic = m.nameOf(topic)
 		} else if q.topics.Missed++; q.isTemporary() {
 			topic.topics.Missed++
@@ -161,9 +169,31 @@ func (m *model) copy(by *modelCaller, topic *modelQueue, n *fsmpb.NewMessage) {
 	}
 }
 
-// wouldTake reports whether a subscriber that cannot block takes a copy at some length.
-func (m *model) wouldTake(q *modelQueue, n *fsmpb.NewMessage, length int) bool {
-	return length < int(q.settings.MaxLength) && m.unsendable(q, n) == ""
+func (m *model) blockers(topic *modelQueue) []*modelQueue {
+	return slices.DeleteFunc(m.subscribers(topic), func(q *modelQueue) bool { return !m.blocks(q, topic) })
+}
+
+// requiredBytes counts the copies that can make a message too long.
+func (m *model) requiredBytes(topic *modelQueue, n *fsmpb.NewMessage) int {
+	if m.level < 4 {
+		return m.copiesBytes(topic, n)
+	}
+	return len(m.blockers(topic)) * max(1_024, len(n.Content))
+}
+
+// servedListeners returns the subscribers that cannot block and take a copy. Permanent and old queues come first.
+func (m *model) servedListeners(topic *modelQueue, n *fsmpb.NewMessage, length func(*modelQueue) int, used *int) map[*modelQueue]bool {
+	served, all, size := map[*modelQueue]bool{}, m.subscribers(topic), max(1_024, len(n.Content))
+	slices.SortFunc(all, func(a, b *modelQueue) int {
+		return cmp.Or(cmp.Compare(a.settings.DeleteWhenIdleS, b.settings.DeleteWhenIdleS), cmp.Compare(a.id, b.id))
+	})
+	for _, q := range all {
+		hasRoom := length(q) < int(q.settings.MaxLength) && m.unsendable(q, n) == ""
+		if !m.blocks(q, topic) && hasRoom && *used+size <= m.budget.copiesBytes {
+			served[q], *used = true, *used+size
+		}
+	}
+	return served
 }
 
 // deleteIdleQueue never deletes a permanent queue, or one in which a consumer holds a lease.

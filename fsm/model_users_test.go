@@ -21,6 +21,7 @@ func (m *model) carryOut(c *fsmpb.Command) *fsmpb.Result {
 		}
 		m.register(op.InitCluster.AdminName, []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}})
 		m.member[op.InitCluster.Member.Id], m.level = true, op.InitCluster.Cluster.Level
+		m.sent += op.InitCluster.SkippedNumbers
 		return &fsmpb.Result{}
 	case *fsmpb.Command_RaiseLevel: // all members of the model support all levels
 		if op.RaiseLevel.Level <= m.level {
@@ -154,7 +155,13 @@ func (m *model) queueCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result {
 		errors := m.deleteAll(q, op.DeleteMessage.Receipts, op.DeleteMessage.Results)
 		return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: &fsmpb.DeleteResult{Errors: errors}}}
 	case *fsmpb.Command_ReturnMessage:
-		return m.returnAll(c.Principal, op.ReturnMessage)
+		return m.onceForKey(by.id, q, op.ReturnMessage.IdempotencyKey, func() (*fsmpb.Result, bool) {
+			result, codes := m.returnAll(c.Principal, op.ReturnMessage), map[string]bool{}
+			for _, one := range result.GetReturn().GetMessages() {
+				codes[one.Error.GetCode()] = true
+			}
+			return result, codes[""] || codes["busy"] && len(codes) > 1
+		})
 	case *fsmpb.Command_ChangeVisibility:
 		errors := m.changeVisibility(q, op.ChangeVisibility.Changes)
 		return &fsmpb.Result{Value: &fsmpb.Result_ChangeVisibility{ChangeVisibility: &fsmpb.DeleteResult{Errors: errors}}}

@@ -9,7 +9,7 @@ import (
 )
 
 // A restored cluster can begin with a pause, so that operators can look at it before jobs run again. It delivers no message, fires no
-// schedule and handles no timer. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
+// schedule and handles no timer but those of pause_cleanup.go. All other commands work. The pause is no setting of queues or schedules, so its end leaves those as they are.
 
 // StandbyLevel is the level of Member.standby and Cluster.paused.
 const StandbyLevel = 3

@@ -190,7 +190,7 @@ func (s *state) applyCreateQueue(by *caller, c *fsmpb.CreateQueue) *fsmpb.Result
 		return &fsmpb.Result{Error: err}
 	}
 	q := s.cacheQueue(&fsmpb.Queue{
-		Id: s.newID(), Name: c.Name, Settings: settings, CreatedMs: s.now, ModifiedMs: s.now, Topics: withBlocking(by, nil, settings.GetTopics(), settings),
+		Id: s.newID(), Name: c.Name, Settings: settings, CreatedMs: s.now, ModifiedMs: s.now, Topics: withBlocking(by, nil, settings.GetTopics(), nil, settings),
 	})
 	s.touch(q)
 	return queueResult(q)
@@ -220,7 +220,7 @@ func (s *state) applyUpdateQueue(by *caller, c *fsmpb.UpdateQueue) *fsmpb.Result
 	if len(c.RemoveSubscribers) > 0 && !q.isTopic() {
 		return &fsmpb.Result{Error: &fsmpb.Error{Code: CodeNotATopic, Queue: c.Name}}
 	}
-	s.putSettings(by, q, c.Topics.GetNames(), next)
+	s.putSettings(by, q, c.Topics.GetNames(), c.NonblockingTopics, next)
 	for _, name := range c.RemoveSubscribers {
 		s.unsubscribe(s.queues[name], c.Name)
 	}

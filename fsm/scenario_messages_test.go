@@ -206,6 +206,9 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		r.FailedSignal = uint32(s.number(a, "failed-signal", 0))
 		r.NotBegun = a.options["not-begun"] == "true"
 	}
+	if key := a.options["once"]; key != "" {
+		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: key, RequestHash: []byte("return")}
+	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReturnMessage{ReturnMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)

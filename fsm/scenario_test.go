@@ -331,6 +331,7 @@ func (s *scenario) command(line string) string {
 		if names, ok := a.options["topics"]; ok {
 			c.Topics = &fsmpb.TopicList{Names: splitList(names)}
 		}
+		c.NonblockingTopics = splitList(a.options["nonblocking"])
 		s.putSettings(c, a)
 		return s.outcome(&fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: c}})
 	case "delete-queue":

@@ -22,6 +22,7 @@ type state struct {
 	nextNumber uint64 // of a message
 	moved      int    // part of maxMovedBytes that the current entry has used
 	copied     int    // the same for MaxCopiesBytes
+	listened   int    // bytes of the copies that listeners have got of the current send or delete
 	hash       uint64 // hash of all indexes and results
 
 	cluster *fsmpb.Cluster    // nil before InitCluster
@@ -54,6 +55,8 @@ type state struct {
 	numbered []numberedCommand      // commands of the current entry whose results will be stored
 	keyIndex keyIndex
 	clients  clients
+
+	indexWindows map[indexedKey]*window[uint64] // see key_index_cache.go
 
 	dirty       []*queue // records to write at the end of the batch, in the order of their first change
 	dirtyScopes []*scope // the same for scopes

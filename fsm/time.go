@@ -12,8 +12,10 @@ import (
 // NextDue reports the rest, and the leader proposes the next tick at once. Queues with many expired
 // leases or delays take turns, so that they do not block each other.
 func (s *state) advance(now int64) {
+	before := s.now
 	s.now = max(s.now, now)
 	if s.isPaused() {
+		s.cleanUpInPause(before)
 		return
 	}
 	var again []store.Due // of queues that need another turn

@@ -67,6 +67,9 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 		if a.key != "" {
 			s.takeKey(topic, &message{number: r.First + uint64(r.Stored), group: n.Group}, a.key, topic.rec.Settings.DeduplicationWindowS)
 		}
+		if parent == nil { // the follow-up jobs of a delete share the limit
+			s.listened = 0
+		}
 		s.storeCopies(by, topic, all, n)
 		r.Stored++
 	}
@@ -78,12 +81,14 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 func (s *state) hasCopiedEnough() bool { return s.copied >= s.budget.copiesBytes }
 
 func sizeOfCopies(all []subscriber, n *fsmpb.NewMessage) int {
-	return len(all) * max(len(n.Content), minCopyBytes)
+	return len(all) * sizeOfCopy(n)
 }
+
+func sizeOfCopy(n *fsmpb.NewMessage) int { return max(len(n.Content), minCopyBytes) }
 
 // uncopyable returns an error if the copies of a message are too large, or if a blocking subscriber rejects its own.
 func (s *state) uncopyable(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Error {
-	if size := sizeOfCopies(all, n); size > s.budget.copiesBytes {
+	if size := s.requiredBytes(all, n); size > s.budget.copiesBytes {
 		return copiesTooLarge(size, s.budget.copiesBytes)
 	}
 	for _, one := range all {
@@ -115,16 +120,12 @@ func fullSubscriber(all []subscriber) *fsmpb.Error {
 	return nil
 }
 
-// misses reports whether a subscriber that has this length gets no copy of a message that its topic has accepted.
-func (s *state) misses(one subscriber, length uint64, n *fsmpb.NewMessage) bool {
-	return !one.Blocking && (length >= one.q.maxLength() || s.unsendable(one.q, n) != nil)
-}
-
 // storeCopies gives a message to the subscribers of a topic.
 func (s *state) storeCopies(by *caller, topic *queue, all []subscriber, n *fsmpb.NewMessage) {
 	counts := s.topicsOf(topic)
-	for _, one := range all {
-		if !s.misses(one, one.q.length(), n) {
+	misses := s.whoMisses(all, n, (*queue).length, &s.listened)
+	for i, one := range all {
+		if !misses[i] {
 			s.push(by.id, one.q, n, admission{topic: topic.rec.Name})
 		} else if s.topicsOf(one.q).Missed++; one.Temporary { // metrics leave it out
 			counts.Missed++

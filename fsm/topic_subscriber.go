@@ -9,7 +9,8 @@ import (
 )
 
 // A queue subscribes with its setting topics. A subscription is blocking if a caller with the right manage on the topic has named it
-// for a permanent queue, so the right to listen is no right to stop the publishers. It then stays blocking until it ends.
+// for a permanent queue, so the right to listen is no right to stop the publishers. It then stays blocking until it ends,
+// or until an update names it in nonblocking_topics.
 
 // subscriber is a queue in the list of a topic.
 type subscriber struct {
@@ -92,20 +93,24 @@ func (s *state) checkTopics(by *caller, before, next *fsmpb.QueueSettings) *fsmp
 			return &fsmpb.Error{Code: CodeNotATopic, Queue: name}
 		case topic.rec.Settings.Fifo != next.Fifo:
 			return &fsmpb.Error{Code: CodeTopicOrder, Queue: name}
-		case count >= s.budget.subscribers:
+		case !s.hasRoomForSubscriber(name, mayBlock(by, next, name)):
 			return &fsmpb.Error{Code: CodeTooManySubscribers, Count: uint64(count), Limit: uint64(s.budget.subscribers), Queue: name}
 		}
 	}
 	return nil
 }
 
-// withBlocking returns the part of a queue record for new settings. named are the topics in the command. It changes old, which
-// can be nil.
-func withBlocking(by *caller, old *fsmpb.QueueTopics, named []string, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
+// mayBlock reports whether a caller can make the subscription of a queue with these settings blocking.
+func mayBlock(by *caller, settings *fsmpb.QueueSettings, topic string) bool {
+	return settings.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, topic)
+}
+
+// withBlocking returns the part of a queue record for new settings. named are the topics in the command, and nonblocking those
+// that must not block. It changes old, which can be nil.
+func withBlocking(by *caller, old *fsmpb.QueueTopics, named, nonblocking []string, next *fsmpb.QueueSettings) *fsmpb.QueueTopics {
 	var blocking []string
-	for _, name := range next.GetTopics() {
-		mayBlock := slices.Contains(named, name) && next.DeleteWhenIdleS == 0 && Allows(by.can, fsmpb.Verb_MANAGE, name)
-		if mayBlock || slices.Contains(old.GetBlocking(), name) {
+	for _, name := range without(next.GetTopics(), nonblocking) {
+		if slices.Contains(named, name) && mayBlock(by, next, name) || slices.Contains(old.GetBlocking(), name) {
 			blocking = append(blocking, name)
 		}
 	}
@@ -119,12 +124,12 @@ func withBlocking(by *caller, old *fsmpb.QueueTopics, named []string, next *fsmp
 }
 
 // putSettings gives a queue other settings, which have been checked.
-func (s *state) putSettings(by *caller, q *queue, named []string, next *fsmpb.QueueSettings) {
+func (s *state) putSettings(by *caller, q *queue, named, nonblocking []string, next *fsmpb.QueueSettings) {
 	s.touch(q)
 	before, blocked := q.rec.Settings, q.rec.Topics.GetBlocking()
-	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, named, next)
-	unchanged := without(before.GetTopics(), without(q.rec.Topics.GetBlocking(), blocked))
-	s.relist(q, before.GetTopics(), unchanged) // those that have become blocking join again
+	q.rec.Settings, q.rec.ModifiedMs, q.rec.Topics = next, s.now, withBlocking(by, q.rec.Topics, named, nonblocking, next)
+	unchanged := without(without(before.GetTopics(), nonblocking), without(q.rec.Topics.GetBlocking(), blocked))
+	s.relist(q, before.GetTopics(), unchanged) // those that may have changed their kind join again
 	s.relist(q, unchanged, next.GetTopics())
 }
 
@@ -132,6 +137,6 @@ func (s *state) putSettings(by *caller, q *queue, named []string, next *fsmpb.Qu
 func (s *state) unsubscribe(q *queue, topic string) {
 	if q != nil && slices.Contains(q.rec.Settings.GetTopics(), topic) {
 		others := &fsmpb.TopicList{Names: without(q.rec.Settings.Topics, []string{topic})}
-		s.putSettings(&caller{}, q, nil, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
+		s.putSettings(&caller{}, q, nil, nil, updated(q.rec.Settings, &fsmpb.UpdateQueue{Topics: others}))
 	}
 }

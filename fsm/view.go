@@ -194,12 +194,19 @@ func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
 	})
 }
 
-// ReadsMuch reports whether a query can read a large part of the state.
+// ReadsMuch reports whether a query can read a large part of the state. Such a query must not hold up others, so that is
+// the default for a new kind of query.
 func ReadsMuch(q *fsmpb.Query) bool {
-	list := q.GetListQueues()
-	return q.GetPeekMessages() != nil && !isSingle(q.GetPeekMessages()) || q.GetListSets() != nil || q.GetListGroups() != nil ||
-		q.GetListAudit() != nil || q.GetListApiKeys() != nil || q.GetFindJobs() != nil ||
-		list.GetDeadLetterQueue() != "" || list.GetTag() != nil || list.GetDetails()
+	switch op := q.GetOp().(type) {
+	case *fsmpb.Query_GetUser, *fsmpb.Query_FindApiKey, *fsmpb.Query_GetKeys, *fsmpb.Query_ListIssuers, *fsmpb.Query_GetQueue,
+		*fsmpb.Query_GetSet, *fsmpb.Query_CheckLeases, *fsmpb.Query_CheckBackup, *fsmpb.Query_CheckScheduleName:
+		return false
+	case *fsmpb.Query_CheckPrincipal:
+		return op.CheckPrincipal.GetAdmins()
+	case *fsmpb.Query_PeekMessages:
+		return !isSingle(op.PeekMessages)
+	}
+	return true
 }
 
 // Query reads the committed state. The caller makes sure that this state is recent enough. Frequent

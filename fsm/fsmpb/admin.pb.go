@@ -191,7 +191,8 @@ type InitCluster struct {
 	Keys              *Keys                  `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
 	AdminName         string                 `protobuf:"bytes,3,opt,name=admin_name,json=adminName,proto3" json:"admin_name,omitempty"`
 	AdminPasswordHash string                 `protobuf:"bytes,4,opt,name=admin_password_hash,json=adminPasswordHash,proto3" json:"admin_password_hash,omitempty"`
-	Member            *Member                `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"` // the node that bootstraps the cluster
+	Member            *Member                `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`                                        // the node that bootstraps the cluster
+	SkippedNumbers    uint64                 `protobuf:"varint,6,opt,name=skipped_numbers,json=skippedNumbers,proto3" json:"skipped_numbers,omitempty"` // the first message gets the number after these
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -259,6 +260,13 @@ func (x *InitCluster) GetMember() *Member {
 		return x.Member
 	}
 	return nil
+}
+
+func (x *InitCluster) GetSkippedNumbers() uint64 {
+	if x != nil {
+		return x.SkippedNumbers
+	}
+	return 0
 }
 
 type PutMember struct {
@@ -1479,6 +1487,7 @@ type UpdateQueue struct {
 	FreshAttempts        *uint32                `protobuf:"varint,27,opt,name=fresh_attempts,json=freshAttempts,proto3,oneof" json:"fresh_attempts,omitempty"`
 	Topics               *TopicList             `protobuf:"bytes,28,opt,name=topics,proto3" json:"topics,omitempty"`                                                // replaces those of the queue. Absent: they stay
 	RemoveSubscribers    []string               `protobuf:"bytes,29,rep,name=remove_subscribers,json=removeSubscribers,proto3" json:"remove_subscribers,omitempty"` // of a topic
+	NonblockingTopics    []string               `protobuf:"bytes,30,rep,name=nonblocking_topics,json=nonblockingTopics,proto3" json:"nonblocking_topics,omitempty"` // these subscriptions do not block, whoever names them
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1712,6 +1721,13 @@ func (x *UpdateQueue) GetTopics() *TopicList {
 func (x *UpdateQueue) GetRemoveSubscribers() []string {
 	if x != nil {
 		return x.RemoveSubscribers
+	}
+	return nil
+}
+
+func (x *UpdateQueue) GetNonblockingTopics() []string {
+	if x != nil {
+		return x.NonblockingTopics
 	}
 	return nil
 }
@@ -7239,14 +7255,15 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
 	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"\x1e\n" +
 	"\x04Tick\x12\x16\n" +
-	"\x06leader\x18\x01 \x01(\tR\x06leader\"\xf8\x01\n" +
+	"\x06leader\x18\x01 \x01(\tR\x06leader\"\xa7\x02\n" +
 	"\vInitCluster\x126\n" +
 	"\acluster\x18\x01 \x01(\v2\x1c.fastqueue.fsm.admin.ClusterR\acluster\x12-\n" +
 	"\x04keys\x18\x02 \x01(\v2\x19.fastqueue.fsm.admin.KeysR\x04keys\x12\x1d\n" +
 	"\n" +
 	"admin_name\x18\x03 \x01(\tR\tadminName\x12.\n" +
 	"\x13admin_password_hash\x18\x04 \x01(\tR\x11adminPasswordHash\x123\n" +
-	"\x06member\x18\x05 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\"@\n" +
+	"\x06member\x18\x05 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\x12-\n" +
+	"\x0fskipped_numbers\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x04R\x0eskippedNumbers\"@\n" +
 	"\tPutMember\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.fastqueue.fsm.admin.MemberR\x06member\"\x1e\n" +
 	"\fRemoveMember\x12\x0e\n" +
@@ -7325,7 +7342,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\"[\n" +
 	"\vCreateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
-	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\x87\x0e\n" +
+	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\"\xbc\x0e\n" +
 	"\vUpdateQueue\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\"\n" +
 	"\n" +
@@ -7361,7 +7378,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\rrate_period_s\x18\x1a \x01(\rB\x04\x88\xb5\x18\x03H\x15R\vratePeriodS\x88\x01\x01\x120\n" +
 	"\x0efresh_attempts\x18\x1b \x01(\rB\x04\x88\xb5\x18\x03H\x16R\rfreshAttempts\x88\x01\x01\x12<\n" +
 	"\x06topics\x18\x1c \x01(\v2\x1e.fastqueue.fsm.admin.TopicListB\x04\x88\xb5\x18\x03R\x06topics\x123\n" +
-	"\x12remove_subscribers\x18\x1d \x03(\tB\x04\x88\xb5\x18\x03R\x11removeSubscribersB\r\n" +
+	"\x12remove_subscribers\x18\x1d \x03(\tB\x04\x88\xb5\x18\x03R\x11removeSubscribers\x123\n" +
+	"\x12nonblocking_topics\x18\x1e \x03(\tB\x04\x88\xb5\x18\x04R\x11nonblockingTopicsB\r\n" +
 	"\v_max_lengthB\x17\n" +
 	"\x15_visibility_timeout_sB\x0f\n" +
 	"\r_max_attemptsB\x10\n" +

@@ -1022,11 +1022,12 @@ func (x *VisibilityChange) GetStep() *Step {
 // other states. A node uses it without a principal and a queue to return messages whose response did not
 // reach the client.
 type ReturnMessage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	Returns       []*MessageReturn       `protobuf:"bytes,2,rep,name=returns,proto3" json:"returns,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Queue          string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
+	Returns        []*MessageReturn       `protobuf:"bytes,2,rep,name=returns,proto3" json:"returns,omitempty"`
+	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // absent: a retry acts again
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReturnMessage) Reset() {
@@ -1069,6 +1070,13 @@ func (x *ReturnMessage) GetQueue() string {
 func (x *ReturnMessage) GetReturns() []*MessageReturn {
 	if x != nil {
 		return x.Returns
+	}
+	return nil
+}
+
+func (x *ReturnMessage) GetIdempotencyKey() *IdempotencyKey {
+	if x != nil {
+		return x.IdempotencyKey
 	}
 	return nil
 }
@@ -3970,10 +3978,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\arenewal\x18\x03 \x01(\bB\x04\x88\xb5\x18\x02R\arenewal\x12%\n" +
 	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01\x12-\n" +
 	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x04stepB\v\n" +
-	"\t_progress\"]\n" +
+	"\t_progress\"\xab\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
-	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\"\xcf\x02\n" +
+	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xcf\x02\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -4360,47 +4369,48 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	18, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
 	45, // 12: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
 	15, // 13: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	18, // 14: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	16, // 15: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	46, // 16: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 17: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	18, // 18: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 19: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 20: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	19, // 21: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	21, // 22: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	19, // 23: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	23, // 24: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	19, // 25: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	40, // 26: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	42, // 27: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	45, // 28: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	19, // 29: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	20, // 30: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	26, // 31: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	19, // 32: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 33: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	29, // 34: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	31, // 35: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	31, // 36: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	30, // 37: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	39, // 38: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	38, // 39: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	37, // 40: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	38, // 41: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	35, // 42: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	34, // 43: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	47, // 44: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	33, // 45: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	38, // 46: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	48, // 47: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	42, // 48: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	44, // 49: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	50, // [50:50] is the sub-list for method output_type
-	50, // [50:50] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	7,  // 14: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	18, // 15: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	16, // 16: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	46, // 17: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 18: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	18, // 19: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 20: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 21: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	19, // 22: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	21, // 23: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	19, // 24: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	23, // 25: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	19, // 26: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	40, // 27: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	42, // 28: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	45, // 29: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	19, // 30: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	20, // 31: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	26, // 32: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	19, // 33: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 34: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	29, // 35: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	31, // 36: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	31, // 37: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	30, // 38: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	39, // 39: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	38, // 40: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	37, // 41: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	38, // 42: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	35, // 43: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	34, // 44: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	47, // 45: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	33, // 46: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	38, // 47: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	48, // 48: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	42, // 49: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	44, // 50: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	51, // [51:51] is the sub-list for method output_type
+	51, // [51:51] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }

@@ -1,0 +1,57 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/fastqueue/fastqueue/fsm/store"
+)
+
+// Each job that leaves the index leaves a deleted record under its key, until Pebble compacts it. A
+// key that was replaced 10,000 times has 10,000 of them, and a scan for its newest job would pass
+// them all. So the state keeps a window for each key that it has searched recently.
+
+// indexWindowJobs is the length of such a window. Most keys have one or two jobs.
+const indexWindowJobs = 4
+
+// indexedKey names the open or the ended jobs with one key in a queue.
+type indexedKey struct {
+	queue uint64
+	indexEntry
+}
+
+// newestWithKey returns the highest number among the open or the ended jobs with a key, or 0. It
+// passes over the job with the number except.
+func (s *state) newestWithKey(q *queue, e indexEntry, except uint64) uint64 {
+	if q.rec.KeyIndex == nil || *e.counter(q.rec.KeyIndex) == 0 {
+		return 0
+	}
+	scan := func(from uint64, count int) (numbers []uint64) {
+		_, upper := store.IndexedUnder(q.rec.Id, e.text, e.ended)
+		s.batch.Scan(store.IndexKey(q.rec.Id, e.text, e.ended, from), upper, func(key, _ []byte) bool {
+			numbers = append(numbers, store.IndexedNumber(key))
+			return len(numbers) < count
+		})
+		return numbers
+	}
+	w := s.indexWindow(indexedKey{q.rec.Id, e})
+	number, found := w.first(scan)
+	if found && number == except {
+		w.pop()
+		number, _ = w.first(scan)
+		w.insert(except)
+	}
+	return number
+}
+
+func (s *state) indexWindow(key indexedKey) *window[uint64] {
+	if w := s.indexWindows[key]; w != nil {
+		return w
+	}
+	if s.indexWindows == nil || len(s.indexWindows) >= s.cache.indexedKeys {
+		s.indexWindows = map[indexedKey]*window[uint64]{}
+	}
+	w := newWindow(indexWindowJobs, func(a, b uint64) bool { return a > b }, false)
+	w.drop(math.MaxUint64)
+	s.indexWindows[key] = &w
+	return &w
+}
