@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
@@ -100,9 +101,7 @@ func diesUnheard(p *crashPoint) { p.deafen(1, 2, 3) }
 // diesUnanswered lets all nodes store the next entry, but the leader gets no response.
 func diesUnanswered(p *crashPoint) { p.deafen() }
 
-// diesHeardByOne lets the leader and the last node store the next entry. If that entry removes the
-// last node, there is no leader until node 0 is back: the other logs are behind, and Raft allows no
-// candidate that is not a voter.
+// diesHeardByOne lets the leader and the last node store the next entry, unless it removes that node.
 func diesHeardByOne(p *crashPoint) { p.deafen(1, 2) }
 
 // deafen blocks all connections to the leader, and those from the leader to others. The load
@@ -117,7 +116,7 @@ func (p *crashPoint) deafen(others ...int) {
 }
 
 // appended waits until the next entry is in the log of the leader and of the nodes that it can
-// reach. Non-voters get only committed entries.
+// reach. Non-voters get only committed entries, and no node gets its own removal.
 func (p *crashPoint) appended() {
 	leader := p.c.nodes[0].replica.Load()
 	before := ids(leader.FSM().Position().Configuration.Servers)
@@ -126,7 +125,7 @@ func (p *crashPoint) appended() {
 			continue
 		}
 		isNonvoter := func(s raft.Server) bool { return string(s.ID) == n.ID() && s.Suffrage == raft.Nonvoter }
-		if slices.ContainsFunc(leader.Raft().GetConfiguration().Configuration().Servers, isNonvoter) {
+		if slices.ContainsFunc(leader.Raft().GetConfiguration().Configuration().Servers, isNonvoter) || p.step == "remove" && i == 3 {
 			continue
 		}
 		eventually(p.c.t, "the entry in the log of "+name(i), func() bool {
@@ -202,8 +201,7 @@ func (change memberChange) play(t *testing.T, logStore, step string, how func(*c
 		if c.nodes[0].replica.Load().Raft().State() != raft.Shutdown {
 			p.appended()
 		}
-		c.crash(0)
-		time.Sleep(3 * time.Second) // the others continue if they are a majority
+		c.loseLeader()
 		p.undeafen()
 		c.restart(0)
 		if err := <-made; err != nil {
@@ -211,6 +209,37 @@ func (change memberChange) play(t *testing.T, logStore, step string, how func(*c
 		}
 		c.converge(change.want)
 		p.load.judge()
+	})
+}
+
+// loseLeader crashes node 0. If each configuration that another node may use still has a majority,
+// it waits for the next leader.
+func (c *virtualCluster) loseLeader() {
+	c.t.Helper()
+	c.crash(0)
+	time.Sleep(3 * time.Second)
+	running := map[string]*replica.Replica{}
+	for _, n := range c.nodes {
+		if n.Node != nil && n.replica.Load() != nil {
+			running[n.ID()] = n.replica.Load()
+		}
+	}
+	for _, r := range running {
+		voters := r.Voters()
+		up := slices.DeleteFunc(r.Voters(), func(id string) bool { return running[id] == nil })
+		if len(voters) > 0 && len(up) <= len(voters)/2 {
+			return
+		}
+	}
+	c.awaitAnyLeader()
+}
+
+func (c *virtualCluster) awaitAnyLeader() {
+	c.t.Helper()
+	eventually(c.t, "a leader among the remaining nodes", func() bool {
+		return slices.ContainsFunc(c.nodes, func(n *testNode) bool {
+			return n.Node != nil && n.replica.Load() != nil && n.replica.Load().Leadership() != nil
+		})
 	})
 }
 

@@ -35,14 +35,15 @@ type appendTransport struct {
 	older map[raft.ServerAddress]bool // until a request fails, because the member may then have been upgraded
 }
 
-func newAppendTransport(library memberTransport, layer raft.StreamLayer) *appendTransport {
+// newAppendTransport calls prepare with each request that the transport of the library has got, before Raft sees it.
+func newAppendTransport(library memberTransport, layer raft.StreamLayer, prepare func(raft.RPC)) *appendTransport {
 	t := &appendTransport{
 		memberTransport: library, layer: layer, requests: make(chan raft.RPC),
 		idle: map[raft.ServerAddress][]*transport.FrameConn{}, older: map[raft.ServerAddress]bool{},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.accept()
-	go t.relay()
+	go t.relay(prepare)
 	return t
 }
 
@@ -84,7 +85,22 @@ func (t *appendTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress,
 	if err = exchangeAppend(c, args, resp); err != nil || !t.keep(at, c) {
 		_ = c.Close() // a late response must not reach another request
 	}
+	if err != nil {
+		t.closeIdle(at)
+	}
 	return err
+}
+
+// closeIdle closes the unused connections to a member that may have restarted. Each dead one would
+// cost a new leader a heartbeat or a pause.
+func (t *appendTransport) closeIdle(at raft.ServerAddress) {
+	t.mu.Lock()
+	idle := t.idle[at]
+	delete(t.idle, at)
+	t.mu.Unlock()
+	for _, c := range idle {
+		_ = c.Close() // it has no request
+	}
 }
 
 func exchangeAppend(c *transport.FrameConn, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -143,10 +159,11 @@ func (t *appendTransport) noteOlder(at raft.ServerAddress, isOlder bool) {
 }
 
 // relay passes on the requests that the transport of the library has got.
-func (t *appendTransport) relay() {
+func (t *appendTransport) relay(prepare func(raft.RPC)) {
 	for {
 		select {
 		case rpc := <-t.memberTransport.Consumer():
+			prepare(rpc)
 			select {
 			case t.requests <- rpc:
 			case <-t.ctx.Done():

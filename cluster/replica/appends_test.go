@@ -89,7 +89,7 @@ func TestAppendsReachAMemberBeforeAndAfterItsUpgrade(t *testing.T) {
 			all[address] = &stream{address: address, all: all, dialled: make(chan net.Conn), closed: make(chan struct{})}
 			_, memory := raft.NewInmemTransport(address)
 			library := &libraryTransport{InmemTransport: memory}
-			own := newAppendTransport(library, agingLayer{all[address], old})
+			own := newAppendTransport(library, agingLayer{all[address], old}, func(raft.RPC) {})
 			t.Cleanup(func() { _ = own.Close() })
 			return own, library
 		}

@@ -4,13 +4,11 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net"
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -25,22 +23,12 @@ const (
 	timeoutScale    = 32 << 20
 )
 
-// snapshotSender sends each snapshot through a transport of its own, because a transport of Raft has
+// InstallSnapshot sends each snapshot through a transport of its own, because a transport of Raft has
 // one timeout for small snapshots and all other requests.
-type snapshotSender struct {
-	memberTransport
-	ctx    context.Context // ends all transfers
-	stream raft.StreamLayer
-	log    hclog.Logger
-}
-
-// InstallSnapshot implements raft.Transport.
-func (s snapshotSender) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	ctx, cancel := context.WithCancel(s.ctx)
-	defer cancel()
-	t := newRaftTransport(dialOnly{s.stream, ctx, make(chan struct{})}, snapshotTimeout, s.log)
-	t.TimeoutScale = timeoutScale
-	return errors.Join(t.InstallSnapshot(id, at, args, resp, data), t.Close())
+func (t redialingTransport) InstallSnapshot(id raft.ServerID, at raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.onNewConnection(snapshotTimeout, func(via memberTransport) error {
+		return via.InstallSnapshot(id, at, args, resp, data)
+	})
 }
 
 // dialOnly is a stream layer that accepts no connections. Those that it dials end with ctx.

@@ -65,6 +65,7 @@ func (t *retryingTransport) AppendEntries(id raft.ServerID, at raft.ServerAddres
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.written())
 	t.fillForNonvoter(id, args)
+	withholdRemoval(id, args)
 	args.Entries = args.Entries[:entriesPerRequest(args.Entries)]
 	t.commits.withhold(id, args)
 	return t.retry(id, at, args, resp)

@@ -64,7 +64,8 @@ func (l *Leadership) Read(q *fsmpb.Query, respond func(*fsmpb.QueryResult, *fsm.
 			respond(nil, err)
 			return
 		}
-		if fsm.ReadsMuch(q) { // takes longer, and other reads share the quorum check
+		// These can take longer, and other reads share the quorum check. A key can have had many jobs.
+		if fsm.ReadsMuch(q) || q.GetPeekMessages().GetKey() != "" {
 			go l.query(q, respond)
 			return
 		}

@@ -39,6 +39,8 @@ type Config struct {
 
 	// HasWorkers asks all members whether a worker subscribes to a queue, and reports whether all have responded. It can be nil.
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
+	// DisksFull reports whether schedules and moves of messages must wait for disk space. It can be nil.
+	DisksFull func() bool
 
 	Tuning
 
@@ -120,9 +122,10 @@ func (r *Replica) start(bootstrap bool) error {
 	}
 	r.conns = &raftConns{StreamLayer: r.port.RaftLayer(), open: map[*raftConn]bool{}}
 	log := newQuietLogger(r.log.Named("raft"))
-	network := newAppendTransport(newRaftTransport(r.conns, raftTimeout, log), r.port.AppendLayer())
-	sender := snapshotSender{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
-	r.transport = &retryingTransport{memberTransport: sender, written: r.logs.written, hanging: r.logs.hanging, getLog: r.logs.GetLog}
+	r.transport = &retryingTransport{written: r.logs.written, hanging: r.logs.hanging, getLog: r.logs.GetLog}
+	library := newRaftTransport(r.conns, raftTimeout, log)
+	network := newAppendTransport(library, r.port.AppendLayer(), r.transport.admitCandidate)
+	r.transport.memberTransport = redialingTransport{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
 	config := r.raftConfig()
 	if bootstrap {
 		if err := r.bootstrap(config); err != nil {

@@ -40,13 +40,15 @@ func (l *Leadership) fireSchedules() {
 		wait := time.Duration(min(l.r.fsm.NextPlanned()-now, clockSample.Milliseconds())) * time.Millisecond
 		if wait <= 0 {
 			wait = 0
-			if err := l.fire(now); err != nil {
+			if l.disksFull() || l.fire(now) != nil {
 				wait = retryPause
 			}
 		}
 		timer.Reset(wait)
 	}
 }
+
+func (l *Leadership) disksFull() bool { return l.r.config.DisksFull != nil && l.r.config.DisksFull() }
 
 // fire proposes one message for each schedule that is due, also if several of its planned times have passed. It returns the last
 // error.

@@ -73,7 +73,8 @@ func (l *Leadership) runTask(id uint64) {
 	s := &taskSearch{}
 	for t := l.runningTask(id); t != nil; t = l.runningTask(id) {
 		pause := l.untilQuota(t)
-		if pause == 0 && !l.stepTask(t, s) {
+		lacksSpace := t.Create.GetReturn() != nil && l.disksFull() // a move stores a copy before the original is freed
+		if pause == 0 && (lacksSpace || !l.stepTask(t, s)) {
 			pause = retryPause
 		}
 		select {
