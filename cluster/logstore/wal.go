@@ -23,7 +23,7 @@ func openWAL(dir string, o Options) (backend, error) {
 	if size == 0 {
 		size = wal.DefaultSegmentSize
 	}
-	files := segment.NewFiler(dir, newPrezeroingFS(fs.New(), prezeroBytes))
+	files := segment.NewFiler(dir, newPrezeroingFS(sparseFS{fs.New()}, prezeroBytes))
 	return wal.Open(dir, wal.WithLogger(o.Logger), wal.WithSegmentSize(size), wal.WithSegmentFiler(files))
 }
 

@@ -96,11 +96,11 @@ func zeroTornWrite(path string) (found batches, err error) {
 		return batches{}, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	info, err := f.Stat()
-	if err != nil || info.Size() == 0 {
+	used, err := usedBytes(f)
+	if err != nil || used == 0 {
 		return batches{}, err
 	}
-	b, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED)
+	b, err := syscall.Mmap(int(f.Fd()), 0, int(used), syscall.PROT_READ, syscall.MAP_SHARED)
 	if err != nil {
 		return batches{}, fmt.Errorf("map %s: %w", path, err)
 	}
