@@ -1,10 +1,8 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"maps"
-	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
@@ -93,66 +91,4 @@ func (n *Node) trust(m *clusterpb.Membership) {
 			n.addresses[member.Id] = member
 		}
 	}
-}
-
-// findMembers asks the peers for the current members while this node reaches none that it knows. All of them may have been
-// replaced while it was off.
-func (n *Node) findMembers(ctx context.Context) {
-	defer n.ended.Done()
-	key, err := transport.JoinKey(n.config.JoinToken)
-	if err != nil || len(n.config.Peers) == 0 {
-		return
-	}
-	ticker := time.NewTicker(aliveTimeout)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
-		r := n.replica.Load()
-		if !n.isolated(r) {
-			n.strayText.Store(nil)
-			continue
-		}
-		for _, peer := range n.config.Peers {
-			resp, err := n.askCluster(ctx, peer, key)
-			if err != nil || resp.ClusterId == "" {
-				continue
-			}
-			if resp.ClusterId != n.clusterID() {
-				n.noteOtherCluster(peer)
-				continue
-			}
-			if index, _ := r.Applied(); resp.GetMembership().GetIndex() > index {
-				n.log.Info("found the current members of the cluster", "peer", peer)
-				n.trust(resp.Membership)
-				n.addressesChanged()
-				break
-			}
-		}
-	}
-}
-
-// noteOtherCluster explains why this node finds no leader. After a restore, no other node misses a standby that was left behind.
-func (n *Node) noteOtherCluster(peer string) {
-	text := "no leader is known, and the peer " + peer + " belongs to another cluster, as after a restore; " +
-		"to join that cluster, stop this node, move its data away and keep it, and start the node again"
-	if n.strayText.CompareAndSwap(nil, &text) {
-		n.log.Error(text)
-	}
-}
-
-// isolated reports whether this node has no leader and reaches no other member except standbys, which may be cut off with it.
-func (n *Node) isolated(r *replica.Replica) bool {
-	if r.Leader() != "" {
-		return false
-	}
-	for id := range n.currentMembers(r) {
-		if s, up := n.aliveStatus(id); up && !s.GetMember().GetStandby() {
-			return false
-		}
-	}
-	return true
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -60,8 +61,17 @@ func (n *Node) firstCommand(f BootstrapOptions) (*fsmpb.InitCluster, error) {
 			ReceiptKey:  randomBytes(32), JoinKeys: []*fsmpb.JoinKey{joinKey},
 		},
 		AdminName: f.AdminName, AdminPasswordHash: f.AdminPasswordHash,
-		Member: n.self(),
+		Member: n.self(), SkippedNumbers: skippedNumbers(),
 	}, nil
+}
+
+// skippedNumbers returns where the message numbers of a new cluster begin. Programs use job IDs as
+// idempotency keys in databases that outlive a cluster, so each cluster takes a random range. Two
+// clusters with a million jobs each share an ID with a chance of one in 100 million. The range lies
+// above the IDs of clusters that began at 1, and below those of restored ones (fsm.afterRestore).
+func skippedNumbers() uint64 {
+	const lowest, spread = 1 << 44, 14 << 44 // so the short form of an ID has 12 digits
+	return lowest + binary.BigEndian.Uint64(randomBytes(8))%spread
 }
 
 // NewSigningKey returns a key that signs the tokens of users.

@@ -11,14 +11,18 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
 const (
 	diskInterval = time.Second
-	// startupSpace is the free space that a node needs to start and catch up, unless its reserve is
+	// startupSpace is the free space that a new node needs to start and catch up, unless its reserve is
 	// smaller.
 	startupSpace = 256 << 20
+	// A member needs one part in restartShare of that. It must start on a disk that workers have filled,
+	// because an operator can purge their queue only in a running cluster.
+	restartShare = 16
 	// diskTransferInterval is the time between leadership transfers because of a low disk.
 	diskTransferInterval = time.Minute
 	// diskHysteresis is the share of the reserve that must be free in addition before a low disk is
@@ -32,6 +36,9 @@ type diskSpace struct {
 	reserve uint64 // bytes that should stay free
 	low     bool
 }
+
+// freeShare returns the share of the reserve that is free.
+func (d diskSpace) freeShare() float64 { return float64(d.free+1) / float64(d.reserve+1) }
 
 // DiskSpace returns the free and total bytes of the disk for a path, which may not exist yet.
 func DiskSpace(path string) (free, total uint64, err error) {
@@ -70,6 +77,9 @@ func (n *Node) WaitForDiskSpace(ctx context.Context) error {
 			return err
 		}
 		need := min(d.reserve, startupSpace)
+		if _, member, _ := readDirectory(n.config.DataDir); member { // Open reports an error
+			need /= restartShare
+		}
 		if d.free < need && !waited {
 			n.removeUnfinished()
 			if d, err = n.readDisk(); err != nil {
@@ -104,8 +114,10 @@ func (n *Node) watchDisk(ctx context.Context) {
 	ticker := time.NewTicker(diskInterval)
 	defer ticker.Stop()
 	var handedOver time.Time
+	var stage pressure.Stage
 	for {
 		n.sampleDisk()
+		stage = n.logDiskStage(stage)
 		if l := n.replica.Load().Leadership(); l != nil && n.disk.Load().low && time.Since(handedOver) >= diskTransferInterval {
 			if n.transferFromFullDisk(ctx, l) {
 				handedOver = time.Now()
@@ -128,7 +140,9 @@ func (n *Node) sampleDisk() {
 	if err != nil {
 		return
 	}
-	switch before := n.disk.Swap(&d); {
+	before := n.disk.Swap(&d)
+	n.earlierDisk.Store(before)
+	switch {
 	case d.low && !before.low:
 		n.log.Warn("the disk is low; the cluster rejects sends when this is true for most voters", "directory", n.config.DataDir,
 			"free", formatBytes(d.free), "reserve", formatBytes(d.reserve))
@@ -137,6 +151,7 @@ func (n *Node) sampleDisk() {
 	}
 	r := n.replica.Load()
 	voters, low := n.countLowDisks(r)
+	n.mostDisksLow.Store(low > voters/2)
 	n.sendsRejected.Store(!n.trimmingHelps(r) && low > voters/2)
 }
 
@@ -170,7 +185,7 @@ func (n *Node) transferFromFullDisk(ctx context.Context, l *replica.Leadership) 
 	return true
 }
 
-// errDiskLow rejects sends while the disks of most voters are low.
+// errDiskLow rejects a write while the disks of most voters are low.
 func errDiskLow() *fsm.Error { return &fsm.Error{Code: CodeDiskLow, RetryAfter: diskRetry} }
 
 // The default of DiskReserve is the larger of these two.

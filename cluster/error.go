@@ -21,7 +21,7 @@ const (
 	CodeExpired         = replica.CodeExpired
 	CodeNotTransferred  = replica.CodeNotTransferred
 	CodeTransferUnknown = replica.CodeTransferUnknown
-	CodeDiskLow         = "disk_low"         // rejects sends only
+	CodeDiskLow         = fsm.CodeDiskLow
 	CodeMemberNotFound  = "member_not_found" // for a removal or a leadership transfer
 	CodeNoSuchMember    = "member_not_found.named"
 	CodeMajorityAtRisk  = "majority_at_risk" // the request could leave the cluster without a quorum

@@ -2,12 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -16,8 +16,6 @@ const (
 	// A merged command has at most this many operations and bytes, but always one part.
 	maxMergedOperations = 2_000
 	maxMergedBytes      = 512 << 10
-	// mergedDeadlines is how far apart the deadlines of the parts of one command can be. The first one counts for all.
-	mergedDeadlines = 100 * time.Millisecond
 )
 
 // lane identifies the operations that can share a command. Sends have lanes of their own, because a leader rejects them if disks
@@ -61,6 +59,11 @@ type merger struct {
 // sends (see IsSend), or none is. It retries like Propose until the deadline, and calls done once, in another goroutine. The caller limits how
 // many operations wait. With patient, the client does not wait for the operations, and they have no order (see patient.go).
 func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, patient bool, deadline time.Time, done fsm.PartDone) {
+	if stage := n.diskStage(); stage != pressure.Normal {
+		if operations, done = n.partUnderPressure(stage, by, operations, done); operations == nil {
+			return
+		}
+	}
 	l := lane{
 		apiKey: string(by.GetApiKey()), signingKey: by.GetSigningKey(), user: by.GetUser(), version: by.GetVersion(), family: by.GetFamily(),
 		sends: IsSend(operations.Operations[0]), numbered: operations.Session == "", patient: patient && n.blocksNobody(operations),
@@ -124,7 +127,7 @@ func (m *merger) take(l lane) []part {
 	count, operations, bytes := 0, 0, 0
 	for _, p := range waiting {
 		operations, bytes = operations+len(p.Operations), bytes+p.bytes
-		if count > 0 && (operations > maxMergedOperations || bytes > maxMergedBytes || p.deadline.Sub(waiting[0].deadline).Abs() > mergedDeadlines) {
+		if count > 0 && (operations > maxMergedOperations || bytes > maxMergedBytes) {
 			break
 		}
 		if count > 0 && (p.alone || waiting[0].alone) {
@@ -144,63 +147,84 @@ func (m *merger) take(l lane) []part {
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
 // another command before the lane goes on, so they keep their order.
 func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
-	merged, operations := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}, 0
+	for parts = failExpired(parts); len(parts) > 0; parts = failExpired(parts) {
+		parts = n.proposeCommand(by, l, parts)
+	}
+}
+
+// failExpired fails the parts whose deadlines have passed, and returns the others.
+func failExpired(parts []part) []part {
+	now := time.Now()
+	left := make([]part, 0, len(parts))
+	for _, p := range parts {
+		if now.Before(p.deadline) {
+			left = append(left, p)
+		} else {
+			p.done(nil, false, &fsm.Error{Code: CodeExpired})
+		}
+	}
+	return left
+}
+
+// proposeCommand proposes parts once, and returns those that need another command.
+func (n *Node) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again []part) {
+	merged := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}
+	starts := make([]int, len(parts)+1) // where the results of each part begin
 	for i, p := range parts {
-		merged.Parts[i] = p.Part
-		operations += len(p.Operations)
+		merged.Parts[i], starts[i+1] = p.Part, starts[i]+len(p.Operations)
 	}
 	c := &fsmpb.Command{Principal: by, Op: &fsmpb.Command_Merged{Merged: merged}}
 	if l.sends {
 		c.Op = &fsmpb.Command_MergedSends{MergedSends: merged}
 	}
-	results, doubt, err := n.proposeMerged(c, l, parts[0].deadline)
-	if err == nil && len(results) != operations {
+	command, err := encodeCommand(c)
+	deadlines := watchDeadlines(parts, n.explain)
+	var results []*fsmpb.OperationResult
+	if err == nil {
+		last := slices.MaxFunc(parts, byDeadline).deadline
+		results, err = n.proposeMerged(command, l, last, deadlines.guard(n.proposeOnce))
+	}
+	timedOut, doubt := deadlines.stop()
+	if err == nil && len(results) != starts[len(parts)] {
 		err = orUnknown(errRefused("a merged command has the wrong number of results"), true)
 	}
-	var again []part
-	for _, p := range parts {
-		if err != nil {
-			p.done(nil, doubt, new(*err)) // its receiver may change it
-			continue
-		}
-		own := results[:len(p.Operations)]
-		if results = results[len(own):]; slices.ContainsFunc(own, isPutOff) {
-			again = append(again, p.rest(own, doubt))
-		} else {
-			p.done(own, doubt, nil)
+	if l.numbered { // the session of the node has the result of an earlier attempt
+		doubt = err != nil && err.Unknown
+	}
+	for i, p := range parts {
+		switch {
+		case timedOut[i]:
+		case err == errPartsChanged:
+			again = append(again, p)
+		case err != nil:
+			p.done(nil, doubt, new(*orUnknown(err, doubt))) // its receiver may change it
+		case slices.ContainsFunc(results[starts[i]:starts[i+1]], isPutOff):
+			again = append(again, p.rest(results[starts[i]:starts[i+1]], doubt))
+		default:
+			p.done(results[starts[i]:starts[i+1]], doubt, nil)
 		}
 	}
-	if len(again) > 0 {
-		n.proposeParts(by, l, again)
-	}
+	return again
 }
 
-// proposeMerged returns the results of a merged command, and whether an attempt without a result may have been applied. The
-// sessions of the clients make retries safe, or that of the node if the command is numbered.
-func (n *Node) proposeMerged(c *fsmpb.Command, l lane, deadline time.Time) (results []*fsmpb.OperationResult, doubt bool, _ *fsm.Error) {
-	if !time.Now().Before(deadline) {
-		return nil, false, &fsm.Error{Code: CodeExpired}
-	}
+// proposeMerged returns the results of a merged command. The sessions of the clients make retries safe, or that of the node if the
+// command is numbered.
+func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, try attempt) ([]*fsmpb.OperationResult, *fsm.Error) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	if l.patient {
 		ctx = patiently(ctx)
 	}
+	var result *fsmpb.Result
+	var err *fsm.Error
 	if l.numbered {
-		result, err := n.proposeAlone(ctx, c)
-		failure, _ := errors.AsType[*fsm.Error](err)
-		return result.GetMerged().GetResults(), failure != nil && failure.Unknown, failure
+		result, err = n.retryNumbered(ctx, n.sessions[commandSession], command, false, try, n.pause)
+	} else {
+		result, err = n.retryUntilAnswered(ctx, command, try, n.pause)
 	}
-	result, err := n.retry(ctx, c, func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Error) {
-		result, err := n.proposeOnce(ctx, command)
-		doubt = doubt || err != nil && err.Unknown
-		return result, err
-	}, n.pause)
 	if err != nil {
-		return nil, doubt, n.explain(err)
+		return nil, n.explain(err)
 	}
-	if rejected, ok := fsm.ErrorOf(result.GetError()).(*fsm.Error); ok {
-		return nil, doubt, orUnknown(rejected, doubt)
-	}
-	return result.GetMerged().GetResults(), doubt, nil
+	rejected, _ := fsm.ErrorOf(result.GetError()).(*fsm.Error)
+	return result.GetMerged().GetResults(), rejected
 }

@@ -58,7 +58,7 @@ func awaitPart(ctx context.Context, done <-chan *fsm.Error) *fsm.Error {
 		select {
 		case err := <-done:
 			return err
-		case <-time.After(2 * mergedDeadlines):
+		case <-time.After(2 * attemptGrace):
 		}
 	}
 	return replica.OutcomeUnknown("the request has timed out")

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,8 +62,13 @@ func TestMergedSendsKeepTheirOrderWhenTheLeaderFails(t *testing.T) {
 			}
 			eventually(t, "the first command", func() bool { ready, _ := c.nodes[0].FSM().ReadyMessages("q"); return ready > 0 })
 			c.crash(0)
+			var first uint64
 			for i, part := range parts {
-				if r := <-part; r.err != nil || r.results[0].Message != uint64(i+1) {
+				r := <-part
+				if r.err == nil && i == 0 {
+					first = r.results[0].Message
+				}
+				if r.err != nil || r.results[0].Message != first+uint64(i) {
 					t.Fatalf("send %d of the session %q has the result %+v", i+1, session, r)
 				}
 			}
@@ -140,7 +146,7 @@ func TestMergedSendsKeepTheirDeadlines(t *testing.T) {
 					t.Errorf("a send with a timeout of %s ends after %s with %+v", timeout, took, e)
 				}
 			})
-			time.Sleep(2 * mergedDeadlines)
+			time.Sleep(200 * time.Millisecond)
 		}
 		patient := c.merge(1, "", sendOperation(1), testDeadline)
 		all.Wait()
@@ -186,6 +192,7 @@ func TestMergingChangesNoResultOfASend(t *testing.T) {
 			if merged == 1 {
 				c.mergeAllSends(0)
 			}
+			var first uint64 // each cluster has other numbers
 			for _, change := range cases {
 				command := sendCommand("q", "job")
 				change(command, command.GetSendMessage())
@@ -196,7 +203,8 @@ func TestMergingChangesNoResultOfASend(t *testing.T) {
 						c.t.Errorf("the send took the other way: %v", result)
 					}
 					for _, m := range fsm.SentMessages(sent, 1) {
-						outcome += fmt.Sprint(", ", m.Number, m.Duplicate, m.Error)
+						first = cmp.Or(first, m.Number)
+						outcome += fmt.Sprint(", ", m.Number-min(m.Number, first-1), m.Duplicate, m.Error)
 					}
 				}
 				outcomes[merged] = append(outcomes[merged], outcome)

@@ -52,7 +52,7 @@ type nodeCollector struct {
 	sets, failingSets, waits                *prometheus.Desc
 	lastBackup, backupInterval              *prometheus.Desc
 	isStandby, standbyUp, standbyLag        *prometheus.Desc
-	paused                                  *prometheus.Desc
+	paused, foreignPeers                    *prometheus.Desc
 }
 
 func newNodeCollector(n *Node) *nodeCollector {
@@ -69,6 +69,7 @@ func newNodeCollector(n *Node) *nodeCollector {
 		lagEntries:   desc("raft_follower_lag_entries", "Log entries that the peer has not applied yet.", "peer"),
 		lagSeconds:   desc("raft_follower_lag_seconds", "Age of the newest log entry that the peer has applied, or 0 if it has applied all.", "peer"),
 		skew:         desc("clock_skew_seconds", "How far the peer's clock is ahead of this node's clock.", "peer"),
+		foreignPeers: desc("foreign_peers", "Addresses in --peers at which a node of another cluster responds. Must stay 0."),
 		timeAhead:    desc("time_ahead_seconds", "How far the time of the cluster is ahead of the clocks of its nodes, or 0."),
 		diskFree:     desc("disk_free_bytes", "Free space on the disk that holds the data directory."),
 		diskReserve:  desc("disk_reserve_bytes", "Disk space that should stay free (--disk-reserve)."),
@@ -100,6 +101,7 @@ func (c *nodeCollector) Describe(out chan<- *prometheus.Desc) {
 		c.ready, c.isLeader, c.hasLeader, c.term, c.commitIndex, c.appliedIndex, c.writtenIndex, c.pending, c.lagEntries, c.lagSeconds,
 		c.skew, c.timeAhead, c.diskFree, c.diskReserve, c.diskLow, c.voters, c.votersUp, c.tolerance,
 		c.lastBackup, c.backupInterval, c.sets, c.failingSets, c.waits, c.isStandby, c.standbyUp, c.standbyLag, c.paused,
+		c.foreignPeers,
 	} {
 		out <- d
 	}
@@ -141,6 +143,7 @@ func (c *nodeCollector) Collect(out chan<- prometheus.Metric) {
 	gauge(out, c.writtenIndex, float64(r.WrittenIndex()))
 	gauge(out, c.timeAhead, r.TimeAhead().Seconds())
 	gauge(out, c.paused, boolValue(r.FSM().Paused()))
+	gauge(out, c.foreignPeers, float64(len(n.foreignPeers())))
 	pending := 0
 	if l := r.Leadership(); l != nil {
 		pending = l.Pending()

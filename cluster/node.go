@@ -17,6 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -39,11 +40,13 @@ type Node struct {
 	lastWait    atomic.Uint64 // numbers the waits of this node, which can share a context
 
 	disk          atomic.Pointer[diskSpace] // last sample
+	earlierDisk   atomic.Pointer[diskSpace] // the one before it
 	diskFails     atomic.Bool               // the last sample failed
-	sendsRejected atomic.Bool               // the disks of most voters are low
+	mostDisksLow  atomic.Bool               // the disks of most voters are low
+	sendsRejected atomic.Bool               // likewise, and trimming does not help
+	growth        pressure.Growth
 	hadFinished   atomic.Pointer[time.Time] // when the state last had finished jobs; nil: never
 	removed       atomic.Bool               // a leader has removed this node from the cluster
-	strayText     atomic.Pointer[string]    // this node is isolated, and a peer belongs to another cluster; nil: no
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
 	leaderLevel   atomic.Uint32             // highest level of the cluster that a leader has reported; written under mu
@@ -65,6 +68,7 @@ type Node struct {
 	admitted  uint64                   // until this log index is applied, all nodes in addresses count as members
 	unsaved   chan struct{}            // holds a token while members.json is older than addresses
 	statuses  map[string]memberStatus  // last responses of members
+	foreign   []string                 // peers that belong to other clusters
 	progress  progress                 // of the log
 	stop      context.CancelFunc       // ends the goroutines of Start
 	ended     sync.WaitGroup
@@ -159,7 +163,7 @@ func (n *Node) Start() error {
 	go n.watchDisk(ctx)
 	go n.reclaimSpace(ctx)
 	go n.catchUp(ctx)
-	go n.findMembers(ctx)
+	go n.discoverPeers(ctx)
 	go n.pollMembers(ctx)
 	go n.keepAddresses(ctx)
 	go n.reconcileMembers(ctx)
@@ -186,6 +190,7 @@ func (n *Node) replicaConfig() replica.Config {
 		},
 		Fatal:      n.exitAfter,
 		HasWorkers: n.hasWorkers,
+		DisksFull:  func() bool { return n.diskStage() != pressure.Normal },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 	}
 }

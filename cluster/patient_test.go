@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,7 +32,7 @@ func (c *virtualCluster) lastEntry() uint64 { return c.nodes[0].FSM().Position()
 // deletePatiently returns a function that waits for the result, and says how long it has taken.
 func (c *virtualCluster) deletePatiently(i int, receipt *fsmpb.Receipt) func() time.Duration {
 	took, began := make(chan time.Duration, 1), time.Now()
-	part := &fsmpb.Part{Session: "worker", Queue: "q", Operations: []*fsmpb.Operation{{Number: receipt.Number, TimeMs: c.nodes[i].FSM().Now(), Delete: receipt}}}
+	part := &fsmpb.Part{Session: fmt.Sprint("worker-", receipt.Number), Queue: "q", Operations: []*fsmpb.Operation{{Number: 1, TimeMs: c.nodes[i].FSM().Now(), Delete: receipt}}}
 	c.nodes[i].Merge(admin, part, true, began.Add(testDeadline), func(results []*fsmpb.OperationResult, _ bool, err *fsm.Error) {
 		if err != nil || results[0].Error != nil {
 			c.t.Errorf("the delete has the result %v, %v", results, err)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -29,6 +30,9 @@ const backgroundTimeout = 5 * time.Second
 // command was not proposed or its outcome is unknown, also with the next leader. All errors are
 // *fsm.Error, also if the state machine rejects the command.
 func (n *Node) Propose(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
+	if stage := n.diskStage(); stage != pressure.Normal {
+		return n.proposeUnderPressure(ctx, stage, c)
+	}
 	if n.mergeable(ctx, c) {
 		return n.proposeSend(ctx, c)
 	}
@@ -60,6 +64,9 @@ func proposeRequest(command []byte) *clusterpb.Request {
 // Receive applies the deletes first. If no message is ready, it then starts a long poll. An error
 // of the long poll is not an error of Receive, because the deletes are committed.
 func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
+	if n.diskStage() != pressure.Normal && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
+		return n.receiveNothing(ctx, c, wait)
+	}
 	if wait <= 0 || len(c.GetReceiveMessage().GetDelete()) == 0 {
 		return n.receive(ctx, c, wait)
 	}

@@ -42,8 +42,8 @@ func (n *Node) notFollowing() []string {
 		return []string{removedText}
 	}
 	if r.Leader() == "" {
-		if text := n.strayText.Load(); text != nil {
-			return []string{*text}
+		if peers := n.foreignPeers(); len(peers) > 0 && n.isolated(r) {
+			return []string{strayText(peers[0])}
 		}
 		return []string{"no leader is known: a majority of the voters is down or unreachable"}
 	}

@@ -43,6 +43,7 @@ type Restored struct {
 	Problems  []string // records that contradict each other. Restore only compares the numbers of messages
 	Leftovers []string // harmless records that nothing needs. Only CheckBackup looks for them
 	Rehearsal Rehearsal
+	Overdue   []fsm.Overdue // what the new cluster does in its first minute
 }
 
 // OpenBackup returns a backup, which can use the directory work until it is closed.
@@ -67,7 +68,7 @@ func CheckBackup(open OpenBackup, log hclog.Logger) (r Restored, err error) {
 	if err := f.Close(); err != nil {
 		return r, err
 	}
-	r.Rehearsal = rehearse(dir)
+	r.Rehearsal, r.Overdue = rehearse(dir)
 	return r, nil
 }
 
@@ -94,7 +95,7 @@ func Restore(open OpenBackup, o RestoreOptions) (r Restored, err error) {
 	if err := errors.Join(o.found(f, r.Manifest, broken.fatal), f.Close()); err != nil {
 		return r, err
 	}
-	r.Rehearsal = rehearse(o.DataDir)
+	r.Rehearsal, r.Overdue = rehearse(o.DataDir)
 	return r, nil
 }
 

@@ -15,6 +15,7 @@ import (
 // timers of the new cluster on a copy.
 const (
 	rehearsedTime  = time.Hour        // of the new cluster
+	overdueTime    = time.Minute      // what happens in this time counts as overdue
 	rehearsalLimit = 30 * time.Second // an operator waits, and millions of messages may expire
 )
 
@@ -26,30 +27,33 @@ type Rehearsal struct {
 }
 
 // rehearse works on a copy of the closed state in the data directory dir.
-func rehearse(dir string) Rehearsal {
-	after, err := rehearseCopy(filepath.Join(dir, stateDir), filepath.Join(dir, restoreDir, "rehearsal"))
+func rehearse(dir string) (Rehearsal, []fsm.Overdue) {
+	overdue, after, err := rehearseCopy(filepath.Join(dir, stateDir), filepath.Join(dir, restoreDir, "rehearsal"))
 	if crash, ok := errors.AsType[*fsm.EntryError](err); ok {
-		return Rehearsal{Crash: crash, After: after}
+		return Rehearsal{Crash: crash, After: after}, overdue
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("it takes more than %s", rehearsalLimit)
 	}
-	return Rehearsal{Unfinished: err}
+	return Rehearsal{Unfinished: err}, overdue
 }
 
-func rehearseCopy(state, work string) (after time.Duration, err error) {
+func rehearseCopy(state, work string) (overdue []fsm.Overdue, after time.Duration, err error) {
 	if err := store.Borrow(state, work); err != nil {
-		return 0, fmt.Errorf("copy the state: %w", err)
+		return nil, 0, fmt.Errorf("copy the state: %w", err)
 	}
 	var broken failure
 	defer broken.recover(&err)
 	f, err := fsm.Open(work, fsm.Options{Fatal: broken.fatal})
 	if err != nil {
-		return 0, err
+		return nil, 0, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), rehearsalLimit)
 	defer cancel()
 	start := max(f.Now(), time.Now().UnixMilli())
-	end, err := f.Rehearse(ctx, start, start+rehearsedTime.Milliseconds())
-	return time.Duration(end-start) * time.Millisecond, errors.Join(err, f.Close())
+	overdue, end, err := f.RehearseOverdue(ctx, start, start+overdueTime.Milliseconds())
+	if err == nil {
+		end, err = f.Rehearse(ctx, end, start+rehearsedTime.Milliseconds())
+	}
+	return overdue, time.Duration(end-start) * time.Millisecond, errors.Join(err, f.Close())
 }

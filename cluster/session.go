@@ -171,21 +171,34 @@ type attempt func(ctx context.Context, command []byte) (*fsmpb.Result, *fsm.Erro
 // retry applies an idempotent command. It retries until there is a result, a permanent error, or
 // mayRetry returns false.
 func (n *Node) retry(ctx context.Context, c *fsmpb.Command, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
+	data, err := encodeCommand(c)
+	if err != nil {
+		return nil, err
+	}
+	return n.retryUntilAnswered(ctx, data, try, mayRetry)
+}
+
+func encodeCommand(c *fsmpb.Command) ([]byte, *fsm.Error) {
 	data, err := proto.Marshal(c)
 	if err != nil {
 		return nil, errRefused(fmt.Sprintf("encode command: %v", err))
 	}
-	return n.retryUntilAnswered(ctx, data, try, mayRetry)
+	return data, nil
 }
 
 // retryInSession applies a command that must not be applied twice. All attempts have the same
 // number. If the state no longer knows whether an earlier attempt was applied, the outcome is
 // unknown. If tolerant is set, the command is sent with a new number instead.
 func (n *Node) retryInSession(ctx context.Context, s *session, c *fsmpb.Command, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
-	data, encodeErr := proto.Marshal(c)
-	if encodeErr != nil {
-		return nil, errRefused(fmt.Sprintf("encode command: %v", encodeErr))
+	data, err := encodeCommand(c)
+	if err != nil {
+		return nil, err
 	}
+	return n.retryNumbered(ctx, s, data, tolerant, try, mayRetry)
+}
+
+// retryNumbered is retryInSession for an encoded command.
+func (n *Node) retryNumbered(ctx context.Context, s *session, data []byte, tolerant bool, try attempt, mayRetry func(context.Context) bool) (*fsmpb.Result, *fsm.Error) {
 	unknown := false
 	for {
 		t, err := s.begin(ctx)

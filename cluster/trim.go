@@ -71,7 +71,7 @@ func (n *Node) freeShare(r *replica.Replica) float64 {
 		if d := n.disk.Load(); id == n.directory.ID {
 			free, reserve = d.free, d.reserve
 		}
-		shares = append(shares, float64(free+1)/float64(reserve+1))
+		shares = append(shares, diskSpace{free: free, reserve: reserve}.freeShare())
 	}
 	if slices.Sort(shares); len(shares) == 0 {
 		return 1

@@ -19,11 +19,12 @@ type View struct {
 	Node                string       `json:"node"`   // the responding node
 	Leader              string       `json:"leader"` // node name, or "" without a leader
 	Term                uint64       `json:"term"`
-	LeaderLastContactMs int64        `json:"leader_last_contact_ms"` // time since the responding node's last contact with the leader; 0 on the leader
-	Summary             string       `json:"summary"`                // health of the cluster in one or two sentences
-	Level               uint32       `json:"level"`                  // which features all members support; see fsm/level.go
-	TimeAheadMs         int64        `json:"time_ahead_ms,omitzero"` // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
-	Paused              bool         `json:"paused,omitzero"`        // after "restore --paused"; see fsm/pause.go
+	LeaderLastContactMs int64        `json:"leader_last_contact_ms"`  // time since the responding node's last contact with the leader; 0 on the leader
+	Summary             string       `json:"summary"`                 // health of the cluster in one or two sentences
+	Level               uint32       `json:"level"`                   // which features all members support; see fsm/level.go
+	TimeAheadMs         int64        `json:"time_ahead_ms,omitzero"`  // how far the time of the cluster is ahead of the clocks of its nodes; 0: less than a minute
+	Paused              bool         `json:"paused,omitzero"`         // after "restore --paused"; see fsm/pause.go
+	ForeignPeers        []string     `json:"foreign_peers,omitempty"` // addresses in --peers at which another cluster responds
 	Members             []MemberView `json:"members"`
 
 	// StateHashes are hashes of the responding node's state, at the last multiples of 1,000 and at
@@ -112,6 +113,7 @@ func (n *Node) viewSince(since time.Time) View {
 	sort.Slice(v.Members, func(i, j int) bool { return v.Members[i].ID < v.Members[j].ID })
 	v.Level, v.Paused = max(r.FSM().Level(), n.leaderLevel.Load()), r.FSM().Paused()
 	v.TimeAheadMs = timeAhead(r).Milliseconds()
+	v.ForeignPeers = n.foreignPeers()
 	v.Summary = summary(v)
 	if text := n.upgrade(r, since).describe(n.config.Wall(), n.config.LevelDelay); text != "" {
 		v.Summary += " " + text
@@ -211,7 +213,7 @@ const PausedText = `All queues, schedules and timers are paused since the restor
 // down, and how many more may fail.
 func summary(v View) string {
 	var down, low []string
-	voters, up, degraded := 0, 0, v.TimeAheadMs > 0
+	voters, up, degraded := 0, 0, v.TimeAheadMs > 0 || len(v.ForeignPeers) > 0
 	for _, m := range v.Members {
 		if m.DiskLow {
 			low = append(low, m.Name)
@@ -247,7 +249,9 @@ func summary(v View) string {
 		}
 		s = append(s, fmt.Sprintf("%s %s. You can lose %d node%s.", state, counted, spare, plural(spare)))
 	}
-	if voters == 1 {
+	if len(v.ForeignPeers) > 0 {
+		s = append(s, v.PeerProblem())
+	} else if voters == 1 {
 		s = append(s, "With two more nodes, the cluster would survive the loss of one.")
 	}
 	if v.Paused {

@@ -125,6 +125,15 @@ groups:
           description: Check NTP on that node. One wrong clock does no harm, but two can change when leases expire.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueclockskew
 
+      - alert: FastQueueSeveralClusters
+        expr: max by (job) (fastqueue_foreign_peers) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Nodes with the same peers belong to different clusters
+          description: Each cluster delivers its own copy of a job, and has only some of the sends.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueueseveralclusters
+
       # Uses the largest value, because only the leader knows the time of a cluster without writes.
       - alert: FastQueueTimeAhead
         expr: max by (job) (fastqueue_time_ahead_seconds) > 60

@@ -207,6 +207,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="FastQueueClockSkew",peer="n3",severity="warning"}', value: 1}
 
+  - name: a backup that was restored on each node
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_foreign_peers{job="fastqueue",instance="n1"}', values: '2x20'}
+      - {series: 'fastqueue_foreign_peers{job="other",instance="n2"}', values: '0x20'}
+    promql_expr_test:
+      - expr: sum by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FastQueueSeveralClusters",severity="critical"}', value: 1}
+
   - name: the time of the cluster is ahead
     interval: 1m
     input_series:

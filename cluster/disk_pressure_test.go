@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+var largeText = strings.Repeat("x", 1_000)
+
+// fullCluster has a reserve of 1 MB, and leased and ready jobs in the queue q.
+type fullCluster struct {
+	*virtualCluster
+	disks    *testDisks
+	receipts []*fsmpb.Receipt
+}
+
+func withFillingDisks(t *testing.T, test func(*fullCluster)) {
+	disks := newTestDisks()
+	virtual(t, "wal", 3, func(c *Config) { disks.use(c); c.DiskReserve.Bytes = 1_000_000 }, func(v *virtualCluster) {
+		c := &fullCluster{virtualCluster: v, disks: disks}
+		c.lead(0)
+		for _, queue := range []string{"q", "other"} {
+			c.createQueue(0, queue)
+			for range 20 {
+				c.send(0, queue, "job")
+			}
+		}
+		result, err := c.nodes[0].Receive(c.t.Context(), receiveCommand("q", 10), 0)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		for _, d := range result.GetReceive().Deliveries {
+			c.receipts = append(c.receipts, &fsmpb.Receipt{Queue: result.GetReceive().Queue, Number: d.Number, Delivery: d.Delivery})
+		}
+		test(c)
+	})
+}
+
+func (c *fullCluster) leave(bytes uint64) {
+	for i := range c.disks.free {
+		c.disks.free[i].Store(bytes)
+	}
+	time.Sleep(4 * time.Second)
+}
+
+func (c *fullCluster) step(job, bytes int) *fsmpb.VisibilityChange {
+	step := &fsmpb.Step{Name: "a", Value: strings.Repeat("x", bytes)}
+	return &fsmpb.VisibilityChange{Receipt: c.receipts[job], VisibilityTimeoutS: 60, Step: step}
+}
+
+func changeCommand(by *fsmpb.Principal, changes ...*fsmpb.VisibilityChange) *fsmpb.Command {
+	return &fsmpb.Command{Principal: by, Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: "q", Changes: changes}}}
+}
+
+func TestFullDisksRejectSingleOperations(t *testing.T) {
+	t.Parallel()
+	for free, want := range map[uint64]string{300_000: ".......", 200_000: "x.x....", 100_000: "x.x.x.x"} {
+		withFillingDisks(t, func(c *fullCluster) {
+			c.leave(free)
+			message, r := sendOperation(0).Send, c.receipts
+			call := &fsmpb.Wait{Kind: fsmpb.StepKind_CALL, Name: "call", Queue: "q", Children: []*fsmpb.NewMessage{message}}
+			part := &fsmpb.Part{Queue: "q", Operations: []*fsmpb.Operation{
+				{Delete: r[0], FollowUps: []*fsmpb.QueuedMessage{{Queue: "q", Message: message}}},
+				{Delete: r[1]},
+				{Return: &fsmpb.MessageReturn{Receipt: r[2], Wait: call}},
+				{Return: &fsmpb.MessageReturn{Receipt: r[3], Error: "failed"}},
+				{Change: c.step(4, 1)},
+				{Change: &fsmpb.VisibilityChange{Receipt: r[5], VisibilityTimeoutS: 60}},
+				{Delete: r[6], Result: largeText},
+			}}
+			marks, done := map[string]string{"": ".", CodeDiskLow: "x"}, make(chan string, 1)
+			c.nodes[1].Merge(admin, part, false, time.Now().Add(time.Second), func(results []*fsmpb.OperationResult, _ bool, _ *fsm.Error) {
+				got := ""
+				for _, result := range results {
+					got += marks[result.Error.GetCode()]
+				}
+				done <- got
+			})
+			if got := <-done; got != want {
+				c.t.Errorf("with %d bytes, the operations get %q, want %q", free, got, want)
+			}
+			batch := &fsmpb.DeleteMessage{Queue: "q", Receipts: r[7:], Results: []string{largeText, "small", largeText}}
+			got := ""
+			for _, err := range c.propose(1, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: batch}}).GetDelete().Errors {
+				got += marks[err.Code]
+			}
+			if got != want[4:] {
+				c.t.Errorf("with %d bytes, the batch gets %q, want %q", free, got, want[4:])
+			}
+		})
+	}
+}
+
+func TestFullDisksStopOnlyGrowingQueues(t *testing.T) {
+	t.Parallel()
+	withFillingDisks(t, func(c *fullCluster) {
+		expect := func(when, queue string, want int) {
+			c.t.Helper()
+			if got := len(c.receive(1, queue, 1, time.Second)); got != want {
+				c.t.Errorf("%s, %s delivers %d jobs", when, queue, got)
+			}
+		}
+		c.leave(200_000)
+		c.propose(1, changeCommand(admin, c.step(0, 100)))
+		_, _ = c.proposeWithin(1, changeCommand(&fsmpb.Principal{User: 99}, c.step(1, 50_000)), time.Second)
+		expect("after a small step, and a large one of a stranger", "q", 1)
+		c.propose(1, changeCommand(admin, c.step(1, 50_000)))
+		expect("after a large step", "q", 0)
+		expect("after a large step", "other", 1)
+		for queue, code := range map[string]string{"q": fsm.CodeQueueExists, "new": CodeDiskLow} {
+			create := createQueueCommand(queue)
+			create.GetCreateQueue().Settings.Tags = []*fsmpb.Tag{{Name: "a", Value: largeText}}
+			if _, err := c.proposeWithin(1, create, time.Second); !fsm.HasCode(err, code) {
+				c.t.Errorf("the creation of %s gets %v, want %s", queue, err, code)
+			}
+		}
+		c.leave(210_000)
+		expect("when space returns", "q", 1)
+	})
+}
+
+func TestSchedulesWaitForDiskSpace(t *testing.T) {
+	t.Parallel()
+	withFillingDisks(t, func(c *fullCluster) {
+		c.createQueue(0, "ticks")
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_CreateSchedule{CreateSchedule: &fsmpb.CreateSchedule{Schedule: &fsmpb.Schedule{
+			Name: "s", Queue: "ticks", Cron: "0 0 1 6 *", TimeZone: "UTC", Message: sendOperation(0).Send,
+			NextMs: time.Now().Add(6 * time.Second).UnixMilli(),
+		}}}})
+		for want, free := range []uint64{200_000, roomy} {
+			c.leave(free)
+			if got := c.receive(0, "ticks", 10, 5*time.Second); len(got) != want {
+				c.t.Errorf("with %d bytes, the schedule has sent %d messages", free, len(got))
+			}
+		}
+	})
+}

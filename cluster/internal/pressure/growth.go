@@ -1,0 +1,59 @@
+package pressure
+
+import "sync"
+
+const (
+	// growthShare is the part of the reserve that the workers of a queue may store through one node.
+	growthShare = 128
+	// recordBytes is the space that a step, result or error takes besides its text.
+	recordBytes = 64
+)
+
+// Growth finds the queues whose deliveries should stop, because their workers fill the disk.
+//
+// A worker of version 0.4 fails its job if a step is rejected, so it is better to give it no job.
+// But other queues must go on, because their deletes free the space. From the stage NoNewJobs on,
+// a node therefore counts the steps, results and errors of each queue. With a reserve of 1 GiB, a
+// queue stops after 8 MiB of them, or after the first rejected one. Counting begins again whenever
+// more space is free than at its beginning, so a queue that frees more than it stores goes on.
+//
+// The zero value is ready to use, by any goroutine.
+type Growth struct {
+	mu        sync.Mutex
+	freeShare float64           // when counting began
+	limit     uint64            // bytes
+	stored    map[string]uint64 // bytes by queue; nil at the stage Normal
+}
+
+// Observe records the share of the reserve that is free now.
+func (g *Growth) Observe(freeShare float64, reserveBytes uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch {
+	case StageOf(freeShare) == Normal:
+		g.stored = nil
+	case g.stored == nil || freeShare > g.freeShare:
+		g.stored, g.freeShare, g.limit = map[string]uint64{}, freeShare, reserveBytes/growthShare
+	}
+}
+
+// Add counts a write to an existing queue, and reports whether that stops the queue.
+func (g *Growth) Add(w Write, rejected bool) (stops bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.stored == nil || g.stored[w.Queue] > g.limit {
+		return false
+	}
+	g.stored[w.Queue] += uint64(w.OutputBytes) + recordBytes
+	if rejected {
+		g.stored[w.Queue] += g.limit
+	}
+	return g.stored[w.Queue] > g.limit
+}
+
+// Stopped reports whether a queue should deliver nothing.
+func (g *Growth) Stopped(queue string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.stored[queue] > g.limit
+}
