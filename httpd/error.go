@@ -228,7 +228,7 @@ var explanations = map[string]explanation{
 	cluster.CodeNotTransferred:  {http.StatusServiceUnavailable, "The leadership was not transferred to {name} ({reason}). Retry, or choose another member."},
 	cluster.CodeTransferUnknown: {http.StatusServiceUnavailable, "It is not known whether {name} becomes the leader ({reason}). Check GET /v1/cluster before you retry."},
 	cluster.CodeDiskLow: {http.StatusInsufficientStorage, "The disks of most nodes are almost full, so the cluster rejects new messages. " +
-		"Free or add disk space on the nodes that GET /v1/cluster lists as disk_low."},
+		"It also rejects other writes that need space. Retry later, after you purge a queue, or free or add disk space on the nodes that GET /v1/cluster lists as disk_low."},
 
 	codeInternal: {http.StatusInternalServerError, "Internal error. Search the log of the node for this request ID."},
 }

@@ -2,7 +2,10 @@ package httpd
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -119,17 +122,41 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []messageR
 	for i, receipt := range receipts {
 		command.Returns[i].Receipt = receipt
 	}
-	returned, err := proposeReturns(ctx, r, command)
+	returned, err := proposeReturns(ctx, r, command, s.keyOfReturns(r, names))
 	if err != nil {
 		return nil, err
 	}
-	s.metrics.returnedMessages(command.Returns, returned)
+	if !r.replayed {
+		s.metrics.returnedMessages(command.Returns, returned)
+	}
 	return returned, nil
+}
+
+// keyOfReturns returns the idempotency key of a request, or "" if it needs none. A receipt handle
+// prevents a second effect by itself, but a return by ID or key acts on whatever state the job has.
+func (s *Server) keyOfReturns(r *request, names []messageName) string {
+	key := r.http.Header.Get(idempotencyHeader)
+	byOperator := func(name messageName) bool { return name.Handle == "" }
+	if key == "" || !slices.ContainsFunc(names, byOperator) || !s.node.HasLevel(fsm.ReturnKeyLevel) {
+		return ""
+	}
+	return key
+}
+
+// keyOfCommand joins a client's key with the content of a command. Version 0.4 ignored the key of a
+// return, so it must not conflict with another request that has the same key.
+func keyOfCommand(key string, command *fsmpb.ReturnMessage) *fsmpb.IdempotencyKey {
+	encoded, _ := command.MarshalVT() // never fails
+	h := sha256.New()
+	addToHash(h, []byte(key))
+	addToHash(h, encoded)
+	sum := h.Sum(nil)
+	return &fsmpb.IdempotencyKey{Key: "return\x00" + hex.EncodeToString(sum[:16]), RequestHash: sum[16:]}
 }
 
 // proposeReturns returns one result for each return of the command. One log entry moves a limited number
 // of messages, so it proposes the others again.
-func proposeReturns(ctx context.Context, r *request, command *fsmpb.ReturnMessage) ([]*fsmpb.ReturnedMessage, error) {
+func proposeReturns(ctx context.Context, r *request, command *fsmpb.ReturnMessage, key string) ([]*fsmpb.ReturnedMessage, error) {
 	returned := make([]*fsmpb.ReturnedMessage, len(command.Returns))
 	waits := func(i int) bool {
 		return returned[i] == nil || returned[i].GetError().GetCode() == fsm.CodeTooManyMoves
@@ -141,6 +168,9 @@ func proposeReturns(ctx context.Context, r *request, command *fsmpb.ReturnMessag
 				next.Returns = append(next.Returns, one)
 			}
 		}
+		if key != "" {
+			next.IdempotencyKey = keyOfCommand(key, next)
+		}
 		result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: next}})
 		if e, ok := errors.AsType[*fsm.Error](err); ok && left < len(returned) {
 			e.Unknown = true // the others have returned
@@ -148,6 +178,7 @@ func proposeReturns(ctx context.Context, r *request, command *fsmpb.ReturnMessag
 		if err != nil {
 			return nil, err
 		}
+		r.replayed = result.GetReplayed() == fsmpb.Replayed_BY_IDEMPOTENCY_KEY
 		results := result.GetReturn().GetMessages()
 		if err := checkResults(len(results), len(next.Returns)); err != nil {
 			return nil, err

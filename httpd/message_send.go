@@ -233,7 +233,7 @@ func (s *Server) send(ctx context.Context, r *request, o *outgoing) (*fsmpb.Send
 }
 
 const (
-	// idempotencyHeader lets a client retry a send. Other requests ignore it.
+	// idempotencyHeader lets a client retry a request that would otherwise act twice.
 	idempotencyHeader = "Idempotency-Key"
 	// replayedHeader marks the stored response to an earlier request.
 	replayedHeader = "Idempotent-Replayed"

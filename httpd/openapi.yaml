@@ -549,6 +549,7 @@ paths:
             - `queue_exists`: There is already a queue with this name.
             - `limit_reached`: The cluster has 100,000 queues, or there would be too many topics or subscribers.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
     get:
       operationId: listQueues
@@ -683,6 +684,7 @@ paths:
           description: |
             - `limit_reached`: There would be too many tags, topics or subscribers.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteQueue
@@ -1101,6 +1103,7 @@ paths:
             - `schedule_exists`: There is already a schedule with this name.
             - `limit_reached`: The cluster has 10,000 schedules.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
     get:
       operationId: listSchedules
@@ -1178,6 +1181,7 @@ paths:
           description: |
             - `schedule_changed`: Another request has changed the schedule at the same time. Retry the request.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
     delete:
       operationId: deleteSchedule
@@ -1247,6 +1251,7 @@ paths:
             - `queue_full`: The queue has `max_length` messages, or twice that with `Overflow`. Delete messages or raise `max_length`.
           headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/sets:
@@ -1295,6 +1300,7 @@ paths:
             - `limit_reached`: The cluster has 100,000 sets that have not ended, or a caller who is no admin has three quarters of that.
             - `upgrade_unfinished`: Sets start one hour after the last node was upgraded.
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
     get:
       operationId: listSets
@@ -1433,8 +1439,8 @@ paths:
             Makes it safe to repeat `SendMessage`, `SendMessageBatch` and `SignalMessage`. Use a new key for each request, for example a
             UUID. If you send the same request with the same key again, you get the first response, and FastQueue stores
             nothing. Keys are valid for 10 minutes if they are among the latest 10,000 keys of a user, and otherwise for at least
-            2 minutes. Other actions ignore this
-            header.
+            2 minutes. The header also protects a delete with follow-up jobs, and a return by ID or deduplication key. Other
+            actions ignore it.
           schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1f\x7f]+$'}
       requestBody:
         required: true
@@ -1531,18 +1537,18 @@ paths:
         DeleteMessage:
           response: DeletedMessage
           codes:
-            [idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
+            [disk_low, idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
              set_sealed, task_running]
-        ChangeMessageVisibility: {response: Confirmation, codes: [invalid_step, message_not_found, message_not_leased, receipt_superseded]}
+        ChangeMessageVisibility: {response: Confirmation, codes: [disk_low, invalid_step, message_not_found, message_not_leased, receipt_superseded]}
         SendMessageBatch: {response: BatchResult, codes: [disk_low, idempotency_key_reused, message_too_long]}
-        DeleteMessageBatch: {response: BatchResult, codes: []}
-        ChangeMessageVisibilityBatch: {response: BatchResult, codes: []}
+        DeleteMessageBatch: {response: BatchResult, codes: [disk_low]}
+        ChangeMessageVisibilityBatch: {response: BatchResult, codes: [disk_low]}
         ReturnMessage:
           response: ReturnedMessage
           codes:
-            [busy, has_parent, invalid_step, job_waits, key_taken, limit_reached, message_not_found, message_too_long, queue_full,
+            [busy, disk_low, has_parent, invalid_step, job_waits, key_taken, limit_reached, message_not_found, message_too_long, queue_full,
              receipt_superseded, set_expired, set_not_found, set_sealed, task_running]
-        ReturnMessageBatch: {response: BatchResult, codes: [message_too_long]}
+        ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found]}
       responses:
@@ -1656,12 +1662,7 @@ paths:
             - `busy`: Too many messages are moving to other queues. Retry later.
           headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
           content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
-        '507':
-          description: |
-            - `disk_low`: The disks of a majority of the nodes are almost full. You can still receive and delete
-              messages.
-          headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
-          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        '507': {$ref: '#/components/responses/DiskLow'}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/cluster:
@@ -2143,6 +2144,12 @@ components:
       schema: {type: string}
 
   responses:
+    DiskLow:
+      description: |
+        - `disk_low`: The disks of a majority of the nodes are almost full, and this write needs space. You can still
+          receive, delete and purge messages.
+      headers: {Retry-After: {$ref: '#/components/headers/Retry-After'}}
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     ScheduleNotFound:
       description: |
         - `schedule_not_found`: There is no schedule with this name.
@@ -2613,6 +2620,11 @@ components:
           type: array
           maxItems: 1000
           description: Only for a topic. The names of the queues whose subscriptions end.
+          items: {type: string}
+        nonblocking_topics:
+          type: array
+          maxItems: 1000
+          description: Those of `topics` whose subscriptions do not block, even if the caller manages the topic or they have blocked so far.
           items: {type: string}
         fifo: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
         topic: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
@@ -3710,6 +3722,10 @@ components:
         age_ms: {type: integer, format: int64, deprecated: true, description: The same as `leader_last_contact_ms`.}
         summary: {type: string, description: The health of the cluster in one or two sentences.}
         level: {type: integer, description: 'Rises after an upgrade of all nodes, when new features start.'}
+        foreign_peers:
+          type: array
+          description: The addresses in `--peers` of the responding node at which another cluster responds. Absent if there is none.
+          items: {type: string}
         time_ahead_ms:
           type: integer
           format: int64

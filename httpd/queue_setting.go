@@ -104,11 +104,12 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 // queueChange is a request to change the settings.
 type queueChange struct {
 	queueSettings
-	removeTags, removeSubscribers boundedList[string]
+	removeTags, removeSubscribers, nonblockingTopics boundedList[string]
 }
 
 func (q *queueChange) object() object {
-	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags}, member{"remove_subscribers", &q.removeSubscribers})
+	return append(q.queueSettings.object(), member{"remove_tags", &q.removeTags}, member{"remove_subscribers", &q.removeSubscribers},
+		member{"nonblocking_topics", &q.nonblockingTopics})
 }
 
 // update returns the command for a change, without the name of the queue.
@@ -127,6 +128,12 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	u.Topics, u.RemoveSubscribers = q.topicList(), q.removeSubscribers
 	if err := checkQueueNames("remove_subscribers", u.RemoveSubscribers); err != nil {
 		return nil, err
+	}
+	u.NonblockingTopics = q.nonblockingTopics
+	for _, name := range u.NonblockingTopics {
+		if !slices.Contains(u.Topics.GetNames(), name) {
+			return nil, invalid("nonblocking_topics", "have only names that are also in the topics of this request, unlike %s", clip(name))
+		}
 	}
 	return u, q.put(u, false)
 }

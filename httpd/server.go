@@ -50,6 +50,8 @@ type Server struct {
 	polls     *quota // long polls, subscriptions, and reads of users
 	streams   streams
 
+	workerIndex workerIndex
+
 	longLists    *quota // for one list of more than one page at a time
 	consolePages *quota // that are being rendered
 	actions      map[string]handler

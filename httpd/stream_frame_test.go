@@ -37,9 +37,12 @@ func framesOfTheDocument(t testing.TB) (frames []string) {
 // documentedFrames sends the frames of clients, and expects those of the node.
 func (r *rig) documentedFrames() {
 	r.must("POST", "/v1/queues", `{"name":"orders"}`)
+	earlier := r.must("POST", "/v1/queue/"+r.queue, `{"Action":"SendMessage","MessageBody":"earlier"}`)
+	number, _ := fsm.ParseMessageID(earlier.fields["MessageId"].(string))
 	p := r.dial()
 	began := p.time
 	for _, text := range framesOfTheDocument(r.t) {
+		text = strings.ReplaceAll(text, fsm.MessageID(1), fsm.MessageID(number+1))
 		var shown map[string]any
 		noError(r.t, json.Unmarshal([]byte(text), &shown))
 		results, _ := shown["Results"].([]any)

@@ -130,6 +130,7 @@ func (st *stream) subscribe(in *subscribe) {
 		st.fail(in.Number, err)
 		return
 	}
+	st.server.workerIndex.add(u)
 	go func() {
 		err := error(&fsm.Error{Code: codeInternal})
 		defer func() { u.end(ctx, err) }()
@@ -166,6 +167,7 @@ func (st *stream) addSubscription(u *subscription) error {
 func (u *subscription) end(ctx context.Context, err error) {
 	st, cause := u.st, context.Cause(ctx)
 	u.cancel(nil)
+	st.server.workerIndex.remove(u)
 	hasResult := cause == nil || cause == errUnsubscribed
 	st.server.polls.release(st.caller.ID, 1)
 	st.server.metrics.subscriptions.Dec()
@@ -226,6 +228,9 @@ func (st *stream) setCredit(in *setCredit) {
 
 // run pushes jobs until ctx ends or a receive fails.
 func (u *subscription) run(ctx context.Context) error {
+	if err := u.authorize(ctx); err != nil {
+		return err
+	}
 	ctx = cluster.WithLease(ctx, &u.lease)
 	limited := true // until a receive says otherwise
 	idle, emptied := true, false

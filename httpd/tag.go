@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // tags is a JSON object of strings. They are sorted by name, so that equal settings have equal bytes.
@@ -66,11 +67,11 @@ func (l tags) withValues() tags {
 
 // isTagName reports whether a tag can have this name. The first = in a filter ends the name.
 func isTagName(s string) bool {
-	return s != "" && len(s) <= fsm.MaxTagNameBytes && !strings.Contains(s, "=") && !strings.ContainsFunc(s, isUnseen)
+	return input.IsLabel(s, fsm.MaxTagNameBytes) && !strings.Contains(s, "=")
 }
 
 func isTagValue(s string) bool {
-	return len(s) <= fsm.MaxTagValueBytes && !strings.ContainsFunc(s, isUnseen)
+	return s == "" || input.IsLabel(s, fsm.MaxTagValueBytes)
 }
 
 func checkTags(all tags) error {

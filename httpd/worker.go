@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -69,26 +70,40 @@ var workerSeed = maphash.MakeSeed()
 
 // workers returns the subscriptions to a queue at this node. For an empty name, it returns all, each with its process.
 func (s *Server) workers(queue string) (all []*cluster.Worker) {
-	var open []*stream
-	s.streams.each(func(st *stream) { open = append(open, st) })
-	for _, st := range open {
-		st.mu.Lock()
-		for _, u := range st.subscriptions {
-			if queue != "" && u.queue != queue {
-				continue
-			}
-			w := &cluster.Worker{
-				Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
-				Name: u.worker, Slots: u.slots, Running: u.running(), SinceMs: u.since.UnixMilli(),
-			}
-			if queue == "" {
-				w.Id, w.Queue, w.Pool, w.PoolSlots = u.processID()+"/"+w.Id, u.queue, u.pool, u.poolSlots
-			}
-			all = append(all, w)
+	for _, u := range s.workerIndex.list(queue) {
+		if fsm.HasCode(u.checkRight(u.st.ctx, u.st.caller.ReadStale), fsm.CodeForbidden) { // it can lose the right while it has no credit
+			continue
 		}
-		st.mu.Unlock()
+		w := &cluster.Worker{
+			Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
+			Name: u.worker, Slots: u.slots, SinceMs: u.since.UnixMilli(),
+		}
+		u.st.mu.Lock()
+		w.Running = u.running()
+		if queue == "" {
+			w.Id, w.Queue, w.Pool, w.PoolSlots = u.processID()+"/"+w.Id, u.queue, u.pool, u.poolSlots
+		}
+		u.st.mu.Unlock()
+		all = append(all, w)
 	}
 	return all
+}
+
+// authorize checks that a subscriber may receive. A receive checks that too, but a subscription
+// without credit makes none. This node may not know a new right yet, so only the leader rejects.
+func (u *subscription) authorize(ctx context.Context) error {
+	if u.checkRight(ctx, u.st.caller.ReadStale) == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTime)
+	defer cancel()
+	return u.checkRight(ctx, u.st.caller.Read)
+}
+
+func (u *subscription) checkRight(ctx context.Context, read func(context.Context, *fsmpb.Query) (*fsmpb.QueryResult, error)) error {
+	check := &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: fsmpb.Verb_RECEIVE, Pattern: u.queue}}
+	_, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: check}})
+	return err
 }
 
 // heldLife is how long the jobs of a heartbeat count. A worker that still has jobs sends the next one after a second.

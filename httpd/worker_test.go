@@ -52,14 +52,10 @@ func TestListWorkers(t *testing.T) {
 }
 
 func TestRunningJobsOfAWorker(t *testing.T) {
-	s := newAPI(t).server
-	u := &subscription{queue: "q", slots: 4}
-	u.st = &stream{subscriptions: map[uint64]*subscription{1: u, 2: {queue: "other"}}}
-	s.streams.open[u.st] = true
-	defer clear(s.streams.open)
+	u := &subscription{queue: "q", slots: 4, st: &stream{}}
 	for _, c := range []struct{ credit, pushed, running int64 }{{4, 0, 0}, {4, 3, 3}, {6, 3, 1}, {4, 40, 4}, {-9, 0, 4}, {99, 0, 0}} {
 		u.credit, u.pushed = c.credit, c.pushed
-		if got := s.workers("q"); len(got) != 1 || got[0].Running != c.running {
+		if got := u.running(); got != c.running {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
@@ -99,6 +95,9 @@ func (r *rig) processes() {
 
 	subscribe(r.dial(), 1, other, `"Worker":"a/1","Slots":2`)           // another client of that process
 	subscribe(r.dialAs(key, rand.Text()), 1, r.queue, `"Worker":"a/1"`) // another caller
+	stranger := r.dialAs(key, rand.Text())                              // it has no right on that queue, and would never receive
+	subscribe(stranger, 1, other, `"Worker":"stranger","Credit":0`)
+	stranger.expect(1, fsm.CodeForbidden)
 	subscribe(r.dial(), 1, other, `"Slots":7`)
 	subscribe(r.dial(), 1, other, `"Slots":8`)
 	expect(" [n1] 0/7 [{processes-2 7 0}]", " [n1] 0/8 [{processes-2 8 0}]",

@@ -73,12 +73,17 @@ func (p *page) Health() health {
 	case h.Up < h.Voters:
 		h.Class, h.Answer = "warn", []string{"Working.", up + ".", spare}
 		h.Details += "When a node is back, it catches up by itself."
+	case len(p.Cluster.ForeignPeers) > 0:
+		h.Class, h.Answer = "bad", []string{"Several clusters.", up + "."}
 	case p.Cluster.Paused:
 		h.Class, h.Answer = "warn", []string{"Paused.", up + ".", spare}
 	case p.Cluster.TimeAheadMs > 0:
 		h.Class, h.Answer = "warn", []string{"Wrong time.", up + ".", spare}
 	default:
 		h.Class, h.Answer = "ok", []string{"Healthy.", up + ".", spare}
+	}
+	if len(p.Cluster.ForeignPeers) > 0 {
+		h.Details = strings.TrimSpace(h.Details + " " + p.Cluster.PeerProblem())
 	}
 	if p.Cluster.TimeAheadMs > 0 {
 		h.Details = strings.TrimSpace(h.Details + " " + p.Cluster.TimeProblem())

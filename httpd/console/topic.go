@@ -8,6 +8,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 // topicsRoute shows the subscribers of a topic, or the topics of a queue.
@@ -156,9 +157,17 @@ func (p *page) canSubscribe(q, topic *queue) bool {
 		fsm.Allows(can, fsmpb.Verb_MANAGE, q.Name) && fsm.Allows(can, fsmpb.Verb_RECEIVE, topic.Name)
 }
 
+// setsTopics keeps the kind of the subscriptions that stay. If the user manages their topics, naming them would make them blocking.
 func (a *action) setsTopics(q *queue, topics []string) {
-	a.sends(http.MethodPatch, apiPath("queues", q.Name), object{"topics": topics},
-		"queue", "update", q.Name, "--topics", strings.Join(topics, ","))
+	body, command := object{"topics": topics}, []string{"queue", "update", q.Name, "--topics", strings.Join(topics, ",")}
+	nonblocking := slices.DeleteFunc(slices.Clone(q.Settings.GetTopics()), func(topic string) bool {
+		return !slices.Contains(topics, topic) || slices.Contains(q.GetTopics().GetBlocking(), topic)
+	})
+	if len(nonblocking) > 0 && a.page.Cluster.Level >= since.Setting["nonblocking_topics"] {
+		body["nonblocking_topics"] = nonblocking
+		command = append(command, "--nonblocking-topics", strings.Join(nonblocking, ","))
+	}
+	a.sends(http.MethodPatch, apiPath("queues", q.Name), body, command...)
 }
 
 // unsubscribe changes the side on whose page it starts, because the user may manage only that one.

@@ -47,3 +47,14 @@ func TestQueuesOfCeleryNeedNoWorkers(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsubscribingKeepsTheKindOfOtherSubscriptions(t *testing.T) {
+	p := fakePage(fsm.MaxLevel, nil)
+	p.Queues = append(p.Queues, &queue{page: p, QueueInfo: &fsmpb.QueueInfo{
+		Name: "q", Settings: &fsmpb.QueueSettings{Topics: []string{"a", "b", "c"}}, Topics: &fsmpb.QueueTopics{Blocking: []string{"a"}},
+	}})
+	a := &action{page: p, in: url.Values{"queue": {"q"}, "other": {"c"}}}
+	if err := unsubscribe(a); err != nil || fmt.Sprint(a.calls[0].body) != "map[nonblocking_topics:[b] topics:[a b]]" {
+		t.Errorf("%+v, %v", a.calls, err)
+	}
+}
