@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -38,13 +39,16 @@ type operation struct {
 	repeatable    bool // retries do no harm; a send has an idempotency key for this
 }
 
-// call returns the request. A send without a key gets a random one.
+// call returns the request. A send or a return without a key gets a random one: a return by ID acts on
+// whatever state its job has by then.
 func (o operation) call(key string, body []byte, out any) call {
-	if o.action == sendMessage && o.repeatable && key == "" {
+	byID := o.action == returnMessage && bytes.Contains(body, []byte(`"`+idField+`":`))
+	needsKey := o.action == sendMessage || byID
+	if needsKey && o.repeatable && key == "" {
 		key = rand.Text()
 	}
 	return call{method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), body: body, out: out, repeatable: o.repeatable,
-		key: key, isSend: o.action == sendMessage, urgent: o.action == changeVisibility}
+		key: key, isSend: needsKey, urgent: o.action == changeVisibility}
 }
 
 // entry has the JSON fields for one message, without the braces. They are the same in a request for

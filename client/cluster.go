@@ -21,6 +21,8 @@ type Cluster struct {
 	Level               uint32   `json:"level"`                  // rises after an upgrade, when new features start
 	Members             []Member `json:"members"`
 
+	// ForeignPeers are the addresses in --peers of the responding node at which another cluster responds.
+	ForeignPeers []string `json:"foreign_peers,omitempty"`
 	// TimeAheadMs is how far the time of the cluster is ahead of the clocks of its nodes. It is 0 below a minute.
 	TimeAheadMs int64 `json:"time_ahead_ms,omitzero"`
 

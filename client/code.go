@@ -45,6 +45,6 @@ const (
 	CodeTooManyAttempts    = "too_many_attempts"  // too many wrong passwords, so wait for RetryAfter
 	CodeOverloaded         = "overloaded"         // wait for RetryAfter
 	CodeTimeout            = "timeout"
-	CodeDiskLow            = "disk_low"     // send only, until a majority has free disk space
+	CodeDiskLow            = "disk_low"     // writes that need space, until a majority has free disk space
 	CodeBadResponse        = "bad_response" // it comes from a proxy or another program, and not from a node
 )

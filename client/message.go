@@ -223,7 +223,7 @@ func (c *Client) single(ctx context.Context, o operation, key string, e entry) E
 		State     State  `json:"State"`
 	}
 	r := o.call(key, slices.Concat([]byte(`{"Action":"`+o.action+`",`), e, []byte("}")), &response)
-	if r.isSend {
+	if o.action == sendMessage {
 		r.expect = `"MessageId"`
 	}
 	err := c.carryOut(ctx, &r)

@@ -224,6 +224,9 @@ type QueueUpdate struct {
 
 	Topics            []string `json:"topics,omitzero"`              // replaces all subscriptions; an empty list that is not nil ends them
 	RemoveSubscribers []string `json:"remove_subscribers,omitempty"` // of a topic: queues whose subscriptions end
+	// NonblockingTopics are those of Topics whose subscriptions do not block, even if the caller manages the topic or they
+	// have blocked so far. It needs a cluster of version 0.5.
+	NonblockingTopics []string `json:"nonblocking_topics,omitempty"`
 }
 
 // withZeros writes negative numbers as 0, because a field with 0 is left out.

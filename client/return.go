@@ -111,7 +111,7 @@ type ReturnOptions struct {
 const MaxErrorBytes = 4 << 10
 
 // Return ends an attempt whose work is not done, and returns the new state of the message. The
-// message is Dead if it has failed too often. It is safe to repeat the call. Concurrent calls for
+// message is Dead if it has failed too often. With ByReceipt, it is safe to repeat the call. Concurrent calls for
 // one queue share requests.
 //
 // By its ID or key, a message returns from every state and gets all its attempts again. If a worker holds

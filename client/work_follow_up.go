@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -39,6 +40,9 @@ func (e *ending) request(j *job) string {
 
 // sends names the messages that the job sends.
 func (e *ending) sends() string {
+	if len(e.followUps) == 0 {
+		return "result"
+	}
 	if e.wait == nil {
 		return "follow-up jobs"
 	}
@@ -65,7 +69,7 @@ func (e *ending) obstacle(err error) (queue string, why error) {
 			}
 		}
 	}
-	return targets(e.followUps), err
+	return cmp.Or(targets(e.followUps), "the cluster"), err
 }
 
 // finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster

@@ -32,7 +32,17 @@ func (w *worker) finish(j *job, result string, followUps []FollowUp, doubt bool)
 		w.finishAndSend(j, e)
 		return
 	}
-	_ = w.retry(deleteOf(j), doubt, func() error { return w.deleteTraced(j, e) })
+	var err error
+	_ = w.retry(deleteOf(j), doubt, func() error {
+		if err = w.deleteTraced(j, e); lacksRoom(err) {
+			return nil // the cluster has decided
+		}
+		return err
+	})
+	if lacksRoom(err) { // for the result
+		w.finishAndSend(j, e)
+		return
+	}
 	w.settled()
 }
 

@@ -45,9 +45,8 @@ func (j *job) saveStep(s StepOutcome) error {
 	var asked time.Time
 	var err error
 	_ = w.retry(what, false, func() error {
-		asked = time.Now()
-		err = w.c.saveStep(w.requests, operation{w.queue, renewLease, true}, j.ReceiptHandle, w.o.VisibilityTimeout, s)
-		if isGone(err) || isInvalidStep(err) {
+		asked, err = j.saveWhenRoom(s)
+		if isGone(err) || isInvalidStep(err) || lacksRoom(err) {
 			return nil // the cluster has decided
 		}
 		return err
@@ -63,10 +62,30 @@ func (j *job) saveStep(s StepOutcome) error {
 	case isGone(err):
 		w.lose(j, err)
 		return ErrLeaseLost
+	case lacksRoom(err):
+		return context.Cause(j.ctx)
 	case isInvalidStep(err):
 		return invalidStep("step %q cannot be saved: %w", s.Name, err)
 	}
 	return fmt.Errorf("step %q was not saved: %w", s.Name, err)
+}
+
+// saveWhenRoom repeats the save of a step while the disks are full, until the context of the job ends. The job still runs, so
+// its lease is renewed. It returns the time of the last request.
+func (j *job) saveWhenRoom(s StepOutcome) (asked time.Time, err error) {
+	w := j.worker
+	var reported time.Time
+	for pause := firstPause; ; pause = min(2*pause, longestReceivePause) {
+		asked = time.Now()
+		err = w.c.saveStep(w.requests, operation{w.queue, renewLease, true}, j.ReceiptHandle, w.o.VisibilityTimeout, s)
+		if lacksRoom(err) && time.Since(reported) >= waitLogPause {
+			reported = time.Now()
+			w.o.OnError(fmt.Errorf("job of message %s keeps its lease, and is waiting for room for its step %q: %w", j.MessageID, s.Name, err))
+		}
+		if !lacksRoom(err) || !sleep(j.ctx, pause) {
+			return asked, err
+		}
+	}
 }
 
 func isInvalidStep(err error) bool { return isInvalid(err) || hasCode(err, CodeInvalidStep) }

@@ -35,6 +35,8 @@ def test_only_a_subscriber_of_a_manager_blocks(connect, key_with):
     with pytest.raises(QueueFullError, match="subscriber own"):
         paid.send(3)
     assert {"blocks_topics": [], "missed": 1}.items() <= guest.details().items()
+    own.update(topics=["paid"], nonblocking_topics=["paid"])
+    assert own.details()["blocks_topics"] == []
     with pytest.raises(ConflictError, match="remove_subscribers"):
         paid.delete()
     paid.update(remove_subscribers=[unwrapped(own)])

@@ -31,7 +31,7 @@ export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Pro
   const jobs: (JobHandle<Out> | FastQueueError)[] = [];
   for (const batch of batchesOf(entries)) {
     const isFirstOfSeveral = jobs.length === 0 && batch.length < entries.length;
-    if (isFirstOfSeveral && entries.some((entry) => entry.IfExists)) await source.http.requireLevel3("ifExists");
+    if (isFirstOfSeveral && entries.some((entry) => entry.IfExists)) await source.http.requireLevel(3, "ifExists");
     try {
       jobs.push(...(await sendBatch<Out>(source, batch)));
     } catch (error) {

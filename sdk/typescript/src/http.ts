@@ -150,9 +150,9 @@ export class Http {
   }
 
   /** For requests whose new fields an older cluster would ignore, or would reject too late. */
-  async requireLevel3(feature: string): Promise<void> {
+  async requireLevel(needed: number, feature: string): Promise<void> {
     const { level } = await this.call<{ level: number }>({ method: "GET", path: "/cluster", expect: "level", isRead: true });
-    if (level < 3) throw tooOld(feature);
+    if (level < needed) throw tooOld(feature);
   }
 
   close(): void {

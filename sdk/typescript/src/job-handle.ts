@@ -158,7 +158,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     } catch (error) {
       if (!(error instanceof FastQueueError) || error.status !== 400 || error.outcome === "unknown") throw error;
       // Nodes of version 0.3 only say that the action is not valid.
-      const old = await http.requireLevel3("signals").catch((found) => found);
+      const old = await http.requireLevel(3, "signals").catch((found) => found);
       throw old instanceof UpgradeError ? old : error;
     }
   }
@@ -178,7 +178,7 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
 
   async #delete(name: JobName): Promise<boolean> {
     const { http, path } = this.#source;
-    if ("Ended" in name && name.Ended) await http.requireLevel3("ended");
+    if ("Ended" in name && name.Ended) await http.requireLevel(3, "ended");
     return http.delete({ method: "POST", path, body: { Action: "DeleteMessage", ...checked(name) } }, "message_not_found");
   }
 

@@ -129,13 +129,18 @@ export interface GivenSettings extends Omit<QueueSettings, "deadLetterQueue" | "
 export interface QueueUpdate extends Omit<GivenSettings, "fifo" | "topic" | "deleteWhenIdle"> {
   /** Queues or their names, whose subscriptions to this topic end. They keep their jobs. Default: none. */
   removeSubscribers?: readonly (string | { name: string })[];
+  /**
+   * Those of `topics` whose jobs the queue misses while it is full, even if the caller manages the topic.
+   * It needs a cluster of version 0.5. Default: none.
+   */
+  nonblockingTopics?: readonly (string | { name: string })[];
 }
 
 /** @internal Replaces queues by their names. */
 export function withNames(given: GivenSettings & QueueUpdate): QueueSettings {
   const queue = given?.deadLetterQueue;
   let settings = typeof queue === "object" && queue?.name ? { ...given, deadLetterQueue: queue.name } : given;
-  for (const setting of ["topics", "removeSubscribers"] as const) {
+  for (const setting of ["topics", "removeSubscribers", "nonblockingTopics"] as const) {
     if (given?.[setting] != null) settings = { ...settings, [setting]: namesOf(setting, given[setting]) };
   }
   return settings as QueueSettings;

@@ -233,10 +233,11 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   }
 
   async #configure(method: "POST" | "PATCH", path: string, settings: QueueSettings, name?: string): Promise<void> {
-    checkOptions(settings, method === "POST" ? settingNames : [...settingNames, "removeSubscribers"]);
+    checkOptions(settings, method === "POST" ? settingNames : [...settingNames, "removeSubscribers", "nonblockingTopics"]);
     const { http, logger } = this.#connection;
     const newSetting = level3Settings.find((setting) => settings[setting as keyof QueueSettings] != null);
-    if (newSetting) await http.requireLevel3(newSetting);
+    if (newSetting) await http.requireLevel(3, newSetting);
+    if ((settings as QueueUpdate).nonblockingTopics?.length) await http.requireLevel(4, "nonblockingTopics");
     const { warning } = await http.call<{ warning?: string }>({ method, path, body: { ...snakeCase(settings), name }, expect: "name" });
     if (warning) logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
   }

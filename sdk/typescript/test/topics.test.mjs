@@ -35,6 +35,8 @@ test("a full subscriber blocks the topic or misses the job", async ({ expect }) 
   expect(full.message).not.toMatch("max_length of the queue");
   expect(await temporary.details()).toMatchObject({ topics: [paid.name], blocksTopics: [], missed: 1, deleteWhenIdle: 600 });
   expect(await failure(paid.delete())).toBeInstanceOf(ConflictError);
+  await blocking.update({ topics: [paid], nonblockingTopics: [paid] });
+  expect((await blocking.details()).blocksTopics).toEqual([]);
   await paid.update({ removeSubscribers: [blocking] });
   await temporary.update({ topics: [] });
   expect((await paid.details()).subscribers).toEqual([]);

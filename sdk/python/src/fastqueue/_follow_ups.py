@@ -36,7 +36,7 @@ def obstacle(delete: Outcome, error: FastQueueError) -> tuple[str, str]:
     queues = delete.follow_ups.split()
     if (found := _POSITION.match(error.detail)) and (i := int(found[1] or found[2])) < len(queues):
         return queues[i], error.detail[found.end() :]
-    return " or ".join(dict.fromkeys(queues)), error.detail
+    return " or ".join(dict.fromkeys(queues)) or "the cluster", error.detail
 
 
 def rejection(delete: Outcome, error: FastQueueError) -> str:
@@ -65,7 +65,7 @@ class WaitingDelete:
         self._visibility = visibility
         self._send = send
         self._done = done
-        self._overflow = "" if delete.wait else ',"Overflow":true'
+        self._overflow = ',"Overflow":true' if delete.follow_ups and not delete.wait else ""
         self._pause = _FIRST_PAUSE
         self._repeat_at = self._renew_at = math.inf
         self._log_at = -math.inf
@@ -97,6 +97,7 @@ class WaitingDelete:
         queue, why = obstacle(self._delete, error)
         if queue != self.queue or now >= self._log_at:
             done, sent = (f"reached {self._delete.wait}", "children") if self._delete.wait else ("finished", "follow-up jobs")
+            sent = sent if self._delete.follow_ups else "result"
             text = f"{done}, and waits for room for its {sent} in {queue}: {why}"
             self._progress = text.encode()[:1000].decode(errors="ignore")
             self.queue, self._renew_at, self._log_at = queue, now, now + _LOG_PAUSE

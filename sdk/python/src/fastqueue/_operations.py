@@ -49,9 +49,9 @@ def checked_name(kind: str, name: str) -> str:
     return name
 
 
-def require_level_3(api: Api, feature: str) -> Call[None]:
+def require_level(api: Api, level: int, feature: str) -> Call[None]:
     """For requests whose new fields an older cluster would ignore, or would reject too late."""
-    if (yield from api.request("GET", "/v1/cluster", effect="none", expect="level"))["level"] < 3:
+    if (yield from api.request("GET", "/v1/cluster", effect="none", expect="level"))["level"] < level:
         raise too_old(feature)
 
 
@@ -116,7 +116,9 @@ class QueueCalls(Generic[In, Out]):
 
     def _configure(self, method: str, path: str, fields: dict[str, object]) -> Call[None]:
         if new := [name for name in LEVEL_3_SETTINGS if fields.get(name) is not None]:
-            yield from require_level_3(self._api, new[0])
+            yield from require_level(self._api, 3, new[0])
+        if fields.get("nonblocking_topics"):
+            yield from require_level(self._api, 4, "nonblocking_topics")
         if warning := (yield from self._api.request(method, path, fields, expect="name")).get("warning"):
             log.warning("Queue %s: %s", self.name, warning)
 
@@ -145,7 +147,7 @@ class QueueCalls(Generic[In, Out]):
         with _tracing.sending(self.name, entries, is_batch=True):
             for batch in _batches(entries):
                 if not results and len(batch) < len(entries) and any("IfExists" in one for one in entries):
-                    yield from require_level_3(self._api, "if_exists")
+                    yield from require_level(self._api, 3, "if_exists")
                 try:
                     latest = yield from self._send_batch(batch, len(results))
                 except FastQueueError as error:
@@ -345,7 +347,7 @@ class JobCalls(Generic[Out]):
             if error.code == "message_not_found":
                 error.detail += " A signal needs a job that was sent, and has not finished."
             elif error.code in ("invalid", "upgrade_unfinished"):  # nodes of 0.3 do not know the action
-                yield from require_level_3(self._queue._api, "signals")
+                yield from require_level(self._queue._api, 3, "signals")
             raise
 
     def _signal_requests(self, fields: dict[str, str], idempotency_key: str | None) -> Call[None]:

@@ -102,6 +102,9 @@ class QueueUpdate(QueueSettings, total=False):
 
     remove_subscribers: Sequence[str | Named]
     """Queues or their names, whose subscriptions to this topic end. They keep their jobs. Default: none."""
+    nonblocking_topics: Sequence[str | Named]
+    """Those of `topics` whose jobs the queue misses while it is full, even if the caller manages the topic.
+    It needs a cluster of version 0.5. Default: none."""
 
 
 def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str, object]:
@@ -113,7 +116,7 @@ def api_fields(settings: QueueSettings, known: type = QueueSettings) -> dict[str
             fields[name] = math.ceil(seconds(name, value))
         elif name == "dead_letter_queue":
             fields[name] = getattr(value, "name", value)
-        elif name in ("topics", "remove_subscribers") and value is not None:
+        elif name in ("topics", "remove_subscribers", "nonblocking_topics") and value is not None:
             fields[name] = _names(name, value)
     return fields
 

@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from . import _clock as time
+from ._calls import log
 from ._errors import FastQueueError
 from ._gate import gate
 from ._job import Job
@@ -13,6 +14,8 @@ from ._signals import ONE_STOP, is_near_signal
 from ._step import Refusal, Saved
 
 Renew = Callable[[Job[Any], str, Callable[[FastQueueError | None], None]], None]  # gets more fields for RenewLease
+
+_DISK_PAUSE = 1  # seconds between the saves of a step while the disks are full
 
 
 class Saves:
@@ -25,6 +28,7 @@ class Saves:
         self._is_stopped = is_stopped
         self._open: set[Saved] = set()
         self._failed: deque[tuple[float, Job[Any], str, Saved]] = deque()  # they wait for a signal that would explain them
+        self._postponed: deque[tuple[float, Job[Any], str, Saved]] = deque()  # they wait for disk space
         self._is_closed = False
 
     def is_stopping(self, job: Job[Any]) -> bool:
@@ -42,6 +46,9 @@ class Saves:
         done(Refusal("lost"))
 
     def check(self, now: float) -> None:
+        while self._postponed and self._postponed[0][0] <= now:
+            _, job, step, done = self._postponed.popleft()
+            self._write(job, step, done, is_repeat=True)
         while self._failed and self._failed[0][0] + ONE_STOP <= now:
             failed, job, step, done = self._failed.popleft()
             if is_near_signal(failed):
@@ -56,12 +63,16 @@ class Saves:
         for done in list(self._open):
             self._report(done, Refusal("lost"))
 
-    def _write(self, job: Job[Any], step: str, done: Saved) -> None:
-        self._renew(job, f',"Step":{step}', partial(self._written, job, done))
+    def _write(self, job: Job[Any], step: str, done: Saved, is_repeat: bool = False) -> None:
+        self._renew(job, f',"Step":{step}', partial(self._written, job, step, done, is_repeat))
 
-    def _written(self, job: Job[Any], done: Saved, error: FastQueueError | None) -> None:
+    def _written(self, job: Job[Any], step: str, done: Saved, is_repeat: bool, error: FastQueueError | None) -> None:
         if error is None:
             self._report(done, None)
+        elif error.code == "disk_low" and not job._cause:  # the job still runs, so its lease is renewed
+            if not is_repeat:
+                log.warning("Job %s in %s waits for room for its step: %s", job.id, job.queue, error)
+            self._postponed.append((time.monotonic() + _DISK_PAUSE, job, step, done))
         elif self._lose(job, error):
             self._report(done, Refusal("lost"))
         else:

@@ -254,7 +254,7 @@ class Slots:
         self._stream.write(Write(action, f'{self._name},"ReceiptHandle":"{lease.job._message["ReceiptHandle"]}"{fields}', deadline, done))
 
     def _settled(self, lease: Lease, outcome: Outcome, error: FastQueueError | None) -> None:
-        if error and outcome.follow_ups and needs_room(error):
+        if error and (outcome.follow_ups or error.code == "disk_low") and needs_room(error):
             self._wait_for_room(lease, outcome)
             return
         is_rejected = error and (outcome.follow_ups or outcome.wait) and error.outcome == "not_applied" and error.code not in _GONE

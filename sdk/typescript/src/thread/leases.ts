@@ -19,7 +19,17 @@ import {
 } from "../protocol.js";
 import { sameStopMs } from "../signals.js";
 import type { Receipt } from "./frame.js";
-import { deathAfter, isGone, isRejected, lacksRoom, nextReport, obstacleOf, type Report, withOverflow } from "./rejection.js";
+import {
+  deathAfter,
+  hasOnlyResult,
+  isGone,
+  isRejected,
+  lacksRoom,
+  nextReport,
+  obstacleOf,
+  type Report,
+  withOverflow,
+} from "./rejection.js";
 import type { Writes } from "./writes.js";
 
 /** How long a job waits for its start, before it returns to the queue for other workers. */
@@ -31,6 +41,8 @@ const killMs = 500;
 /** Between the deletes of a job whose follow-up jobs do not fit. */
 const firstFullPauseMs = 100;
 const longestFullPauseMs = 5000;
+/** Between the saves of a step while the disks are full. */
+const diskPauseMs = 1000;
 /** An unexpected error this close to the stop signal uses no attempt. */
 const nearSignalMs = 1000;
 const progressPauseMs = 1000;
@@ -173,7 +185,7 @@ export class Leases {
   }
 
   /** Saves a step, which also renews the lease. A failure that comes with the stop signal is not saved. */
-  save(command: Command & { type: "save" }, done: (unsaved: Unsaved | undefined) => void): void {
+  save(command: Command & { type: "save" }, done: (unsaved: Unsaved | undefined) => void, isRepeat = false): void {
     const job = this.#jobs.get(command.id);
     const { leaseMs } = this.#plan;
     if (!job) done(leaseLost);
@@ -183,6 +195,12 @@ export class Leases {
       const asked = performance.now();
       const fields = this.#fields(job, { VisibilityTimeout: leaseMs / 1000, Step: command.step });
       this.#writes.add("RenewLease", fields, asked + Math.max(leaseMs, shortestRetryMs), (failure) => {
+        if (failure?.code === "disk_low") {
+          if (!isRepeat) this.#owner.log(`job ${job.messageId} waits for room for its step: ${describe(failure)}`);
+          if (this.#giveUpAt < Infinity) done("stopping");
+          else setTimeout(() => this.save(command, done, true), diskPauseMs);
+          return;
+        }
         if (!failure) [job.leased, job.renewAt] = [Math.max(job.leased, asked), Math.max(job.renewAt, asked + leaseMs / 2)];
         else if (isGone(failure)) this.lose(job, describe(failure));
         done(failure && isGone(failure) ? leaseLost : failure);
@@ -290,13 +308,13 @@ export class Leases {
     if (pid) killTree(pid);
   }
 
-  /** Keeps a job whose follow-up jobs or children do not fit. Only its own queue loses a slot. */
-  #park(job: Lease, ending: Ending, failure: Failure): void {
+  /** Keeps a job whose follow-up jobs, children or result do not fit. Only its own queue loses a slot. */
+  #park(job: Lease, ending: Ending, failure: Failure, keepsSlot: boolean): void {
     const { queue, detail } = obstacleOf(ending, failure);
     const report = nextReport(job.full?.report, queue, performance.now());
     if (report !== job.full?.report) {
       const [state, jobs] = ending.action === "DeleteMessage" ? ["finished", "follow-up jobs"] : ["made a call", "children"];
-      const text = `${state}, and waits for room for its ${jobs} in ${queue}: ${detail}`;
+      const text = `${state}, and waits for room for its ${hasOnlyResult(ending) ? "result" : jobs} in ${queue}: ${detail}`;
       this.#owner.log(`job ${job.messageId} has ${text}`);
       const progress = Buffer.from(text).toString("utf8", 0, 1000); // a cut character still fits
       [job.progress, job.unsent, job.reported] = [undefined, progress, -Infinity];
@@ -309,7 +327,7 @@ export class Leases {
     const pauseMs = job.full ? Math.min(2 * job.full.pauseMs, longestFullPauseMs) : firstFullPauseMs;
     job.full = { ending, pauseMs, retryAt: performance.now() + pauseMs, report };
     this.unsettled--;
-    this.#keptSlots--;
+    if (keepsSlot) this.#keptSlots--;
     this.#jobs.set(job.id, job);
     this.#owner.settled(true);
   }
@@ -376,8 +394,8 @@ export class Leases {
     const fields = this.#fields(job, ending === plainDelete ? undefined : ending.fields);
     this.#writes.add(ending.action, fields, performance.now() + Math.max(this.#plan.leaseMs, shortestRetryMs), (failure) => {
       if (failure && isRejected(ending, failure)) {
-        const next = this.#afterRejection(job, ending, failure, keepsSlot);
-        return next ? this.#settle(job, next, keepsSlot) : this.#park(job, ending, failure);
+        const next = this.#afterRejection(job, ending, failure, keepsSlot || hasOnlyResult(ending));
+        return next ? this.#settle(job, next, keepsSlot) : this.#park(job, ending, failure, keepsSlot);
       }
       if (failure && !job.isLost) {
         this.#owner.log(`job ${job.messageId} was not ${ending.action === "DeleteMessage" ? "deleted" : "returned"}: ${describe(failure)}`);
@@ -395,7 +413,7 @@ export class Leases {
       return withOverflow(ending, false);
     }
     if (!lacksRoom(failure)) return deathAfter(ending, failure);
-    if (isDelete && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
+    if (isDelete && ending.fields.Send && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
     const { queue } = obstacleOf(ending, failure);
     this.#owner.log(`job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queue} still has no room`);

@@ -23,8 +23,13 @@ export function lacksRoom({ code }: Failure): boolean {
   return code === "queue_full" || code === "disk_low";
 }
 
-/** Reports whether the follow-up jobs or the wait of an ending were rejected, so that the job is still leased. */
+export function hasOnlyResult({ action, fields }: Ending): boolean {
+  return action === "DeleteMessage" && Boolean(fields.Result) && !fields.Send;
+}
+
+/** Reports whether the follow-up jobs, the result or the wait of an ending were rejected, so that the job is still leased. */
 export function isRejected(ending: Ending, failure: Failure): boolean {
+  if (hasOnlyResult(ending)) return failure.code === "disk_low";
   if (!(ending.action === "DeleteMessage" ? ending.fields.Send : ending.fields.Wait)) return false;
   return !goneCodes.includes(failure.code) && (lacksRoom(failure) || !isTemporary(failure)) && failure.outcome !== "unknown";
 }
@@ -45,7 +50,7 @@ export function obstacleOf({ action, fields }: Ending, { detail }: Failure): { q
   if (action === "ReturnMessage") return { queue: fields.Wait?.Queue ?? "", detail };
   const rejected = fields.Send?.[Number(position.exec(detail)?.[1])];
   if (rejected) return { queue: rejected.Queue, detail: detail.replace(position, "") };
-  return { queue: [...new Set(fields.Send?.map((followUp) => followUp.Queue))].join(" or "), detail };
+  return { queue: [...new Set(fields.Send?.map((followUp) => followUp.Queue))].join(" or ") || "the cluster", detail };
 }
 
 /** Returns the last report if no new one is due. */
@@ -55,6 +60,6 @@ export function nextReport(last: Report | undefined, queue: string, now: number)
 
 /** Children may overflow their queue without asking. */
 export function withOverflow(ending: Ending, isAsked: boolean): Ending {
-  if (ending.action === "ReturnMessage") return ending;
+  if (ending.action === "ReturnMessage" || hasOnlyResult(ending)) return ending;
   return { action: "DeleteMessage", fields: { ...ending.fields, Overflow: isAsked || undefined } };
 }

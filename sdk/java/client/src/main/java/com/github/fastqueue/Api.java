@@ -92,8 +92,8 @@ final class Api {
   }
 
   /** For requests whose new fields an older cluster would ignore, or would reject too late. */
-  void requireLevel3(String feature) {
-    if (call(Request.get("/v1/cluster", "level")).number("level") < 3) {
+  void requireLevel(int level, String feature) {
+    if (call(Request.get("/v1/cluster", "level")).number("level") < level) {
       throw Errors.tooOld(feature);
     }
   }

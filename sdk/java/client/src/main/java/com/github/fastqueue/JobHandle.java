@@ -124,7 +124,7 @@ public final class JobHandle<O> {
       }
     } catch (FastQueueException e) {
       if (e.is("invalid") || e.is("upgrade_unfinished")) {
-        api.requireLevel3("signals");
+        api.requireLevel(3, "signals");
       }
       throw e.is("message_not_found")
           ? e.advise("A signal needs a job that was sent, and has not finished.")

@@ -251,6 +251,14 @@ public final class QueueSettings {
     return put("remove_subscribers", List.copyOf(new TreeSet<>(List.of(names))));
   }
 
+  /**
+   * Those of the topics whose jobs the queue misses while it is full, even if the caller manages
+   * the topic. Only an update takes it, and it needs a cluster of version 0.5.
+   */
+  public QueueSettings nonblockingTopics(String... names) {
+    return put("nonblocking_topics", List.copyOf(new TreeSet<>(List.of(names))));
+  }
+
   private QueueSettings put(String name, Object value) {
     fields.compute(name, (key, old) -> value);
     return this;

@@ -41,6 +41,9 @@ final class QueueSetup {
     if (fields.containsKey("remove_subscribers")) {
       throw Errors.invalid("Only update takes removeSubscribers.");
     }
+    if (fields.containsKey("nonblocking_topics")) {
+      throw Errors.invalid("Only update takes nonblockingTopics.");
+    }
     var named = new LinkedHashMap<>(fields);
     named.put("name", name);
     try {
@@ -66,7 +69,13 @@ final class QueueSetup {
   }
 
   private void configure(String method, String path, Map<String, Object> body) {
-    LEVEL_3.stream().filter(fields::containsKey).findFirst().ifPresent(api::requireLevel3);
+    LEVEL_3.stream()
+        .filter(fields::containsKey)
+        .findFirst()
+        .ifPresent(setting -> api.requireLevel(3, setting));
+    if (fields.containsKey("nonblocking_topics")) {
+      api.requireLevel(4, "nonblocking_topics");
+    }
     api.call(Request.write(method, path, body))
         .optional("warning")
         .ifPresent(warning -> Log.warn("Queue " + name + ": " + warning));

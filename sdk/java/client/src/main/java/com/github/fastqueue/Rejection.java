@@ -26,6 +26,9 @@ record Rejection(Ending ending, FastQueueException error) {
         return ending.sends().get(i) + ": " + error.detail.substring(found.end());
       }
     }
+    if (ending.sends().isEmpty()) {
+      return "the cluster: " + error.detail;
+    }
     boolean isOldLimit = error.detail.contains("Send must be an array of at most 10 ");
     return String.join(" or ", new LinkedHashSet<>(ending.sends()))
         + ": "

@@ -8,6 +8,9 @@ import java.util.function.BiConsumer;
 
 /** Saves the steps of the jobs that a worker holds for one queue. */
 final class Saves implements Host {
+  /** Seconds between the saves of a step while the disks are full. */
+  private static final double DISK_PAUSE = 1;
+
   /** As in the latest delivery. */
   volatile int maxAttempts = NO_STEPS;
 
@@ -52,20 +55,29 @@ final class Saves implements Host {
   public Flow.End save(Job job, Map<String, Object> step, boolean isUnexpected) {
     if (isUnexpected) { // a signal for all processes can end a child before this one notices it
       double failed = Clock.now();
-      new CompletableFuture<Void>()
-          .completeOnTimeout(null, Clock.nanos(Signals.ONE_STOP), TimeUnit.NANOSECONDS)
-          .join();
+      pause(Signals.ONE_STOP);
       if (Signals.isNear(failed)) {
         return Flow.End.STOPPED;
       }
     }
-    var saved = new CompletableFuture<FastQueueException>();
-    // The other renewals keep their times, which are then earlier than necessary.
-    receipts.renew(job, Map.of("Step", step), Clock.now() + Receipts.SETTLE_TIME, saved::complete);
-    if (!shift.await(saved)) {
-      return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));
+    FastQueueException error;
+    for (boolean isRepeat = false; ; isRepeat = true) {
+      var saved = new CompletableFuture<FastQueueException>();
+      double deadline = Clock.now() + Receipts.SETTLE_TIME;
+      // The other renewals keep their times, which are then earlier than necessary.
+      receipts.renew(job, Map.of("Step", step), deadline, saved::complete);
+      if (!shift.await(saved)) {
+        return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));
+      }
+      error = saved.join();
+      if (error == null || !error.is("disk_low") || job.cancellation.cause() != null) {
+        break;
+      }
+      if (!isRepeat) {
+        Log.warn(job + " waits for room for its step: " + error.getMessage());
+      }
+      pause(DISK_PAUSE); // the job still runs, so its lease is renewed
     }
-    FastQueueException error = saved.join();
     if (error == null) {
       return null;
     }
@@ -78,5 +90,12 @@ final class Saves implements Host {
     return error.is("invalid") || error.is("invalid_step")
         ? Flow.End.invalid(reason)
         : Flow.End.of(new FastQueueException(error.code, reason));
+  }
+
+  /** Unlike a sleep, this ignores interrupts. */
+  private static void pause(double seconds) {
+    new CompletableFuture<Void>()
+        .completeOnTimeout(null, Clock.nanos(seconds), TimeUnit.NANOSECONDS)
+        .join();
   }
 }

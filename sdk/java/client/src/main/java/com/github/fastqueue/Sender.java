@@ -70,7 +70,7 @@ final class Sender<O> {
     if (start == 0
         && end < messages.size()
         && messages.stream().anyMatch(m -> m.option("IfExists") != null)) {
-      client.api.requireLevel3("ifExists");
+      client.api.requireLevel(3, "ifExists");
     }
     try {
       send(messages.subList(start, end), start);

@@ -332,7 +332,9 @@ final class Slots {
   }
 
   private void settled(Lease lease, Ending ending, FastQueueException error) {
-    if (error != null && !ending.sends().isEmpty() && Rejection.needsRoom(error)) {
+    if (error != null
+        && (!ending.sends().isEmpty() || error.is("disk_low"))
+        && Rejection.needsRoom(error)) {
       var delete =
           new WaitingDelete(lease.job, ending, receipts, last -> settled(lease, ending, last));
       synchronized (GATE) {

@@ -30,7 +30,7 @@ final class WaitingDelete {
     this.ending = ending;
     this.receipts = receipts;
     this.done = done;
-    this.overflows = ending.waitName() == null;
+    this.overflows = ending.waitName() == null && !ending.sends().isEmpty();
   }
 
   void repeat() {
@@ -62,9 +62,10 @@ final class WaitingDelete {
 
   private void pause(String obstacle) {
     double now = Clock.now();
+    String stored = ending.sends().isEmpty() ? "result" : "follow-up jobs";
     String text =
         ending.waitName() == null
-            ? "finished, and waits for room for its follow-up jobs in " + obstacle
+            ? "finished, and waits for room for its " + stored + " in " + obstacle
             : "reached "
                 + ending.waitName()
                 + ", and waits for room for its children in "
