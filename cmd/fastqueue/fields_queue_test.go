@@ -105,7 +105,7 @@ func (f fieldTest) queueSettings() {
 
 	var update client.QueueUpdate
 	for name := range f.fill(&update, allSettings(true)) {
-		if name != "remove_tags" && name != "remove_subscribers" {
+		if name != "remove_tags" && name != "remove_subscribers" && name != "nonblocking_topics" {
 			f.Errorf("this test needs a value for %s of client.QueueUpdate", name)
 		}
 	}

@@ -113,6 +113,14 @@ fastqueue_queue_missed_messages_total{queue="missed.a"} 1
 	f.wantSaid(file, "the subscription to missed becomes blocking")
 	f.wantOutput("missed.a not blocking missed.b blocking", "queue", "show", "missed")
 	f.wantOutput(`"changes": []`, append(file, "-o", "json")...)
+
+	exported := f.out("export")
+	f.wantOutput(`"changes": []`, append(f.applying(exported), "-o", "json")...)
+	const kind = "topics: [$], nonblocking_topics: [$]"
+	f.wantSaid(f.applying("queues: [{name: $.b, "+kind+"}, {name: $.c, "+kind+"}]"), "the subscription to missed stops blocking")
+	f.out("queue", "update", "missed.a", "--topics", "missed", "--nonblocking-topics", "missed")
+	f.wantOutput("missed.a not blocking missed.b not blocking missed.c not blocking", "queue", "show", "missed")
+	f.wantFailure(cli.ExitUsage, "also in the topics", "queue", "update", "missed.a", "--nonblocking-topics", "missed")
 }
 
 func (f fieldTest) temporaryQueues() {

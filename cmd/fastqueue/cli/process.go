@@ -3,7 +3,9 @@ package cli
 import (
 	"context"
 	"os"
+	"os/signal"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,6 +26,10 @@ type hurry struct {
 }
 
 type hurryKey struct{}
+
+// IgnoreHangup keeps a server running after SIGHUP. Hooks for certificates and log rotation send that signal, and systemd
+// would take the exit for a clean one, and not restart the server.
+func IgnoreHangup() { signal.Ignore(syscall.SIGHUP) }
 
 // UntilStopped returns a context that ends with the first signal. The second signal ends the
 // process: at once, or after hurryLimit if the command has called hurried.

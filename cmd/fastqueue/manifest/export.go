@@ -17,6 +17,7 @@ import (
 // exporter is what kinds use to write a file.
 type exporter struct {
 	*cluster
+	level     uint32
 	notes     []string
 	variables map[string]bool
 }
@@ -28,7 +29,11 @@ func Export(ctx context.Context, api *client.Client) (file []byte, notes []strin
 	if err != nil {
 		return nil, nil, err
 	}
-	x := &exporter{cluster: c, variables: map[string]bool{}}
+	status, err := api.Cluster(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("read the level of the cluster: %w", err)
+	}
+	x := &exporter{cluster: c, level: status.Level, variables: map[string]bool{}}
 	top := &yaml.Node{Kind: yaml.MappingNode}
 	for _, k := range kinds {
 		if !c.mayRead(k) {

@@ -44,6 +44,8 @@ func queueFields() []field {
 	return append(fields,
 		field{name: "dead_letter_queue", initial: "", help: "The queue to which messages move when they die. By default, they stay."},
 		field{name: "topics", form: words, initial: []string{}, help: "The topics of whose messages the queue gets copies."},
+		field{name: nonblockingTopics, form: words, initial: []string{}, ownRule: true,
+			help: "Those of the topics whose messages the queue misses while it is full, instead of failing their sends."},
 		field{name: "tags", form: labels, initial: object{}, help: "Labels of the queue."},
 		field{name: "sqs_attributes", form: labels, initial: object{}, help: "Attributes that have an effect only for Amazon SQS clients."})
 }
@@ -62,7 +64,9 @@ func listQueues(ctx context.Context, api *client.Client) ([]object, error) {
 
 func checkQueue(e *entry) error {
 	maps.DeleteFunc(e.inner("sqs_attributes"), func(_ string, v any) bool { return v == "" }) // as the API does
-	return httpd.CheckQueue(e.json())
+	settings := maps.Clone(e.object)
+	delete(settings, nonblockingTopics) // only an update takes it
+	return httpd.CheckQueue(settings.json())
 }
 
 // checkTemporaryNames reports new queues whose names temporary queues have. The usual list leaves those out.
@@ -107,6 +111,7 @@ func planQueue(p *planner, e *entry) {
 			}
 		}
 	}
+	p.keepNonblocking(e, changes)
 	if changes["retry_delay"] != nil { // the file decides, and not the node
 		changes["max_retry_delay"] = e.queueSetting("max_retry_delay")
 	}
@@ -169,38 +174,9 @@ func (p *planner) checkDeadLetterQueue(e *entry, name string) {
 	}
 }
 
-// block names the topics again if that makes a subscription blocking, so that a topic's owner can rely on the file.
-func (p *planner) block(e *entry, have, changes object, lines []string) []string {
-	for _, name := range have.list("topics") {
-		if slices.Contains(e.list("topics"), name) && !slices.Contains(have.list("blocks_topics"), name) && p.may(fsmpb.Verb_MANAGE, name) {
-			changes["topics"], lines = e.list("topics"), append(lines, "the subscription to "+name+" becomes blocking")
-		}
-	}
-	return lines
-}
-
-// checkSubscriptions checks the topics to which a queue does not subscribe yet. have is nil for a new queue.
-func (p *planner) checkSubscriptions(e *entry, have object) {
-	at := e.at("topics")
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(e.list("topics")))) {
-		if slices.Contains(have.list("topics"), name) || !p.require(at, fsmpb.Verb_RECEIVE, name) {
-			continue
-		}
-		switch topic := p.queueAfter(name); {
-		case topic == nil:
-			p.problems.add(at, "there is no topic %s in the file or in the cluster: correct the name, or add a queue with topic: true", name)
-		case !topic.on("topic"):
-			p.problems.add(at, "%s is a queue and not a topic: name a queue with topic: true", name)
-		case topic.on("fifo") != e.on("fifo"):
-			p.problems.add(at, "the queue %s and its topic %s must have the same value of fifo", e.name, name)
-		case !p.may(fsmpb.Verb_MANAGE, name):
-			p.note(e.name, "will miss messages of %s while it is full. A blocking subscription needs the right %q", name, "manage "+name)
-		}
-	}
-}
-
 func createQueue(ctx context.Context, api *client.Client, e *entry) error {
 	given := maps.Clone(e.object)
+	delete(given, nonblockingTopics)
 	given["max_retry_delay"] = e.queueSetting("max_retry_delay") // older nodes have a fixed default
 	for name, v := range given {
 		if v == int64(0) {
@@ -211,7 +187,14 @@ func createQueue(ctx context.Context, api *client.Client, e *entry) error {
 	if err := given.copyTo(&settings); err != nil {
 		return err
 	}
+	later := client.QueueUpdate{NonblockingTopics: e.list(nonblockingTopics)}
+	if len(later.NonblockingTopics) > 0 { // only an update takes it
+		later.Topics, settings.Topics = settings.Topics, nil
+	}
 	_, err := api.CreateQueue(ctx, e.name, settings)
+	if err == nil && later.Topics != nil {
+		_, err = api.UpdateQueue(ctx, e.name, later)
+	}
 	return err
 }
 
@@ -235,6 +218,7 @@ func updateQueue(ctx context.Context, api *client.Client, have, changes object) 
 }
 
 func exportQueue(x *exporter, q object) object {
+	exportSubscriptions(x, q)
 	if target := q.text("dead_letter_queue"); target != "" && x.find(queues, target) == nil && x.may(fsmpb.Verb_LOOK, target) {
 		x.note("The dead-letter queue of %s is left out, because there is no queue %s.", q.text("name"), target)
 		delete(q, "dead_letter_queue")

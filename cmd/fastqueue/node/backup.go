@@ -29,7 +29,8 @@ func NewBackupCommand() *cobra.Command {
 		Long: `Download a backup of the whole cluster while it works. It includes every write that was confirmed before. "fastqueue restore" makes a
 new cluster of it.
 
-The command writes FILE.part, checks it and renames it to FILE. With "-", it writes to standard output.
+The command writes a temporary file that ends with .part, checks it and renames it to FILE. If FILE is a link, its target is
+replaced. With "-", it writes to standard output.
 
 A backup contains all messages and the hashes of all passwords and API keys. The hash of an API key that has SQS switched on is a
 working SQS credential, so store a backup like a password, or encrypt it with --backup-recipient. A backup does not contain the keys
@@ -55,12 +56,18 @@ with which the cluster signs logins.`,
 			return nil
 		}
 		var m *storepb.Manifest
-		err = archive.WriteFile(args[0], args[0]+".part", func(w io.Writer) (err error) {
+		err = writeBackupFile(c.Context(), args[0], func(w io.Writer) (err error) {
 			m, err = download(c.Context(), api, w, stale, recipients)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("backup: %w", err)
+		}
+		if target, err := os.Readlink(args[0]); err == nil {
+			c.PrintErrf("fastqueue: %s is a link, so the backup is in %s\n", args[0], target)
+		}
+		if isStream(args[0]) { // it can be the standard output
+			c.SetOut(c.ErrOrStderr())
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%s is a complete backup as of %s.\n", args[0], time.UnixMilli(m.Backup.CreatedMs).UTC().Format(time.RFC3339))
 		if len(recipients) > 0 {

@@ -32,13 +32,15 @@ type restoredContent struct {
 	Dropped   uint64   `json:"dropped_entries"`
 	Problems  []string `json:"problems,omitempty"`
 	Leftovers []string `json:"leftovers,omitempty"`
+
+	Overdue []fsm.Overdue `json:"overdue,omitempty"`
 }
 
 func (r *restore) contentOf(f cluster.Restored) restoredContent {
 	content := restoredContent{
 		ClusterID: f.Backup.ClusterId, Version: f.Backup.Version, Time: time.UnixMilli(f.Backup.CreatedMs).UTC(), Term: f.Term, Entry: f.Index,
 		Queues: f.Queues, Ready: f.Ready, Leased: f.Leased, Delayed: f.Delayed, Dead: f.Dead, Users: f.Users, APIKeys: f.APIKeys,
-		Problems: f.Problems, Leftovers: f.Leftovers, Paused: r.paused && !r.check,
+		Problems: f.Problems, Leftovers: f.Leftovers, Paused: r.paused && !r.check, Overdue: f.Overdue,
 	}
 	if r.stopped != nil {
 		content.Term, content.Entry, content.Dropped = r.stopped.Last.Term, r.stopped.Last.Index, r.stopped.Dropped
@@ -61,6 +63,7 @@ func (f restoredContent) print(w io.Writer) {
 	fmt.Fprintf(w, "messages\t%d (%d ready, %d leased, %d delayed, %d dead)\n", f.Ready+f.Leased+f.Delayed+f.Dead, f.Ready, f.Leased, f.Delayed, f.Dead)
 	fmt.Fprintf(w, "users\t%d\n", f.Users)
 	fmt.Fprintf(w, "API keys\t%d\n", f.APIKeys)
+	printFindings(w, "overdue", describeOverdue(f.Overdue))
 	printFindings(w, "harmless", f.Leftovers)
 	printFindings(w, "problem", f.Problems)
 }
@@ -116,6 +119,7 @@ func (r *restore) verdict(stderr io.Writer, f cluster.Restored) error {
 	if err := f.Rehearsal.Unfinished; err != nil {
 		fmt.Fprintf(stderr, "warning: the test of the new cluster's timers is incomplete: %v\n", err)
 	}
+	r.warnOfOverdue(stderr, f.Overdue)
 	var problems []string
 	if s := r.stopped; s != nil && s.ShortEnd.CutOff {
 		problems = append(problems, "the log is cut off, so confirmed writes can be missing. Copy the directory again, or prefer another node")

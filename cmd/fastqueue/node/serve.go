@@ -42,6 +42,7 @@ Use --plain-http only if a load balancer or a service mesh encrypts.`,
 }
 
 func serve(ctx context.Context, o Options) error {
+	cli.IgnoreHangup()
 	if err := o.Complete(); err != nil {
 		return cli.Usage(err)
 	}
@@ -163,6 +164,7 @@ After the loss of the voters, stop it and give its data directory to "fastqueue 
 }
 
 func join(ctx context.Context, o Options, targets []string, token, tokenFile string) error {
+	cli.IgnoreHangup()
 	if err := o.Complete(); err != nil {
 		return cli.Usage(err)
 	}

@@ -143,7 +143,7 @@ type queueFlags struct {
 	tags            []string
 	removeTags      []string
 
-	topics, removeSubscribers []string
+	topics, nonblockingTopics, removeSubscribers []string
 }
 
 func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
@@ -162,6 +162,7 @@ func (q *queueFlags) add(f *pflag.FlagSet, isNew bool) {
 	f.StringArrayVar(&q.tags, "tag", nil, "label of the queue, as NAME=VALUE; can be given several times")
 	f.StringSliceVar(&q.topics, "topics", nil, `all topics to which the queue subscribes, separated by commas; "" means none`)
 	if !isNew {
+		f.StringSliceVar(&q.nonblockingTopics, "nonblocking-topics", nil, "those of --topics whose messages the queue misses while it is full, instead of failing their sends")
 		f.StringArrayVar(&q.removeSubscribers, "remove-subscriber", nil, "queue whose subscription to this topic ends; can be given several times")
 		f.StringArrayVar(&q.removeTags, "remove-tag", nil, "name of a tag to remove; can be given several times")
 	}
@@ -186,6 +187,9 @@ func (q *queueFlags) given(f *pflag.FlagSet, zero int64) (map[string]any, error)
 	}
 	if f.Changed("topics") {
 		settings["topics"] = append([]string{}, q.topics...) // nil would mean no change
+	}
+	if len(q.nonblockingTopics) > 0 {
+		settings["nonblocking_topics"] = q.nonblockingTopics
 	}
 	if len(q.removeSubscribers) > 0 {
 		settings["remove_subscribers"] = q.removeSubscribers

@@ -80,7 +80,7 @@ func (q *queueFlags) explainSubscriptions(c *cobra.Command, api *client.Client, 
 		if !blocking {
 			effect = name + " misses messages while it is full."
 		}
-		if !blocking && details.DeleteWhenIdle == 0 {
+		if !blocking && details.DeleteWhenIdle == 0 && !slices.Contains(q.nonblockingTopics, topic) {
 			effect += fmt.Sprintf(" A new subscription is blocking if you have the right %q.", "manage "+topic)
 		}
 		c.PrintErrf("The subscription to %s is %s: %s\n", topic, kindOfSubscription(blocking), effect)

@@ -69,7 +69,10 @@ func NewCommand() *cobra.Command {
 			}
 			return cli.Configure(c, args)
 		},
-		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			cli.IgnoreHangup()
+			return o.run(c)
+		},
 	}
 	f := c.Flags()
 	o.Connection.AddFlags(f)
