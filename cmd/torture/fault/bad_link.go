@@ -57,7 +57,7 @@ func newBadLinks(w *testNetwork) (all []Fault) {
 		l.w, l.needs, l.maxOutage = w, Needs{Root: true}, badLinkMaxOutage
 		all = append(all, l)
 	}
-	return all
+	return append(all, newDistantNodes(w))
 }
 
 func (f badLink) Prepare(_ context.Context, s *Scene) (func() error, error) {

@@ -40,7 +40,7 @@ type Needs struct {
 func All() []Fault {
 	return slices.Concat([]Fault{
 		newKillLeader(), newKillFollower(), newKillAll(), newPauseLeader(), newPauseFollower(), newTransfers(), newRollingRestart(), newUpgrade(),
-		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newSmallLogs(), newBackup(), newSiteLost(),
+		newLagLeads(), newWipeLeads(), newReplaceMember(), newAddMember(), newKillInChange(), newSmallLogs(), newBackup(), newSiteLost(),
 	}, proxyFaults(), streamFaults(), diskFaults(), damageFaults(), networkFaults(), clockFaults())
 }
 

@@ -98,13 +98,8 @@ func newAddMember() Fault {
 // Inject implements Fault.
 func (f addMember) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	c := s.Cluster
-	isProxy := func(flag string) bool { return strings.HasPrefix(flag, advertiseProxy) }
-	n, err := c.Add(slices.DeleteFunc(slices.Clone(c.Nodes[0].Flags), isProxy)...)
+	n, err := s.addNode()
 	if err != nil {
-		return Evidence{}, err
-	}
-	n.Command = c.JoinCommand(n)
-	if err := c.ConnectTo(n); err != nil {
 		return Evidence{}, err
 	}
 	if err := s.startAndKill(ctx, n); err != nil {
@@ -120,13 +115,30 @@ func (f addMember) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err != nil {
 		return e, err
 	}
+	e.Details = fmt.Sprintf("%s joined, %s, and %s was removed", n.Name, e.Details, n.Name)
+	return e, s.dropNode(ctx, n)
+}
+
+// addNode prepares another node, which joins when it starts.
+func (s *Scene) addNode() (*nodes.Node, error) {
+	c := s.Cluster
+	isProxy := func(flag string) bool { return strings.HasPrefix(flag, advertiseProxy) }
+	n, err := c.Add(slices.DeleteFunc(slices.Clone(c.Nodes[0].Flags), isProxy)...)
+	if err != nil {
+		return nil, err
+	}
+	n.Command = c.JoinCommand(n)
+	return n, c.ConnectTo(n)
+}
+
+// dropNode removes a node of addNode from the cluster, and stops it.
+func (s *Scene) dropNode(ctx context.Context, n *nodes.Node) error {
 	if err := s.remove(ctx, n); err != nil {
-		return e, err
+		return err
 	}
 	if err := n.Kill(); err != nil {
-		return e, err
+		return err
 	}
-	c.Drop(n)
-	e.Details = fmt.Sprintf("%s joined, %s, and %s was removed", n.Name, e.Details, n.Name)
-	return e, c.WaitVoters(ctx, len(c.Nodes))
+	s.Cluster.Drop(n)
+	return s.Cluster.WaitVoters(ctx, len(s.Cluster.Nodes))
 }

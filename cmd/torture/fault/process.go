@@ -185,11 +185,16 @@ func (f rollingRestart) Inject(ctx context.Context, s *Scene) (Evidence, error) 
 	if err != nil {
 		return e, err
 	}
-	order := slices.Clone(s.Cluster.Nodes)
+	leader, err := s.Cluster.WaitLeader(ctx)
+	if err != nil {
+		return e, err
+	}
+	order := append(s.Cluster.Others(leader), leader) // the leader then has connections to processes that have ended
 	if f.upgrade {
 		s.Random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
 	for _, n := range order {
+		logged := len(n.Process().Output())
 		if err := n.Terminate(); err != nil {
 			return e, err
 		}
@@ -199,6 +204,11 @@ func (f rollingRestart) Inject(ctx context.Context, s *Scene) (Evidence, error) 
 		}
 		if code != 0 {
 			return e, fmt.Errorf("%s exited with code %d after SIGTERM", n.Name, code)
+		}
+		if !f.upgrade { // version 0.4 can fail to hand over
+			if err := checkHandover(n, n.Process().Output()[logged:]); err != nil {
+				return e, err
+			}
 		}
 		ended := time.Now()
 		if err := s.outageFrom(ctx, &e, f.maxOutage, ended, ended); err != nil {
@@ -217,4 +227,15 @@ func (f rollingRestart) Inject(ctx context.Context, s *Scene) (Evidence, error) 
 	}
 	e.Details = fmt.Sprintf("restarted %d nodes with %d requests in flight", len(order), e.InFlight)
 	return e, nil
+}
+
+// checkHandover fails if a node has stopped as the leader, so that the others needed an election. log
+// is its output after SIGTERM.
+func checkHandover(n *nodes.Node, log string) error {
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "leadership transfer failed") || strings.Contains(line, "the leadership stays here") {
+			return fmt.Errorf("%s has stopped without a handover: %s", n.Name, line)
+		}
+	}
+	return nil
 }

@@ -60,3 +60,24 @@ func (f slowDisk) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	e.Details += "; " + ended
 	return e, s.restart(ctx, n)
 }
+
+// slowDisks makes the syncs of all nodes slow, under steady sends.
+type slowDisks struct{ diskFault }
+
+// Inject implements Fault.
+func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
+	var all []*faultfs.Injected
+	e, err := s.underSteadySends(ctx, func() {
+		for _, disk := range f.of {
+			all = append(all, disk.Inject(faultfs.Fault{Op: faultfs.Sync, Delay: 500 * time.Millisecond}))
+		}
+	}, func() {
+		for _, injected := range all {
+			injected.Lift()
+		}
+	})
+	for _, injected := range all {
+		e.Effective = e.Effective && injected.Hits() > 0
+	}
+	return e, err
+}
