@@ -67,6 +67,8 @@ func jsonOf(t *testing.T, v any) string {
 	return string(b)
 }
 
+func shortID(printed string) string { return strings.Trim(strings.TrimLeft(printed, "0-"), "\n") }
+
 func TestJobsWithKeysOnTheCommandLine(t *testing.T) {
 	t.Parallel()
 	s := loggedIn(t)
@@ -82,10 +84,12 @@ func TestJobsWithKeysOnTheCommandLine(t *testing.T) {
 	prints(s, "Deleted messages: 1", "delete", "q", "--key", "k")
 	s.Refused(harness.ExitNotFound, "message_not_found", "delete", "q", "--key", "k")
 
-	if got := s.Run("a\nb\na\n", "send", "q", "--lines", "--group", "g"); got.Code != 0 || strings.Count(got.Stdout, "\n") != 3 || got.Stderr != "" {
-		t.Errorf("lines without keys: %+v", got)
+	got := s.Run("a\nb\na\n", "send", "q", "--lines", "--group", "g")
+	if got.Code != 0 || strings.Count(got.Stdout, "\n") != 3 || got.Stderr != "" {
+		t.Fatalf("lines without keys: %+v", got)
 	}
-	prints(s, "Deleted messages: 2", "delete", "q", "2", "3")
+	ids := strings.Fields(got.Stdout)
+	prints(s, "Deleted messages: 2", "delete", "q", shortID(ids[0]), shortID(ids[1]))
 	s.OK("queue", "pause", "q")
 	prints(s, "The queue q is paused", "receive", "q")
 	prints(s, "paused", "queue", "list")
@@ -142,17 +146,16 @@ func TestDeadLetterQueueOnTheCommandLine(t *testing.T) {
 	if got := s.Run("", "queue", "update", "jobs", "--dead-letter-queue", "failed"); got.Code != 0 || got.Stderr != "" {
 		t.Errorf("update to an existing queue: %+v", got)
 	}
-	s.OK("send", "jobs", "hello")
-	s.OK("return", "jobs", "1", "--dead")
+	s.OK("return", "jobs", shortID(s.OK("send", "jobs", "hello")), "--dead")
 	s.OK("queue", "update", "jobs", "--dead-letter-queue", "")
-	s.OK("send", "jobs", "hello")
-	s.OK("return", "jobs", "2", "--dead")
+	second := shortID(s.OK("send", "jobs", "hello"))
+	s.OK("return", "jobs", second, "--dead")
 	s.OK("queue", "update", "jobs", "--dead-letter-queue", "failed")
 	want := "QUEUE  MESSAGES  DEAD  MAX LENGTH  VISIBILITY TIMEOUT  STATE\njobs   1         1     10000       30s                 active\n"
 	if got := s.OK("queue", "list", "--dead-letter-queue", "failed"); got != want {
 		t.Errorf("sources of the dead-letter queue:\n%s\nwant\n%s", got, want)
 	}
-	if got := s.Run("", "delete", "jobs", "2"); got.Code != 0 || got.Stderr != "Deleted messages: 1.\n" {
+	if got := s.Run("", "delete", "jobs", second); got.Code != 0 || got.Stderr != "Deleted messages: 1.\n" {
 		t.Errorf("delete: %+v", got)
 	}
 }

@@ -28,7 +28,7 @@ const (
 // After a restart it must wait for free disk space, and then catch up.
 func TestSystemDiskFull(t *testing.T) {
 	t.Parallel()
-	disk := mountDisk(t, tinyDisk)
+	disk := harness.MountDisk(t, tinyDisk)
 	c := harness.NewCluster(t, harness.Program(t), 3)
 	tiny := c.Members[2]
 	tiny.DataDir = filepath.Join(disk, "data")
@@ -84,21 +84,6 @@ func startOnFullDisk(n *harness.Node) {
 		}
 		return nil
 	})
-}
-
-// mountDisk returns a directory on a file system of its own. It needs root, as the gate has.
-func mountDisk(t *testing.T, size string) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Fatalf("mount of a small file system (root is needed): %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
-	return dir
 }
 
 // fill writes a file until the disk is full.

@@ -32,7 +32,7 @@ func TestSystemDiskSpaceReturns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var disks []string // mounted first, so that the nodes stop before them
 			for range 3 {
-				disks = append(disks, mountDisk(t, smallDisk))
+				disks = append(disks, harness.MountDisk(t, smallDisk))
 			}
 			c := harness.NewCluster(t, harness.Program(t), len(disks))
 			for i, n := range c.Members {

@@ -24,7 +24,7 @@ func TestSystemFinishedJobsMakeRoom(t *testing.T) {
 	)
 	var disks []string // mounted first, so that the nodes stop before them
 	for range 3 {
-		disks = append(disks, mountDisk(t, disk))
+		disks = append(disks, harness.MountDisk(t, disk))
 	}
 	c := harness.NewCluster(t, harness.Program(t), len(disks), "--disk-reserve", reserve, "--segment-bytes", "16MiB")
 	for i, n := range c.Members {

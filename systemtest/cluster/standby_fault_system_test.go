@@ -39,7 +39,7 @@ func summarySays(c *harness.Cluster, text string) {
 // TestSystemStandbyWithFullDisk has one voter, so any write that waited for the standby would fail.
 func TestSystemStandbyWithFullDisk(t *testing.T) {
 	t.Parallel()
-	disk := mountDisk(t, tinyDisk)
+	disk := harness.MountDisk(t, tinyDisk)
 	c := harness.StartCluster(t, 1)
 	c.MustCreateQueue("big", time.Second)
 	standby := newStandby(c, "--disk-reserve", tinyReserve, "--segment-bytes", "4MiB")

@@ -121,10 +121,15 @@ func (s *sites) use(site string) {
 // runbookStep is a block of the page, and a line that it prints.
 type runbookStep struct{ commands, output string }
 
-func runbook(t *testing.T, heading string, count int) (steps []runbookStep) {
+func runbook(t *testing.T, heading string, count int) []runbookStep {
 	t.Helper()
-	_, text, _ := strings.Cut(fixture.RepositoryFile(t, "docs/standby.md"), "\n## "+heading+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
+	return runbookOf(t, "docs/standby.md", heading, count)
+}
+
+func runbookOf(t *testing.T, page, heading string, count int) (steps []runbookStep) {
+	t.Helper()
+	_, text, _ := strings.Cut(fixture.RepositoryFile(t, page), "## "+heading+"\n")
+	text, _, _ = strings.Cut(text, "\n##")
 	for _, b := range regexp.MustCompile("(?s)```sh\n(.*?)```\n(?: *```text\n(.*?)```)?").FindAllStringSubmatch(text, -1) {
 		steps = append(steps, runbookStep{strings.TrimSpace(b[1]), strings.TrimSpace(b[2])})
 	}
@@ -168,7 +173,7 @@ func TestSystemQuickStandbyRunbook(t *testing.T) {
 	t.Parallel()
 	s, status := newSites(t), "fastqueue cluster status"
 	add, switchOver := runbook(t, "Add a standby", 2), runbook(t, "Switch to the second site", 2)
-	look, back := runbook(t, "Look before jobs run", 1), runbook(t, "Go back to the first site", 4)
+	look, back := runbook(t, "Look before jobs run", 1), runbook(t, "Go back to the first site", 6)
 	firstSite := strings.Fields("n1 n2 n3")
 	for _, machine := range firstSite {
 		s.systemctl(machine, "start")
@@ -231,7 +236,7 @@ func TestSystemQuickStandbyRunbook(t *testing.T) {
 
 	s.follow(back[:2]...)
 	s.await(status, "The standby n1 is less than a second behind.")
-	s.follow(back[2:]...)
+	s.follow(back[2:4]...)
 	s.follow(swapped(switchOver)...)
 	s.use("n")
 	s.await("fastqueue peek switch", "marker")
@@ -241,6 +246,8 @@ func TestSystemQuickStandbyRunbook(t *testing.T) {
 	if got := regexp.MustCompile(`first|second|third|stray|kept`).FindAllString(jobs, -1); fmt.Sprint(got) != "[second third]" {
 		t.Errorf("back at the first site, the workers get\n%s", jobs)
 	}
+	s.follow(back[4:]...)
+	s.await(status, add[1].output)
 }
 
 // checkStandby asks s1 for what a standby cannot do.
