@@ -24,8 +24,9 @@ const (
 // engineOptions returns the settings of Pebble. The first error of its background work ends the
 // process, because Pebble itself would retry forever and block writers.
 func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
+	space := &compactionSpace{FS: o.FS}
 	opts := &pebble.Options{
-		FS:                          bufferedFS{o.FS},
+		FS:                          bufferedFS{space},
 		Cache:                       cache,
 		Logger:                      engineLogger{o},
 		DisableWAL:                  true,
@@ -39,7 +40,14 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		ErrorIfNotExists:            true,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, min(3, runtime.GOMAXPROCS(0)-1)) },
 		EventListener: &pebble.EventListener{
-			BackgroundError: func(err error) { _ = o.fail(wrap("storage engine", err)) },
+			CompactionEnd: space.ended,
+			BackgroundError: func(err error) {
+				if errors.Is(err, errNoRoomToCompact) {
+					o.Logger.Warn("postponing a compaction", "reason", errNoRoomToCompact)
+				} else {
+					_ = o.fail(wrap("storage engine", err))
+				}
+			},
 			DataCorruption: func(info pebble.DataCorruptionInfo) {
 				_ = o.fail(fmt.Errorf("storage engine: damaged file %s: %w", info.Path, info.Details))
 			},
