@@ -2,7 +2,9 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/faultfs"
@@ -66,6 +68,10 @@ type slowDisks struct{ diskFault }
 
 // Inject implements Fault.
 func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
+	// Each new segment and each compaction of the log takes several syncs, and a round has them all the time.
+	if err := s.restartAllWith(ctx, "--segment-bytes=64MiB", "--snapshot-entries=50000"); err != nil {
+		return Evidence{}, err
+	}
 	var all []*faultfs.Injected
 	e, err := s.underSteadySends(ctx, func() {
 		for _, disk := range f.of {
@@ -79,5 +85,21 @@ func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	for _, injected := range all {
 		e.Effective = e.Effective && injected.Hits() > 0
 	}
-	return e, err
+	return e, errors.Join(err, s.restartAllWith(ctx))
+}
+
+// restartAllWith restarts the nodes in turn, with further flags for this one start.
+func (s *Scene) restartAllWith(ctx context.Context, flags ...string) error {
+	for _, n := range s.Cluster.Nodes {
+		if err := n.Kill(); err != nil {
+			return err
+		}
+		before := n.Flags
+		n.Flags = slices.Concat(before, flags) // the last of two equal flags applies
+		err := s.restart(ctx, n)
+		if n.Flags = before; err != nil {
+			return err
+		}
+	}
+	return nil
 }

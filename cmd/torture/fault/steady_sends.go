@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -28,10 +29,13 @@ func (s *Scene) underSteadySends(ctx context.Context, slowDown, speedUp func()) 
 	if err := s.Cluster.CreateQueue(ctx, steadyQueue, client.QueueSettings{}); err != nil {
 		return Evidence{}, err
 	}
+	// The sends stand for many producers. With its default transport, one client has only 64 HTTP calls under way.
+	transport := &http.Transport{MaxIdleConnsPerHost: 1_000}
+	defer transport.CloseIdleConnections()
 	var senders []*client.Client
 	for i, protocol := range []client.Protocol{client.OnlyHTTP, client.OnlyStream} {
 		urls := s.Cluster.URLs(i)[:1] // so the client makes one attempt
-		api, err := s.Cluster.NewClient(client.Config{URLs: urls, Token: s.Cluster.Token(), Protocol: protocol})
+		api, err := s.Cluster.NewClient(client.Config{URLs: urls, Token: s.Cluster.Token(), Protocol: protocol, Transport: transport})
 		if err != nil {
 			return Evidence{}, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/history"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/internal/since"
 )
 
 const (
@@ -35,7 +36,11 @@ func (w *worker) listenBriefly(ctx context.Context) {
 		settings.DeleteWhenIdle = int64(history.IdleTime.Seconds())
 		l.listen(ctx, settings, nil)
 	case 3:
-		l.listen(ctx, settings, &client.QueueUpdate{Topics: []string{newsTopic}})
+		update := &client.QueueUpdate{Topics: []string{newsTopic}}
+		if w.Level() >= since.Setting["nonblocking_topics"] && w.random.IntN(2) == 0 {
+			update.NonblockingTopics = update.Topics
+		}
+		l.listen(ctx, settings, update)
 	case 4: // not at its creation, of which a late attempt could block the topic forever
 		l.listen(ctx, settings, &client.QueueUpdate{Topics: []string{newsTopic}, MaxLength: new(int64(narrowLength))})
 	}
