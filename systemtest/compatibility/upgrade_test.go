@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,13 +27,16 @@ func TestSystemQuickRollingUpgrade(t *testing.T) {
 	workers := buildWorkers(t, release.Latest, "go", "python", "typescript")
 	u := startUpgrade(t, release.Latest, "wal", lightLoad)
 	u.run(workers, func() {})
+	u.finish()
 }
 
 func TestSystemRollingUpgradeWithJava(t *testing.T) {
 	t.Parallel()
 	eachReleaseInParallel(t, release.Level3, func(t *testing.T, commit string) {
 		workers := buildWorkers(t, commit, "java")
-		startUpgrade(t, commit, "wal", lightLoad).run(workers, func() {})
+		u := startUpgrade(t, commit, "wal", lightLoad)
+		u.run(workers, func() {})
+		u.finish()
 	})
 }
 
@@ -40,10 +44,14 @@ func TestSystemRollingUpgradeWithJava(t *testing.T) {
 func TestSystemRollingUpgrade(t *testing.T) {
 	// Runs alone, because its clusters take all CPUs. A starved leader loses its role, and a stock cannot
 	// repeat a request with an unknown outcome, such as the creation of a join token.
+	var loaded sync.Mutex // one cluster at a time; the others wait for their last leases meanwhile
 	for _, logStore := range []string{"wal", "bolt"} {
 		t.Run(logStore, func(t *testing.T) {
 			t.Parallel()
 			eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
+				loaded.Lock()
+				unlock := sync.OnceFunc(loaded.Unlock)
+				defer unlock()
 				o := load.Everything()
 				o.Interval = 1500 * time.Millisecond // as in scripts/faults.sh. Otherwise each request of a stock waits for the load
 				o.Scenarios = 0                      // they expect today's rules
@@ -60,6 +68,8 @@ func TestSystemRollingUpgrade(t *testing.T) {
 				// raft-wal serves compacted entries until their whole segment is deleted.
 				u := startUpgrade(t, commit, logStore, o, "--snapshot-entries=50", "--trailing-logs=5", "--segment-bytes=4KiB")
 				u.run(workers, u.sendSnapshot)
+				unlock()
+				u.finish()
 			})
 		})
 	}
@@ -131,7 +141,7 @@ func (u *upgrade) run(workers []workerPair, mixed func()) {
 	ofRelease.use()
 	ofMixed.use()
 	u.releaseCannotReturn(first)
-	u.finish()
+	u.finishWorkers()
 }
 
 // stockContents returns the contents without those of the load.
@@ -198,8 +208,7 @@ func (u *upgrade) releaseCannotReturn(n *nodes.Node) {
 	u.start(u.today, n)
 }
 
-// finish empties the queues of the load, and checks that no confirmed message was lost.
-func (u *upgrade) finish() {
+func (u *upgrade) finishWorkers() {
 	u.t.Helper()
 	for _, w := range u.workers {
 		w.finish()
@@ -209,6 +218,11 @@ func (u *upgrade) finish() {
 			w.handOverWorkflows(w.otherVersion)
 		}
 	}
+}
+
+// finish empties the queues of the load, and checks that no confirmed message was lost.
+func (u *upgrade) finish() {
+	u.t.Helper()
 	must(u.t, u.load.Finish(u.t.Context()))
 	findings, undecided := u.load.History().Findings()
 	for _, finding := range findings {
