@@ -1,4 +1,5 @@
-// raft v1.8.0 never checks the connections in its pool, and tries each request once.
+// Section 3.3 of the Raft thesis has servers repeat their requests. raft v1.8.0 sends a vote request
+// or TimeoutNow once, and never checks the connections in its pool.
 
 package replica
 

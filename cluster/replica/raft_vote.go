@@ -1,7 +1,7 @@
-// Section 4.1 of the Raft thesis lets a server vote without a look at its configuration, and
-// section 4.2.2 lets a removed server be a candidate until its removal is committed. raft v1.8.0
-// does neither, so a majority could be left without a leader. docs/decisions/membership.md explains
-// why these corrections are safe.
+// Sections 4.1 and 4.2.2 of the Raft thesis differ from raft v1.8.0: a server votes without a look
+// at its configuration, and a removed one is a candidate until its removal is committed. Without
+// these rules, a majority can be left without a leader. docs/decisions/membership.md explains why
+// the corrections are safe.
 
 package replica
 

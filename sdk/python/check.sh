@@ -16,7 +16,7 @@ install_from() {
     origin=$(<"$1/origin")
     cp -a "$1/venv" .venv
     grep -rlIFZ "$origin" .venv/bin .venv/pyvenv.cfg .venv/lib/*/site-packages/*fastqueue* |
-      OLD=$origin xargs -0 perl -pi -e 's/\Q$ENV{OLD}/$ENV{PWD}/g'
+      xargs -0 sed -i "s|$origin|$PWD|g"
   else
     python3 -m venv .venv
     .venv/bin/pip install --quiet --disable-pip-version-check --requirement requirements-dev.txt --editable .
@@ -34,7 +34,7 @@ wanted=$(python3 -VV && command -v python3 && cat requirements-dev.txt pyproject
 if [[ "$PWD $wanted" != "$(cat .venv/installed 2>/dev/null)" ]]; then
   template=$CHECK_CACHE/python-venv/$(cksum <<<"$wanted" | tr ' ' -)
   mkdir -p "$template"
-  { flock 8 && install_from "$template"; } 8<"$template"
+  { flock 8 && install_from "$template"; } 8<"${template%/*}"
   echo "$PWD $wanted" >.venv/installed
 fi
 exec 9<&-
