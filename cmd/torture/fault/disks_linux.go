@@ -65,7 +65,7 @@ func diskFaults() []Fault {
 		slowDisk{diskFault: d.fault("stall-follower", "a follower's syncs hang for ten seconds"), stall: true},
 		slowDisk{diskFault: d.fault("slow-leader", "each sync of the leader takes another 200 ms"), leader: true},
 		slowDisk{diskFault: d.fault("slow-follower", "each sync of a follower takes another 200 ms"), leader: false},
-		slowDisks{d.fault("slow-disks", "for a minute, each sync of all nodes takes another 500 ms, and 100 sends a second arrive")},
+		slowDisks{d.fault("slow-disks", "for a minute, each sync of all nodes takes another 500 ms (bolt: 250), and 100 sends a second arrive")},
 		powerLoss{diskFault: d.fault("power-loss", "one node loses power and all data that was not synced"), down: 0, lost: 1},
 		powerLoss{diskFault: d.fault("power-loss-other-down", "one node loses power while another one is down"), down: 1, lost: 1},
 		powerLoss{diskFault: d.fault("power-loss-rest", "all nodes except one, which is down, lose power at the same time"), down: 1, lost: allNodes},

@@ -25,6 +25,7 @@ type Scene struct {
 	Logf    func(format string, args ...any)
 	// NextBinary is the FastQueue binary to which nodes upgrade. Empty means the same one.
 	NextBinary string
+	LogStore   string
 
 	expected map[*nodes.Process]bool
 	linkType string // what forwards the connections between nodes and clients

@@ -72,10 +72,14 @@ func (f slowDisks) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 	if err := s.restartAllWith(ctx, "--segment-bytes=64MiB", "--snapshot-entries=50000"); err != nil {
 		return Evidence{}, err
 	}
+	delay := 500 * time.Millisecond
+	if s.LogStore == "bolt" { // it syncs twice for each append; see "Known limits" in docs/reliability.md
+		delay /= 2
+	}
 	var all []*faultfs.Injected
 	e, err := s.underSteadySends(ctx, func() {
 		for _, disk := range f.of {
-			all = append(all, disk.Inject(faultfs.Fault{Op: faultfs.Sync, Delay: 500 * time.Millisecond}))
+			all = append(all, disk.Inject(faultfs.Fault{Op: faultfs.Sync, Delay: delay}))
 		}
 	}, func() {
 		for _, injected := range all {

@@ -47,7 +47,7 @@ func (r *round) run(ctx context.Context) (err error) {
 		}
 	}
 	// A separate random source keeps the schedule independent of the load.
-	r.scene = &fault.Scene{Cluster: r.cluster, Random: rand.New(rand.NewPCG(r.Seed, 1<<63)), Short: r.Short, NextBinary: r.Next, Logf: r.logf}
+	r.scene = &fault.Scene{Cluster: r.cluster, Random: rand.New(rand.NewPCG(r.Seed, 1<<63)), Short: r.Short, NextBinary: r.Next, LogStore: r.LogStore, Logf: r.logf}
 	order := r.schedule(r.scene.Random)
 	release, err := r.prepare(ctx, order)
 	defer func() {
