@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -26,8 +27,10 @@ var errNoRoomToCompact = errors.New("a compaction needs more than half of the fr
 // tries again later. What a read returns never depends on this.
 type compactionSpace struct {
 	vfs.FS
-	written   atomic.Uint64 // bytes since a compaction last ended
+	running   atomic.Int32
+	written   atomic.Int64 // bytes of the running compactions
 	abandoned atomic.Bool
+	urgent    atomic.Bool // Pebble has stopped all writes until a compaction ends
 }
 
 // Create implements vfs.FS.
@@ -41,29 +44,54 @@ func (c *compactionSpace) Create(name string, category vfs.DiskWriteCategory) (v
 		defer watchdog.Watch(compactionPause, func() { close(over) })()
 		<-over
 	}
-	return &compactionFile{f, c, c.PathDir(name)}, nil
+	return &compactionFile{File: f, space: c, dir: c.PathDir(name)}, nil
 }
 
 // Unwrap implements vfs.FS.
 func (c *compactionSpace) Unwrap() vfs.FS { return c.FS }
 
+// listen adds the events that c needs.
+func (c *compactionSpace) listen(events *pebble.EventListener) {
+	events.CompactionBegin = func(pebble.CompactionInfo) { c.running.Add(1) }
+	events.CompactionEnd = c.ended
+	events.WriteStallBegin = func(info pebble.WriteStallBeginInfo) { c.urgent.Store(strings.HasPrefix(info.Reason, "L0")) }
+	events.WriteStallEnd = func() { c.urgent.Store(false) }
+}
+
 func (c *compactionSpace) ended(info pebble.CompactionInfo) {
-	c.written.Store(0)
-	c.abandoned.Store(errors.Is(info.Err, errNoRoomToCompact))
+	if errors.Is(info.Err, errNoRoomToCompact) {
+		c.abandoned.Store(true)
+	}
+	if c.running.Add(-1) == 0 || info.Err != nil {
+		c.written.Store(0)
+	} else if info.Reason != "move" && info.Reason != "delete-only" {
+		for _, table := range info.Output.Tables {
+			c.written.Add(-min(c.written.Load(), int64(table.Size)))
+		}
+	}
+}
+
+// fits counts a write. A file system that reports no size has no limit.
+func (c *compactionSpace) fits(dir string, bytes int) bool {
+	written := c.written.Add(int64(bytes))
+	disk, err := c.GetDiskUsage(dir)
+	return err != nil || disk.TotalBytes == 0 || uint64(written) <= disk.AvailBytes || c.urgent.Load()
 }
 
 type compactionFile struct {
 	vfs.File
-	space *compactionSpace
-	dir   string
+	space     *compactionSpace
+	dir       string
+	abandoned bool
 }
 
 func (f *compactionFile) Write(p []byte) (int, error) {
-	written := f.space.written.Add(uint64(len(p)))
-	if disk, err := f.space.GetDiskUsage(f.dir); err == nil && written > disk.AvailBytes {
+	if !f.abandoned && !f.space.fits(f.dir, len(p)) {
 		// Pebble deletes the file but may leave it open, which would keep its space.
 		_ = f.File.Close() // nobody needs its content
-		f.File = vfs.NewMemFile(nil)
+		f.File, f.abandoned = vfs.NewMemFile(nil), true
+	}
+	if f.abandoned {
 		return 0, errNoRoomToCompact
 	}
 	return f.File.Write(p)

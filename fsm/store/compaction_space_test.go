@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -37,7 +38,7 @@ func (f tightFile) Close() error {
 }
 
 func (t *tightFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{AvailBytes: t.free.Load()}, nil
+	return vfs.DiskUsage{AvailBytes: t.free.Load(), TotalBytes: 1 << 40}, nil
 }
 
 func TestCompactionWaitsUntilItFits(t *testing.T) {
@@ -49,8 +50,12 @@ func TestCompactionWaitsUntilItFits(t *testing.T) {
 		f.deleteEach(backlogMessages, 2)
 		before := f.Stats().DiskBytes
 		deletionsLeft := func() (count uint64) {
-			f.reclaimed(Space{Free: 1 << 30, Low: true}) // the space of a moment ago
-			time.Sleep(5 * time.Second)
+			for range 3 {
+				ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+				f.Reclaim(ctx, Space{Free: 1 << 30, Low: true}) // the space of a moment ago
+				cancel()
+				time.Sleep(3 * time.Second)
+			}
 			synctest.Wait()
 			levels, err := f.current().db.SSTables()
 			if err != nil {
@@ -73,6 +78,19 @@ func TestCompactionWaitsUntilItFits(t *testing.T) {
 		}
 		if open := disk.open.Load(); open != 0 {
 			t.Errorf("%d open files keep their space", open)
+		}
+	})
+}
+
+// Pebble stops all writes at 64 overlapping files that it has not compacted.
+func TestPostponedCompactionsStopNoFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := openStore(t, &tightFS{FS: vfs.NewMem()})
+		for index := range uint64(100) {
+			f.apply(index+1, "a", "first", "z", "last")
+			if err := f.flush(f.current()); err != nil {
+				t.Fatal(err)
+			}
 		}
 	})
 }

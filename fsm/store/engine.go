@@ -40,7 +40,6 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 		ErrorIfNotExists:            true,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, max(1, min(3, runtime.GOMAXPROCS(0)-1)) },
 		EventListener: &pebble.EventListener{
-			CompactionEnd: space.ended,
 			BackgroundError: func(err error) {
 				if errors.Is(err, errNoRoomToCompact) {
 					o.Logger.Warn("postponing a compaction", "reason", errNoRoomToCompact)
@@ -53,6 +52,7 @@ func engineOptions(o *Options, cache *pebble.Cache) *pebble.Options {
 			},
 		},
 	}
+	space.listen(opts.EventListener)
 	for i := range opts.Levels {
 		opts.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 		// Snappy needs several times as long for bodies that do not shrink. engineFormat has always had both.

@@ -9,12 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/fastqueue/fastqueue/fsm/watchdog"
 )
 
 // A deletion frees disk space when Pebble has flushed it and merged it with the file that has the record. Pebble does both only
@@ -30,9 +27,6 @@ const (
 	minMergeBytes = 1 << 20
 	// maxMerges limits one call of Reclaim, because new deletions can arrive all the time.
 	maxMerges = 64
-	// lowMergeTime limits one call on a low disk. A merge can wait there behind a compaction that never fits, and the
-	// next call must flush the deletions that make room.
-	lowMergeTime = 10 * time.Second
 )
 
 // deletions counts what Pebble has received since Reclaim last flushed it.
@@ -94,11 +88,6 @@ func (s *Store) Reclaim(ctx context.Context, space Space) {
 	defer func() { g.flushesSeen = g.db.Metrics().Flush.Count }()
 	if busy && !space.Low {
 		return
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	if space.Low {
-		defer watchdog.Watch(lowMergeTime, cancel)()
 	}
 	if err := s.reclaim(ctx, g, space); err != nil && ctx.Err() == nil && !errors.Is(err, errNoRoomToCompact) {
 		_ = s.o.fail(wrap("free the space of deleted records", err)) // fail reports the error to Fatal
