@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"sync/atomic"
 	"testing"
@@ -62,8 +61,7 @@ func TestSystemWorkerOutlivesPagesOfProxy(t *testing.T) {
 
 // serve responds to all requests at the address of the proxy.
 func (p page) serve(s *scene) (served *atomic.Int64, stop func()) {
-	l, err := net.Listen("tcp", s.proxy.address)
-	must(s.T, err)
+	l := s.proxy.listen()
 	served, stop = new(atomic.Int64), func() { l.Close() }
 	s.Cleanup(stop)
 	go func() {

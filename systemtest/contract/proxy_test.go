@@ -45,9 +45,17 @@ func newProxy(t *testing.T, to []*nodes.Node, noUpgrade bool) *proxy {
 	return p
 }
 
+// listen waits for the port. A process that another test is starting has a copy of the closed listener until its exec.
+func (p *proxy) listen() (l net.Listener) {
+	must(p.t, nodes.Until(p.t.Context(), nodes.Timeout, "the port of the proxy is free", func() (err error) {
+		l, err = net.Listen("tcp", p.address)
+		return err
+	}))
+	return l
+}
+
 func (p *proxy) start() {
-	l, err := net.Listen("tcp", p.address)
-	must(p.t, err)
+	l := p.listen()
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop = func() { l.Close(); cancel() }
 	go func() {
