@@ -23,6 +23,7 @@ type BootstrapOptions struct {
 	JoinToken         string // other nodes need it to join
 	AdminName         string // first user, who is an admin
 	AdminPasswordHash string
+	RandomJobIDs      bool // job IDs begin at a random number instead of 1, so they differ from those of other clusters
 }
 
 // Bootstrap makes this node the first of a new cluster. It first writes the initial command to the
@@ -61,7 +62,7 @@ func (n *Node) firstCommand(f BootstrapOptions) (*fsmpb.InitCluster, error) {
 			ReceiptKey:  randomBytes(32), JoinKeys: []*fsmpb.JoinKey{joinKey},
 		},
 		AdminName: f.AdminName, AdminPasswordHash: f.AdminPasswordHash,
-		Member: n.self(), SkippedNumbers: skippedNumbers(),
+		Member: n.self(), SkippedNumbers: f.skippedNumbers(),
 	}, nil
 }
 
@@ -69,7 +70,10 @@ func (n *Node) firstCommand(f BootstrapOptions) (*fsmpb.InitCluster, error) {
 // idempotency keys in databases that outlive a cluster, so each cluster takes a random range. Two
 // clusters with a million jobs each share an ID with a chance of one in 100 million. The range lies
 // above the IDs of clusters that began at 1, and below those of restored ones (fsm.afterRestore).
-func skippedNumbers() uint64 {
+func (f BootstrapOptions) skippedNumbers() uint64 {
+	if !f.RandomJobIDs {
+		return 0
+	}
 	const lowest, spread = 1 << 44, 14 << 44 // so the short form of an ID has 12 digits
 	return lowest + binary.BigEndian.Uint64(randomBytes(8))%spread
 }

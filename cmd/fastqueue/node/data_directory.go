@@ -101,7 +101,7 @@ func founding(dataDir string) (cluster.BootstrapOptions, error) {
 	if err != nil {
 		return cluster.BootstrapOptions{}, fmt.Errorf("hash of the admin password: %w", err)
 	}
-	return cluster.BootstrapOptions{JoinToken: token, AdminName: cli.AdminName, AdminPasswordHash: hash}, nil
+	return cluster.BootstrapOptions{JoinToken: token, AdminName: cli.AdminName, AdminPasswordHash: hash, RandomJobIDs: true}, nil
 }
 
 // CheckGivenSecrets returns an error for invalid secrets in the environment.
