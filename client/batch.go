@@ -47,8 +47,12 @@ func (o operation) call(key string, body []byte, out any) call {
 	if needsKey && o.repeatable && key == "" {
 		key = rand.Text()
 	}
-	return call{method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), body: body, out: out, repeatable: o.repeatable,
+	r := call{method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), body: body, out: out, repeatable: o.repeatable,
 		key: key, isSend: needsKey, urgent: o.action == changeVisibility}
+	if byID {
+		r.keyHeader = "Return-Idempotency-Key"
+	}
+	return r
 }
 
 // entry has the JSON fields for one message, without the braces. They are the same in a request for

@@ -32,6 +32,7 @@ type call struct {
 	wait         time.Duration         // how much longer than usual the response may take
 	repeatable   bool                  // retries do no harm, or the key makes them safe
 	key          string                // Idempotency-Key; empty: none
+	keyHeader    string                // replaces Idempotency-Key if not empty
 	isSend       bool                  // only the key prevents a second effect
 	urgent       bool                  // it does not queue behind other calls
 	inLane       bool                  // one of the lanes counts it
@@ -251,7 +252,7 @@ func (c *Client) attempt(ctx context.Context, r *call, base string, body []byte)
 	if r.key != "" {
 		// With the usual spelling, net/http would retry the request itself. If it then cannot
 		// connect, its error looks as if it had sent nothing.
-		request.Header["idempotency-key"] = []string{r.key}
+		request.Header[cmp.Or(r.keyHeader, "idempotency-key")] = []string{r.key}
 	}
 	response, err := c.roundTrip(r, base, request)
 	if err != nil {

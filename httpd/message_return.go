@@ -132,10 +132,14 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []messageR
 	return returned, nil
 }
 
+// returnKeyHeader makes the retry of a return safe. Returns must ignore idempotencyHeader, because
+// programs may send the same value with returns that should each take effect.
+const returnKeyHeader = "Return-Idempotency-Key"
+
 // keyOfReturns returns the idempotency key of a request, or "" if it needs none. A receipt handle
 // prevents a second effect by itself, but a return by ID or key acts on whatever state the job has.
 func (s *Server) keyOfReturns(r *request, names []messageName) string {
-	key := r.http.Header.Get(idempotencyHeader)
+	key := r.http.Header.Get(returnKeyHeader)
 	byOperator := func(name messageName) bool { return name.Handle == "" }
 	if key == "" || !slices.ContainsFunc(names, byOperator) || !s.node.HasLevel(fsm.ReturnKeyLevel) {
 		return ""
@@ -143,8 +147,8 @@ func (s *Server) keyOfReturns(r *request, names []messageName) string {
 	return key
 }
 
-// keyOfCommand joins a client's key with the content of a command. Version 0.4 ignored the key of a
-// return, so it must not conflict with another request that has the same key.
+// keyOfCommand joins a client's key with the content of a command, because one request can need
+// several commands.
 func keyOfCommand(key string, command *fsmpb.ReturnMessage) *fsmpb.IdempotencyKey {
 	encoded, _ := command.MarshalVT() // never fails
 	h := sha256.New()

@@ -1439,9 +1439,12 @@ paths:
             Makes it safe to repeat `SendMessage`, `SendMessageBatch` and `SignalMessage`. Use a new key for each request, for example a
             UUID. If you send the same request with the same key again, you get the first response, and FastQueue stores
             nothing. Keys are valid for 10 minutes if they are among the latest 10,000 keys of a user, and otherwise for at least
-            2 minutes. The header also protects a delete with follow-up jobs, and a return by ID or deduplication key. Other
-            actions ignore it.
+            2 minutes. The header also protects a delete with follow-up jobs. Other actions ignore it.
           schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1f\x7f]+$'}
+        - name: Return-Idempotency-Key
+          in: header
+          description: From level 4, makes it safe to repeat a return by ID or deduplication key. Use a new key for each request.
+          schema: {type: string}
       requestBody:
         required: true
         content:

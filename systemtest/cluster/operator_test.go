@@ -57,6 +57,31 @@ func TestOperatorHabits(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a return ignores Idempotency-Key, as in 0.4", func(t *testing.T) {
+		for range 2 {
+			_, err := api.Receive(ctx, "orders", client.ReceiveOptions{})
+			must(t, err)
+			body := strings.NewReader(`{"Action": "ReturnMessage", "MessageId": "` + first + `"}`)
+			request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.URLs(0)[0]+"/v1/queue/orders", body)
+			must(t, err)
+			request.Header = http.Header{"Authorization": {"Bearer " + c.Token()}, "Idempotency-Key": {"order-4711"}}
+			response, err := http.DefaultClient.Do(request)
+			must(t, err)
+			must(t, response.Body.Close())
+			if m, err := api.PeekOne(ctx, "orders", client.ByID(first)); m.State != client.Ready {
+				t.Errorf("after %s, the job is %s: %v", response.Status, m.State, err)
+			}
+		}
+	})
+	t.Run("a backup keeps the target of a link, as in 0.4", func(t *testing.T) {
+		link, target := filepath.Join(t.TempDir(), "latest"), filepath.Join(t.TempDir(), "monday.fqb")
+		must(t, os.WriteFile(target, []byte("monday"), 0o600))
+		must(t, os.Symlink(target, link))
+		_, warning, code := c.Run("", "backup", link)
+		if kept, _ := os.ReadFile(target); code != 0 || string(kept) != "monday" || !strings.Contains(warning, "--follow-links") {
+			t.Errorf("code %d, and the target has %d bytes: %s", code, len(kept), warning)
+		}
+	})
 	t.Run("another cluster has other IDs", func(t *testing.T) {
 		if id := sendOne(harness.StartCluster(t, 1), "orders", client.QueueSettings{}); id == first {
 			t.Errorf("both clusters begin with %s", id)
@@ -69,7 +94,7 @@ func TestOperatorHabits(t *testing.T) {
 		must(t, err)
 		link, target := filepath.Join(t.TempDir(), "link"), filepath.Join(t.TempDir(), "cluster.fqb")
 		must(t, os.Symlink(target, link))
-		c.MustRun("backup", link)
+		c.MustRun("backup", link, "--follow-links")
 		out, warning, code := c.Run("", "restore", target, "--check")
 		for _, want := range []string{"brief (messages that expire: 1)", "mortal (messages that die: 1)", "--paused"} {
 			if code != 0 || !strings.Contains(out+warning, want) {

@@ -21,7 +21,7 @@ import (
 )
 
 func NewBackupCommand() *cobra.Command {
-	var stale bool
+	var stale, follow bool
 	var keys []string
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "backup FILE|-",
@@ -29,8 +29,8 @@ func NewBackupCommand() *cobra.Command {
 		Long: `Download a backup of the whole cluster while it works. It includes every write that was confirmed before. "fastqueue restore" makes a
 new cluster of it.
 
-The command writes a temporary file that ends with .part, checks it and renames it to FILE. If FILE is a link, its target is
-replaced. With "-", it writes to standard output.
+The command writes a temporary file that ends with .part, checks it and renames it to FILE. This replaces a symbolic link,
+unless you give --follow-links. With "-", it writes to standard output.
 
 A backup contains all messages and the hashes of all passwords and API keys. The hash of an API key that has SQS switched on is a
 working SQS credential, so store a backup like a password, or encrypt it with --backup-recipient. A backup does not contain the keys
@@ -55,16 +55,21 @@ with which the cluster signs logins.`,
 			}
 			return nil
 		}
+		path := args[0]
+		if target, err := os.Readlink(path); err == nil && !isStream(path) {
+			if !follow {
+				c.PrintErrf("fastqueue: the backup replaces the link %s, and %s is not updated; to write there, use --follow-links\n", path, target)
+			} else if path, err = followLinks(path); err != nil {
+				return fmt.Errorf("backup: %w", err)
+			}
+		}
 		var m *storepb.Manifest
-		err = writeBackupFile(c.Context(), args[0], func(w io.Writer) (err error) {
+		err = writeBackupFile(c.Context(), path, func(w io.Writer) (err error) {
 			m, err = download(c.Context(), api, w, stale, recipients)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("backup: %w", err)
-		}
-		if target, err := os.Readlink(args[0]); err == nil {
-			c.PrintErrf("fastqueue: %s is a link, so the backup is in %s\n", args[0], target)
 		}
 		if isStream(args[0]) { // it can be the standard output
 			c.SetOut(c.ErrOrStderr())
@@ -78,6 +83,7 @@ with which the cluster signs logins.`,
 		return nil
 	})
 	c.Flags().BoolVar(&stale, "stale", false, "back up what the node knows, without asking the leader")
+	c.Flags().BoolVar(&follow, "follow-links", false, "if FILE is a symbolic link, replace its target instead of the link")
 	addRecipientFlag(c.Flags(), &keys)
 	return c
 }

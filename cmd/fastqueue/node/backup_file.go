@@ -28,18 +28,14 @@ func isStream(path string) bool {
 	return err == nil && !info.Mode().IsRegular()
 }
 
-// writeBackupFile replaces the file to which a path leads, once the backup is complete. Commands
+// writeBackupFile replaces a file or link once the backup is complete. Commands
 // that overlap have their own parts, and the last one to finish wins.
 func writeBackupFile(ctx context.Context, path string, write func(io.Writer) error) error {
 	if isStream(path) {
 		return writeStream(ctx, path, write)
 	}
-	target, err := followLinks(path)
-	if err != nil {
-		return err
-	}
-	removeAbandonedParts(target)
-	return archive.WriteFile(target, target+"."+rand.Text()[:8]+".part", func(w io.Writer) error {
+	removeAbandonedParts(path)
+	return archive.WriteFile(path, path+"."+rand.Text()[:8]+".part", func(w io.Writer) error {
 		if part, ok := w.(*os.File); ok {
 			tryLock(part) // on a file system without locks, no command takes a part for abandoned
 		}

@@ -32,18 +32,25 @@ func TestOverlappingBackupsLeaveOneWholeFile(t *testing.T) {
 	}
 }
 
-func TestBackupReplacesOnlyRegularFiles(t *testing.T) {
+func TestBackupToLinksAndPipes(t *testing.T) {
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
+	follow := func(name, text string) error {
+		target, err := followLinks(at(name))
+		if err != nil {
+			return err
+		}
+		return writeBackupFile(t.Context(), target, writing(text))
+	}
 	err := errors.Join(os.MkdirAll(at("nas/daily"), 0o700), os.Symlink("nas/daily", at("mount")),
 		os.Symlink("../real", at("nas/daily/latest")), os.Symlink("mount/latest", at("link")),
 		os.Symlink("circle", at("circle")), syscall.Mkfifo(at("pipe"), 0o600),
-		writeBackupFile(t.Context(), at("link"), writing("old")), writeBackupFile(t.Context(), at("link"), writing("new")))
+		follow("link", "old"), follow("link", "new"))
 	if got, _ := os.ReadFile(at("nas/real")); err != nil || string(got) != "new" {
 		t.Errorf("the target of the links has %q: %v", got, err)
 	}
 	for _, name := range []string{"nas", "circle", "missing/file"} {
-		if writeBackupFile(t.Context(), at(name), writing("backup")) == nil {
+		if follow(name, "backup") == nil {
 			t.Errorf("%s is accepted", name)
 		}
 	}
