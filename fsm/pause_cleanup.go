@@ -13,9 +13,9 @@ const (
 	pauseCleanupMS = 100
 )
 
-// cleanUpInPause enforces the limits that would otherwise depend on timers, because sends go on in a
+// cleanUpInPause enforces the limits that would otherwise depend on timers, because sends continue in a
 // pause. It deletes ended sessions, the idempotency keys that a caller has too many, and the
-// finished jobs that must give way. before is the time of the previous entry.
+// finished jobs that exceed their limits. before is the time of the previous entry.
 func (s *state) cleanUpInPause(before int64) {
 	if !s.hasLevel(pauseCleanupLevel) || before/pauseCleanupMS == s.now/pauseCleanupMS {
 		return

@@ -194,8 +194,8 @@ func hasTag(settings *fsmpb.QueueSettings, tag *fsmpb.Tag) bool {
 	})
 }
 
-// ReadsMuch reports whether a query can read a large part of the state. Such a query must not hold up others, so that is
-// the default for a new kind of query.
+// ReadsMuch reports whether a query can read a large part of the state. The leader runs such queries separately, so that
+// they do not block small reads. A kind of query that is not listed here counts as large.
 func ReadsMuch(q *fsmpb.Query) bool {
 	switch op := q.GetOp().(type) {
 	case *fsmpb.Query_GetUser, *fsmpb.Query_FindApiKey, *fsmpb.Query_GetKeys, *fsmpb.Query_ListIssuers, *fsmpb.Query_GetQueue,

@@ -12,10 +12,10 @@ const (
 // Growth finds the queues whose deliveries should stop, because their workers fill the disk.
 //
 // A worker of version 0.4 fails its job if a step is rejected, so it is better to give it no job.
-// But other queues must go on, because their deletes free the space. From the stage NoNewJobs on,
+// But other queues must continue, because their deletes free the space. From the stage NoNewJobs on,
 // a node therefore counts the steps, results and errors of each queue. With a reserve of 1 GiB, a
-// queue stops after 8 MiB of them, or after the first rejected one. Counting begins again whenever
-// more space is free than at its beginning, so a queue that frees more than it stores goes on.
+// queue stops after 8 MiB of them, or after the first rejected one. All counters are reset when free
+// space rises above its value at the last reset, so deliveries continue while the disk is emptying.
 //
 // The zero value is ready to use, by any goroutine.
 type Growth struct {
