@@ -60,10 +60,22 @@ func (f postFailure) isAboutBody() bool {
 	return f.status == http.StatusConflict || f.status == http.StatusRequestEntityTooLarge || f.status == http.StatusUnprocessableEntity
 }
 
+// hasReachedHandler reports whether the failure comes from the application's handler for the job,
+// and not from its router, its login or a proxy.
+func (f postFailure) hasReachedHandler() bool {
+	switch f.status {
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed:
+		return false
+	}
+	return f.status/100 != 3 && !f.isRejection()
+}
+
 // usesAttempt reports whether a failure counts as an attempt, which also stores its reason. q is empty if no node has responded.
 func (f postFailure) usesAttempt(v verdict, q *client.QueueDetails, attempt int) bool {
 	switch {
 	case v.counts, v.isAlone && (q.FIFO || f.status == http.StatusBadGateway && q.Ready == 0):
+		return true
+	case q.MaxAttempts == 1 && f.hasReachedHandler(): // the user has asked for a single run
 		return true
 	case q.Name == "", f.isRejection() && !f.mayHaveRun():
 		return false

@@ -115,3 +115,18 @@ func TestPostBrakeLetsBadJobsDieAndOthersRun(t *testing.T) {
 		}
 	}
 }
+
+func TestJobWithOneAttemptReachesItsHandlerOnce(t *testing.T) {
+	for _, status := range []int{statusTimeLimit, 400, 408, 410, 500, 501} {
+		got := postTrial{status: status, bad: 25, maxAttempts: 1}.run()
+		if got.failures != 25 || got.dead != 25 {
+			t.Errorf("status %d: %+v, want 25 posts and 25 dead jobs", status, got)
+		}
+	}
+	for _, status := range []int{302, 401, 403, 404, 405} {
+		got := postTrial{status: status, down: 9 * time.Minute, healthy: 25, maxAttempts: 1}.run()
+		if got.dead >= smallestBacklog {
+			t.Errorf("status %d has made the backlog dead: %+v", status, got)
+		}
+	}
+}

@@ -141,6 +141,9 @@ func (p *poster) afterFailure(ctx context.Context, d *client.Delivery, f postFai
 		return err
 	}
 	q := p.queue(ctx)
+	if q.Name == "" && d.LastAttempt { // a last attempt shows the limit, even if no node responds
+		q.MaxAttempts = int64(d.ReceiveCount())
+	}
 	delay := v.delay
 	if q.Retention > 0 { // the queue would reject a longer delay, and the lease would expire, which uses an attempt
 		delay = min(delay, time.Duration(q.Retention-1)*time.Second)
