@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +19,8 @@ type page struct {
 	query  *fsmpb.PeekMessages
 	set    uint64 // see setOfFilter
 	result *fsmpb.PeekResult
+
+	discards bool // the messages that match will be deleted or made dead
 
 	last     *fsmpb.PeekPosition // of the last examined message
 	examined int
@@ -180,21 +181,7 @@ func (p *page) attempted(number uint64) (m message, failures []*fsmpb.Failure, o
 	if m.failed {
 		failures = get(p.v, store.FailuresKey(p.queue.Id, number), &fsmpb.Failures{}).GetFailures()
 	}
-	matches := f.GetError() == "" || len(failures) > 0 && errorMatches(failures[len(failures)-1].Error, f.GetError())
-	return m, failures, matches
-}
-
-// namedException matches the class and the short name in "OSError: bank_timeout: no response".
-var namedException = regexp.MustCompile(`^((?:\w+\.)*[A-Z]\w*: )([a-z][a-z0-9_]*)(?::|\n|$)`)
-
-// errorMatches reports whether an error begins with a text. Libraries put the class of an exception first, so a text
-// with the whole short name also matches after that. Only queries use it, so it needs no level.
-func errorMatches(reason, text string) bool {
-	if strings.HasPrefix(reason, text) {
-		return true
-	}
-	found := namedException.FindStringSubmatch(reason)
-	return found != nil && len(text) >= len(found[2]) && strings.HasPrefix(reason[len(found[1]):], text)
+	return m, failures, FailuresMatch(failures, f.GetError(), p.discards)
 }
 
 // matches reports whether the part of a message that never changes matches the filter.

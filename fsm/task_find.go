@@ -27,6 +27,7 @@ func (f *FSM) FindMessages(ctx context.Context, t *fsmpb.Task) (numbers []uint64
 	defer v.Close()
 	w := &found{page: page{v: v, queue: &fsmpb.Queue{Id: t.Queue}, query: &fsmpb.PeekMessages{Filter: t.Create.Filter}}, task: t, highest: t.End - 1}
 	w.page.set = t.Set
+	w.page.discards = t.Create.Return == nil || t.Create.Return.Dead
 	for _, list := range listsOf(t.Create.Filter) {
 		lower, upper := w.page.bounds(list)
 		v.scan(lower, upper, func(key, value []byte) bool {

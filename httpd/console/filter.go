@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
@@ -94,6 +95,8 @@ type filter struct {
 	json  object
 	flags []string
 	queue string // empty: any
+
+	deletes bool // the messages that match will be deleted
 }
 
 // filterOf reads conditions. A later one replaces an earlier one with the same name.
@@ -204,6 +207,9 @@ func (q *queue) matching(f *filter, limit int) (n uint64, exact bool, err error)
 		return q.Finished, true, nil
 	case len(f.json) > 1, isFinished(f.query.GetState()):
 		found, next, err := q.peek(f.query, nil, limit)
+		found = slices.DeleteFunc(found, func(m *message) bool {
+			return f.deletes && !fsm.FailuresMatch(m.Failures, f.query.Error, true)
+		})
 		return uint64(len(found)), next == nil, err
 	case f.query.State == nil:
 		return q.Length(), true, nil

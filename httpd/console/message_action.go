@@ -101,6 +101,7 @@ func (c change) ofFilter(a *action, q *queue) error {
 		return invalid("The filter names another queue.")
 	}
 	if !a.in.Has("count") {
+		f.deletes = a.Kind == "delete"
 		n, exact, err := q.matching(f, maxItems)
 		if err != nil {
 			return err
@@ -113,6 +114,9 @@ func (c change) ofFilter(a *action, q *queue) error {
 	if n > 0 {
 		messages = count(n, "message")
 	} else if a.in.Get("count") != "all" {
+		if f.deletes && f.query.Error != "" {
+			return invalid("No message matches any more. A delete looks only at the beginning of each error.")
+		}
 		return invalid("No message matches any more.")
 	}
 	if c.ask(a, messages); len(conditions) > 0 {
