@@ -113,24 +113,6 @@ var expectedFailures = []expectedFailure{
 	// Helm values and alerts
 	{
 		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
-		failure: "number as a tag: rejected",
-		outlook: awaitsRepair,
-		reason:  "the chart demands quotes around each number that stands for a text",
-	},
-	{
-		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
-		failure: "boolean as a tag: rejected",
-		outlook: awaitsRepair,
-		reason:  "the chart demands quotes around each boolean that stands for a text",
-	},
-	{
-		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
-		failure: "number as the name of a tag: rejected",
-		outlook: awaitsRepair,
-		reason:  "the chart rejects a name that looks like a number, even in quotes",
-	},
-	{
-		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
 		failure: "lost StatefulSet fastqueue .template.spec.containers[fastqueue].image = fastqueue (",
 		outlook: irreparable,
 		reason:  "since 0.4, an image without a tag gets the version of the chart",

@@ -38,10 +38,16 @@ func TestSystemKubernetesConfigArrivesUnchanged(t *testing.T) {
 		"queues: [{name: a, tags: {pii: no}}]":                                 "config.queues[0].tags.pii",
 		"queues: [{name: a, tags: {no: Norway}}]":                              "config.queues[0].tags",
 		"queues: [{name: a}, {name: 007}]":                                     "config.queues[1].name",
-		"issuers: [{audience: 312345678901234567}]":                            "config.issuers[0].audience",
-		"issuers: [{rules: [{claims: {sub: 108234567890123456789}}]}]":         "claims.sub",
 		"schedules: [{message: {MessageAttributes: {v: 1.10}}}]":               "MessageAttributes.v",
 		"schedules: [{message: {MessageAttributes: {v: {StringValue: 1e3}}}}]": "v.StringValue",
+	} {
+		if notes, err := upgrade(chart, "--values", file("config: {"+config+"}")); err != nil || !strings.Contains(notes, path+" as") {
+			t.Errorf("%s: %v, want notes that name %s:\n%s", config, err, path, notes)
+		}
+	}
+	for config, path := range map[string]string{
+		"issuers: [{audience: 312345678901234567}]":                    "config.issuers[0].audience",
+		"issuers: [{rules: [{claims: {sub: 108234567890123456789}}]}]": "claims.sub",
 	} {
 		if _, err := upgrade(chart, "--values", file("config: {"+config+"}")); err == nil || !strings.Contains(err.Error(), path+" as") {
 			t.Errorf("%s: %v, want an error that names %s", config, err, path)

@@ -3,16 +3,24 @@
 {{- if kindIs "string" .Values.config }}
 {{- .Values.config }}
 {{- else if .Values.config }}
-{{- $installed := dig "data" "config.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (print (include "fastqueue.name" .) "-config")) }}
-{{- $schema := .Files.Get "files/apply.schema.json" | mustFromJson }}
-{{- include "fastqueue.checkTexts" (dict "path" "config" "value" .Values.config "schema" $schema "installed" (list (fromYaml $installed))) }}
+{{- $_ := include "fastqueue.changedTexts" . }}
 {{- toYaml .Values.config }}
 {{- end }}
 {{- end }}
 
+{{/* A line for each text in config that Helm may have changed. */}}
+{{- define "fastqueue.changedTexts" -}}
+{{- if kindIs "map" .Values.config }}
+{{- $installed := dig "data" "config.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (print (include "fastqueue.name" .) "-config")) }}
+{{- $schema := .Files.Get "files/apply.schema.json" | mustFromJson }}
+{{- include "fastqueue.checkTexts" (dict "path" "config" "value" .Values.config "schema" $schema "installed" (list (fromYaml $installed))) }}
+{{- end }}
+{{- end }}
+
 {{/*
-Fails where apply wants a text and Helm has read something else: "no" has become false, and 007 has become 7. The spelling is lost
-before a template runs. "installed" lists what the release has at the same place. These values pass, because they change nothing.
+Lists where apply wants a text and Helm has read something else: "no" has become false, and 007 has become 7. The spelling is lost
+before a template runs. It fails only for a number from 2^53, whose last digits are lost. "installed" lists what the release has at
+the same place. These values pass, because they change nothing.
 */}}
 {{- define "fastqueue.checkTexts" -}}
 {{- $advice := "write \"config: |\", which passes the lines below it unchanged" }}
@@ -25,7 +33,10 @@ before a template runs. "installed" lists what the release has at the same place
     {{- $installed := list }}
     {{- range $.installed }}{{ if and (kindIs "map" .) (hasKey . $key) }}{{ $installed = append $installed (get . $key) }}{{ end }}{{ end }}
     {{- if and $schema.additionalProperties (regexMatch "^(true|false|-?[0-9]+(\\.[0-9]+)?(e[-+][0-9]+)?)$" $key) (not $installed) }}
-      {{- fail (printf "Helm has read a name in %s as %s, and may have changed it: %s" $.path $key $advice) }}
+      {{- if regexMatch "e\\+(19|[2-9][0-9])$" $key }}
+        {{- fail (printf "Helm has read a name in %s as %s, and may have changed it: %s" $.path $key $advice) }}
+      {{- end }}
+      {{- printf "\n  a name in %s as %s" $.path $key }}
     {{- end }}
     {{- $inner := dig "properties" $key $schema.additionalProperties $schema }}
     {{- include "fastqueue.checkTexts" (dict "path" (print $.path "." $key) "value" $value "schema" $inner "installed" $installed) }}
@@ -39,7 +50,10 @@ before a template runs. "installed" lists what the release has at the same place
 {{- else if or (kindIs "float64" .value) (and (kindIs "bool" .value) (not (contains "].claims." .path))) }}
   {{- $types := toString $schema.type }}
   {{- if and (contains "string" $types) (not (contains "integer" $types)) (not (has .value .installed)) }}
-    {{- fail (printf "Helm has read the text %s as %s, and may have changed it: put it in quotes, or %s" .path (toJson .value) $advice) }}
+    {{- if or (ge (float64 .value) 9007199254740992.0) (le (float64 .value) -9007199254740992.0) }}
+      {{- fail (printf "Helm has read the text %s as %s, and may have changed it: put it in quotes, or %s" .path (toJson .value) $advice) }}
+    {{- end }}
+    {{- printf "\n  %s as %s" .path (toJson .value) }}
   {{- end }}
 {{- end }}
 {{- end }}
