@@ -65,6 +65,12 @@ func TestSystemKubernetesConfigArrivesUnchanged(t *testing.T) {
 		t.Error("the nodes lack the token that the issuer needs")
 	}
 
+	for version, want := range map[string]string{"1.28.0": `sidecar.istio.io/inject: "false"`, "1.29.0": "nativeSidecar"} {
+		if !strings.Contains(k.Helm("template", "fastqueue", chart, "--kube-version", version), want) {
+			t.Errorf("on Kubernetes %s, the Job that waits lacks %s", version, want)
+		}
+	}
+
 	for _, empty := range []string{"config:\n  # queues: []\n", "config: |\n  # queues: []\n", "config: {}"} {
 		if strings.Contains(k.Helm("template", "fastqueue", chart, "--values", file(empty)), "fastqueue-apply") {
 			t.Errorf("%q starts the Job", empty)

@@ -98,6 +98,24 @@ metadata:
   annotations: {{ (.Values.jobs).podAnnotations | default dict | toJson }}
 {{- end }}
 
+{{/*
+An ordinary sidecar would keep the Job that waits for the nodes running forever. A native sidecar ends with the Job, and still lets it
+into a mesh with strict mutual TLS. Kubernetes has those from 1.29, so before that the Job asks for no sidecar.
+*/}}
+{{- define "fastqueue.waitMetadata" -}}
+{{- if or (.Values.jobs).podLabels (.Values.jobs).podAnnotations }}
+{{- include "fastqueue.jobMetadata" . }}
+{{- else if semverCompare ">=1.29.0-0" .Capabilities.KubeVersion.Version -}}
+metadata:
+  labels: {}
+  annotations: {sidecar.istio.io/nativeSidecar: "true", config.alpha.linkerd.io/proxy-enable-native-sidecar: "true"}
+{{- else -}}
+metadata:
+  labels: {sidecar.istio.io/inject: "false"}
+  annotations: {linkerd.io/inject: disabled}
+{{- end }}
+{{- end }}
+
 {{- define "fastqueue.claim" -}}
 accessModes: [ReadWriteOnce]
 {{- with .Values.storage.className }}

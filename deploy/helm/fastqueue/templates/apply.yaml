@@ -52,7 +52,7 @@ spec:
       - action: FailJob
         onExitCodes: {operator: In, values: [2, 4, 6]}
   template:
-    {{- include "fastqueue.jobMetadata" . | nindent 4 }}
+    {{- include ($applies | ternary "fastqueue.jobMetadata" "fastqueue.waitMetadata") . | nindent 4 }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
