@@ -33,6 +33,8 @@ func TestSystemRelayReportsRowSecurity(t *testing.T) {
 		o.Exec(reset + hiding)
 		o.ends(harness.ExitPartly, "row-level security", "--once", "--postgres", url)
 	}
+	o.Exec(reset + a + "USING (body <> 'of another tenant')")
+	o.ends(0, "sent_rows=1", "--once", "--accept-row-security", "--postgres", url)
 	for _, open := range []string{
 		"ALTER ROLE relay BYPASSRLS",
 		a + "TO relays USING (true)" + b + "USING (false)",

@@ -26,6 +26,7 @@ type relayOptions struct {
 	metricsAddr          string
 	logFormat            string
 	once, printSchema    bool
+	acceptRowSecurity    bool
 }
 
 // hiddenURL is the value of a flag that can contain a password, so "config show" and errors must not print it.
@@ -82,6 +83,7 @@ func NewCommand() *cobra.Command {
 	f.StringVar(&o.metricsAddr, "metrics-addr", "", "address at which to serve /metrics without credentials, such as 127.0.0.1:9090 (default: none)")
 	cli.AddChoice(f, &o.logFormat, "log-format", "text", "log format: text or json", "text", "json")
 	f.BoolVar(&o.once, "once", false, "stop when no more rows can be sent, and fail if some are left")
+	f.BoolVar(&o.acceptRowSecurity, "accept-row-security", false, "report no problem if row-level security hides rows, as for a relay that serves one tenant")
 	f.BoolVar(&o.printSchema, "print-schema", false, "print the SQL that creates the table, and do nothing else")
 	return c
 }
@@ -108,7 +110,7 @@ func (o *relayOptions) run(c *cobra.Command) error {
 	if err := checkRelayLogin(c.Context(), api, log); err != nil {
 		return err
 	}
-	r := New(Options{Database: database, Table: table, Cluster: api, Log: log, Once: o.once})
+	r := New(Options{Database: database, Table: table, Cluster: api, Log: log, Once: o.once, AcceptRowSecurity: o.acceptRowSecurity})
 	if o.metricsAddr != "" {
 		server, err := serveRelayMetrics(o.metricsAddr, r.Metrics())
 		if err != nil {

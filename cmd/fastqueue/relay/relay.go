@@ -39,6 +39,9 @@ type Options struct {
 	Cluster  Cluster
 	Log      hclog.Logger
 	Once     bool // return when no more rows can be sent, and do not wait for the database or the cluster
+
+	// AcceptRowSecurity says that the rows which a policy hides belong to other relays.
+	AcceptRowSecurity bool
 }
 
 // Relay sends the rows of a table.
@@ -98,7 +101,7 @@ func (r *Relay) finish(ctx context.Context) error {
 		return fmt.Errorf("%w: %d are rejected (see their column error), and %d queues have waiting rows", ErrRowsLeft, rejected, len(r.queues))
 	}
 	if r.problem == nil && r.report.isRestricted.Load() {
-		return fmt.Errorf("cannot tell whether %w, because row-level security can hide them", ErrRowsLeft)
+		return fmt.Errorf("cannot tell whether %w, because row-level security can hide them: use --accept-row-security if other relays send those", ErrRowsLeft)
 	}
 	return r.problem
 }
@@ -189,7 +192,7 @@ func (r *Relay) look(ctx context.Context, count bool) error {
 		if err != nil {
 			return err
 		}
-		r.report.restricted(restricted, t.rowSecurityAdvice(r.Database.config.User))
+		r.report.restricted(restricted && !r.AcceptRowSecurity, t.rowSecurityAdvice(r.Database.config.User))
 		rejected, err := t.countRejected(ctx)
 		if err == nil {
 			r.report.counted(rejected)
