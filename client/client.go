@@ -88,6 +88,7 @@ type Client struct {
 
 	level           atomic.Uint32 // the cluster has at least this one
 	knowsNode       atomic.Bool   // a node has responded
+	knowsRealNode   atomic.Bool   // a node has responded with a request ID or a stream, which mocks leave out
 	onIgnoredFields func([]string)
 }
 

@@ -238,7 +238,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 		to, _ := url.Parse(s.c.bases[node]) // New has checked it
 		return nil, s.c.failure(to, response, body)
 	}
-	s.c.noteNode()
+	s.c.noteNode(true)
 	ws.SetReadLimit(maxResponseBytes)
 	l := newLink(s, ws, node, id)
 	l.as = &identity{token: token, caller: callerOf(token)}

@@ -17,50 +17,26 @@ import (
 // An entry that no longer fails makes its test fail, so remove the entry with the repair.
 var expectedFailures = []expectedFailure{
 	// Libraries
-	{"TestSystemReleasedGoTests", release.Schema2,
-		"client: TestTokensAreRefreshedAndALoginIsTheLastResort",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level1,
-		"client: TestTokensAreRefreshedBeforeALogin",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level2,
-		"client: TestTokensAreRefreshedBeforeALogin",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level1,
-		"client: TestRejectedTokenIsRenewedOnce",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level2,
-		"client: TestRejectedTokenIsRenewedOnce",
-		awaitsRepair, mockedError},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestFailoverOnlyWithoutASecondEffect/send,_not_found",
-		awaitsRepair, mockedError},
+		irreparable, errorWithoutCode},
 	{"TestSystemReleasedGoTests", release.Level2,
 		"client: TestFailoverOnlyWithoutASecondEffect/send,_not_found",
-		awaitsRepair, mockedError},
+		irreparable, errorWithoutCode},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestFailoverOnlyWithoutASecondEffect/send,_server's_fault",
-		awaitsRepair, mockedError},
+		irreparable, errorWithoutCode},
 	{"TestSystemReleasedGoTests", release.Level2,
 		"client: TestFailoverOnlyWithoutASecondEffect/send,_server's_fault",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level1,
-		"client: TestWorkEndsOnlyAfterPermanentErrors/40",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level2,
-		"client: TestWorkEndsOnlyAfterPermanentErrors/40",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level2,
-		"client: TestAPIKeyFileIsReadAgain",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedGoTests", release.Level2,
-		"client: TestSetRoleChangesRightsOnlyWithTheRole",
-		awaitsRepair, "A mock's 200 without a body counts as the response of a proxy."},
+		irreparable, errorWithoutCode},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestClientLeavesAStoppingNode",
 		irreparable, streamFirst},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestLostConnectionStaysUnknownAfterARefusedOne",
+		irreparable, streamFirst},
+	{"TestSystemReleasedGoTests", release.Schema2,
+		"client: TestALostConnectionIsUnknownThoughTheNextIsRefused",
 		irreparable, streamFirst},
 	{"TestSystemReleasedGoTests", release.Schema2,
 		"client: TestPatienceEndsBeforeTheKeyIsForgotten",
@@ -85,18 +61,6 @@ var expectedFailures = []expectedFailure{
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
 
-	{"TestSystemReleasedTypeScriptTests", release.Level2,
-		"producer.test.mjs: without the right manage, a handle cancels its job",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedTypeScriptTests", release.Level2,
-		"released node: producer.test.mjs: without the right manage, a handle cancels its job",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedTypeScriptTests", release.Level2,
-		"bad-input.test.mjs: a worker waits once a proxy has responded",
-		awaitsRepair, mockedError},
-	{"TestSystemReleasedTypeScriptTests", release.Level2,
-		"bad-input.test.mjs: a cluster whose level is too low",
-		awaitsRepair, "The advice for upgrade_unfinished no longer names level 2."},
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"bad-input.test.mjs: an address that is not FastQueue",
 		intended, "A send that got a foreign response may have run, so its outcome is unknown."},
@@ -139,8 +103,8 @@ var expectedFailures = []expectedFailure{
 
 // The reasons that several entries share.
 const (
-	mockedError = "An error from a user's mock of a node counts as the response of a proxy, unless " +
-		"it has an outcome, or a detail and a request_id."
+	errorWithoutCode = "A mock's error without a code looks like the page of a proxy, after which a " +
+		"client of 0.4 tries its other addresses."
 	streamFirst = "From version 0.3 the client first tries to open a stream, so a mock that counts " +
 		"requests sees one more."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +

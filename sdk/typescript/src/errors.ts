@@ -96,7 +96,7 @@ const advice: Record<string, string> = {
   token_expired: "Put a token that changes into the file of FASTQUEUE_API_KEY_FILE or the option apiKeyFile, and replace it in time.",
   queue_not_found: "Create it with queue.create() or `fastqueue queue create`.",
   queue_full: "Send again later, or raise max_length of the queue.",
-  upgrade_unfinished: "Upgrade all nodes, and wait until the level of the cluster has risen.",
+  upgrade_unfinished: "Upgrade all nodes, and wait until the level of the cluster has risen. Workers need level 2, and steps level 3.",
   set_exists: "In a handler that can be retried, use createSet with existOk.",
   websocket_required: "Workers need a WebSocket, so let the proxy forward the header Upgrade.",
 };

@@ -47,6 +47,8 @@ export class Http {
   #node = 0;
   /** When a node has last responded, or 0. */
   #heard = 0;
+  /** A node has responded with a request ID, which mocks leave out. */
+  #knowsRealNode = false;
   /** When a node has last processed a call of the lane. */
   #moved = 0;
 
@@ -199,7 +201,9 @@ export class Http {
           clearTimeout(timer);
           const status = response.statusCode ?? 0;
           const isSuccess = status < 300 && (call.expect ? value && call.expect in value : value || status === 204);
-          resolve(isSuccess ? { value: value ?? {} } : { failure: responseFailure(url, response, value) });
+          const failure = isSuccess ? undefined : responseFailure(url, response, value, this.#knowsRealNode);
+          this.#knowsRealNode ||= Boolean(failure ? failure.requestId : response.headers["x-request-id"]);
+          resolve(failure ? { failure } : { value: value ?? {} });
         }, fail);
       });
       request.end(body && Buffer.from(body)); // with a string, Node.js can encode the bytes of a header again

@@ -175,7 +175,8 @@ def _is_of_api(fields: object) -> bool:
     if not isinstance(fields, dict) or not isinstance(fields.get("code"), str):
         return False
     has_outcome = fields.get("outcome") in ("not_applied", "unknown")
-    return has_outcome or bool(fields.get("detail") and fields.get("request_id"))
+    is_of_mock = "request_id" in fields and fields.keys() <= {"code", "detail", "request_id"}
+    return has_outcome or is_of_mock or bool(fields.get("detail") and fields.get("request_id"))
 
 
 def as_outage(url: str, error: FastQueueError) -> FastQueueError:

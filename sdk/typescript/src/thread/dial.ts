@@ -14,7 +14,7 @@ export interface Opened {
 
 export type Dialed = Opened | { failure: Failure };
 
-export function dial(url: string, session: string, authorization: string, settings: Settings): Promise<Dialed> {
+export function dial(url: string, session: string, authorization: string, settings: Settings, hasConnected: boolean): Promise<Dialed> {
   return new Promise((resolve) => {
     const socket = new WebSocket(`${url.replace(/^http/, "ws")}/v1/stream?session=${session}`, "fastqueue.v1", {
       ...settings.tls,
@@ -31,7 +31,7 @@ export function dial(url: string, session: string, authorization: string, settin
     const timer = setTimeout(() => onError(new Error("the timeout is over")), settings.timeoutMs);
     socket.on("error", onError).on("close", onClose);
     socket.on("unexpected-response", (_, response) => {
-      readObject(response).then((body) => fail(explain(responseFailure(url, response, body))), onError);
+      readObject(response).then((body) => fail(explain(responseFailure(url, response, body, hasConnected))), onError);
     });
     let wire: Opened["wire"];
     socket.once("upgrade", (response) => {
