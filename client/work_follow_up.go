@@ -15,6 +15,10 @@ import (
 // waitLogPause is the time between two reports of a job that waits for room.
 const waitLogPause = time.Minute
 
+// lateTargetTime is how long a finished job waits for a missing queue, set or permission. Services
+// that start together create them a moment apart.
+const lateTargetTime = 15 * time.Second
+
 // positionOfFollowUp matches the start of an error that is about one follow-up message.
 var positionOfFollowUp = regexp.MustCompile(`^(?:Nothing was changed, because )?Send\[(\d+)\](?: cannot be sent\. |\.)`)
 
@@ -28,6 +32,14 @@ type ending struct {
 	isTooOld  bool           // the cluster, for overflow
 	full      string         // the queue for which the job waits
 	reported  time.Time      // when OnError was told of that
+	rejected  time.Time      // when the cluster first rejected the request
+}
+
+// awaitsTarget reports whether the follow-up messages lack a queue, set or permission that may still come.
+func (e *ending) awaitsTarget(err error) bool {
+	isMissing := hasCode(err, CodeQueueNotFound) || hasCode(err, CodeSetNotFound) || hasCode(err, CodeForbidden)
+	hasFollowUps := e.wait == nil && len(e.followUps) > 0
+	return isMissing && hasFollowUps && isUnfit(err) && time.Since(e.rejected) < lateTargetTime
 }
 
 // request describes the request for an error message.
@@ -82,7 +94,8 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 		}
 		return err
 	})
-	if lacksRoom(err) {
+	e.rejected = time.Now()
+	if lacksRoom(err) || e.awaitsTarget(err) {
 		err = w.awaitRoom(j, e, err)
 	}
 	switch {
@@ -122,12 +135,17 @@ func (w *worker) awaitRoom(j *job, e *ending, full error) error {
 		if asked := time.Now(); asked.Sub(renewed) >= w.o.VisibilityTimeout/4 && w.renew(w.retries, j, 0) == nil {
 			renewed = asked
 		}
+		if left := lateTargetTime - time.Since(e.rejected); left > 0 {
+			pause = min(pause, left)
+		}
 		if !sleep(w.retries, pause) {
 			return ErrDrained
 		}
 		switch err := w.deleteAndSend(j, e); {
 		case isDeleted(err, doubt):
 			return nil
+		case e.awaitsTarget(err):
+			w.reportWait(j, e, err)
 		case isUnfit(err):
 			return err
 		case isGone(err), isFinal(err):
@@ -150,6 +168,9 @@ func (w *worker) reportWait(j *job, e *ending, full error) {
 	}
 	e.full, e.reported = queue, time.Now()
 	progress := "waiting for room in " + queue + " for its " + e.sends()
+	if !lacksRoom(full) {
+		progress = fmt.Sprintf("waiting up to %.0f seconds to send its follow-up jobs to %s", lateTargetTime.Seconds(), queue)
+	}
 	if rejected, ok := errors.AsType[*Error](why); ok && rejected.Detail != "" {
 		progress += ": " + rejected.Detail
 	}

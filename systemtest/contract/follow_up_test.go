@@ -21,6 +21,7 @@ func TestSystemFinishedJobDoesNotRunAgain(t *testing.T) {
 		check{name: "its own worker drains it", run: waitingJobFreesItsSlot, applies: ofLibrary},
 		check{name: "stop", run: waitingJobsAreBoundedAndReturned, applies: ofLibrary},
 		check{name: "rejected", run: rejectedFollowUpRunsOnce, applies: ofLibrary},
+		check{name: "late queue and permission", run: followUpAwaitsItsTarget, applies: ofLibrary},
 		check{name: "500", run: jobFansOut, applies: ofLibrary},
 	)
 }
@@ -105,11 +106,30 @@ func rejectedFollowUpRunsOnce(s *scene) {
 	must(s.T, s.admin.DeleteQueue(s.Context(), missing.queue))
 	s.allow("send", missing)
 	s.send(missing.sending("missing", 1), forbidden.sending("forbidden", 1), small.sending("never-fits", 3))
-	s.start(options{})
+	s.start(options{slots: 3})
 	for name, target := range map[string]*scene{"missing": missing, "forbidden": forbidden, "never-fits": small} {
 		s.dies(nodes.Timeout, name, "follow-up")
 		s.dies(nodes.Timeout, name, target.queue)
 		s.ranOnce(name)
+	}
+}
+
+func followUpAwaitsItsTarget(s *scene) {
+	s.create(client.QueueSettings{KeepFinished: 3600})
+	forbidden, missing := s.another(client.QueueSettings{}), s.another(client.QueueSettings{})
+	must(s.T, s.admin.DeleteQueue(s.Context(), missing.queue))
+	s.allow("send", missing)
+	s.send(missing.sending("missing", 1), forbidden.sending("forbidden", 1))
+	s.start(options{slots: 2})
+	s.waitsFor(missing, "missing")
+	s.waitsFor(forbidden, "forbidden")
+	_, err := s.admin.CreateQueue(s.Context(), missing.queue, client.QueueSettings{})
+	must(s.T, err)
+	s.allow("send", forbidden)
+	for name, target := range map[string]*scene{"missing": missing, "forbidden": forbidden} {
+		s.isDone(name, "")
+		s.ranOnce(name)
+		target.leaves(1)
 	}
 }
 

@@ -12,6 +12,12 @@ from fastqueue._outcome import Outcome
 from fastqueue.testing import working
 
 
+@pytest.fixture(autouse=True)
+def short_wait_for_missing_queues(monkeypatch):
+    """The contract tests check the real time."""
+    monkeypatch.setattr("fastqueue._follow_ups._LATE_TARGET_TIME", 0.3)
+
+
 @pytest.fixture
 def full(fastqueue_client):
     full = fastqueue_client.queue("full").create(max_length=1)

@@ -17,11 +17,18 @@ Send = Callable[[str, str, Callable[[FastQueueError | None], None]], None]  # ge
 
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.1, 5  # seconds
 _LOG_PAUSE = 60  # between two lines about a job that waits
+_LATE_TARGET_TIME = 15  # seconds; services that start together create their queues a moment apart
 _POSITION = re.compile(r"^Nothing was changed, because Send\[(\d+)\] cannot be sent\. |^Send\[(\d+)\]\.")
 
 
 def needs_room(error: FastQueueError) -> bool:
     return error.outcome == "not_applied" and (error.code == "queue_full" or error.status == 507)
+
+
+def lacks_target(delete: Outcome, error: FastQueueError) -> bool:
+    """Reports whether follow-up jobs lack a queue, set or permission, which may still come."""
+    is_missing = error.code in ("queue_not_found", "set_not_found", "forbidden")
+    return is_missing and error.outcome == "not_applied" and bool(delete.follow_ups) and not delete.wait
 
 
 def explained(error: FastQueueError) -> FastQueueError:
@@ -70,6 +77,7 @@ class WaitingDelete:
         self._repeat_at = self._renew_at = math.inf
         self._log_at = -math.inf
         self._progress = ""
+        self._target_deadline = time.monotonic() + _LATE_TARGET_TIME
 
     def repeat(self) -> None:
         self.is_paused = False
@@ -89,6 +97,9 @@ class WaitingDelete:
             self.repeat()
         elif error and needs_room(error):
             self._wait(error)
+        elif error and lacks_target(self._delete, error) and time.monotonic() < self._target_deadline:
+            self._wait(error)
+            self._repeat_at = min(self._repeat_at, self._target_deadline)
         else:
             self._done(error)
 
@@ -99,6 +110,8 @@ class WaitingDelete:
             done, sent = (f"reached {self._delete.wait}", "children") if self._delete.wait else ("finished", "follow-up jobs")
             sent = sent if self._delete.follow_ups else "result"
             text = f"{done}, and waits for room for its {sent} in {queue}: {why}"
+            if not needs_room(error):
+                text = f"{done}, and waits up to {_LATE_TARGET_TIME} seconds to send its {sent} to {queue}: {why}"
             self._progress = text.encode()[:1000].decode(errors="ignore")
             self.queue, self._renew_at, self._log_at = queue, now, now + _LOG_PAUSE
             log.warning("Job %s in %s has %s", self._job.id, self._job.queue, text)

@@ -176,7 +176,7 @@ class Job(Generic[In]):
         """Adds a follow-up job. The cluster sends it in the step that finishes this job, and only if the handler returns.
 
         A job can add 500, each with its own SendOptions. If their queue is full, the worker waits for room, and does
-        not run the handler again. If the queue is missing or rejects one of them, the job is dead.
+        not run the handler again. If the queue rejects one of them or is missing for 15 seconds, the job is dead.
         With the name of another queue, the payload is JSON without a type. Inside a step, it makes the job dead.
         """
         self._check_process()

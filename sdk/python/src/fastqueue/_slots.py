@@ -13,7 +13,7 @@ from . import _clock as time
 from ._calls import log
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT
 from ._errors import FastQueueError, from_fields
-from ._follow_ups import WaitingDelete, after_rejection, explained, needs_room, rejection
+from ._follow_ups import WaitingDelete, after_rejection, explained, lacks_target, needs_room, rejection
 from ._gate import gate
 from ._job import Job
 from ._lease import Lease
@@ -254,7 +254,8 @@ class Slots:
         self._stream.write(Write(action, f'{self._name},"ReceiptHandle":"{lease.job._message["ReceiptHandle"]}"{fields}', deadline, done))
 
     def _settled(self, lease: Lease, outcome: Outcome, error: FastQueueError | None) -> None:
-        if error and (outcome.follow_ups or error.code == "disk_low") and needs_room(error):
+        is_full = error and (outcome.follow_ups or error.code == "disk_low") and needs_room(error)
+        if is_full or (error and lease not in self._deleting and lacks_target(outcome, error)):
             self._wait_for_room(lease, outcome)
             return
         is_rejected = error and (outcome.follow_ups or outcome.wait) and error.outcome == "not_applied" and error.code not in _GONE

@@ -21,10 +21,13 @@ import { sameStopMs } from "../signals.js";
 import type { Receipt } from "./frame.js";
 import {
   deathAfter,
+  describeWait,
   hasOnlyResult,
   isGone,
   isRejected,
   lacksRoom,
+  lacksTarget,
+  lateTargetMs,
   nextReport,
   obstacleOf,
   type Report,
@@ -81,6 +84,8 @@ export interface Lease extends Cell {
   decided?: Ending;
   /** The cluster has rejected the field Overflow. */
   lacksOverflow?: boolean;
+  /** From then on, a missing target of its follow-up jobs makes the job dead. */
+  targetDeadline?: number;
   /** The job has finished, and its last write is repeated until its follow-up jobs or children fit. */
   full?: { ending: Ending; pauseMs: number; retryAt: number; report: Report };
 }
@@ -310,11 +315,10 @@ export class Leases {
 
   /** Keeps a job whose follow-up jobs, children or result do not fit. Only its own queue loses a slot. */
   #park(job: Lease, ending: Ending, failure: Failure, keepsSlot: boolean): void {
-    const { queue, detail } = obstacleOf(ending, failure);
+    const { queue } = obstacleOf(ending, failure);
     const report = nextReport(job.full?.report, queue, performance.now());
     if (report !== job.full?.report) {
-      const [state, jobs] = ending.action === "DeleteMessage" ? ["finished", "follow-up jobs"] : ["made a call", "children"];
-      const text = `${state}, and waits for room for its ${hasOnlyResult(ending) ? "result" : jobs} in ${queue}: ${detail}`;
+      const text = describeWait(ending, failure);
       this.#owner.log(`job ${job.messageId} has ${text}`);
       const progress = Buffer.from(text).toString("utf8", 0, 1000); // a cut character still fits
       [job.progress, job.unsent, job.reported] = [undefined, progress, -Infinity];
@@ -325,7 +329,8 @@ export class Leases {
       this.parked++;
     }
     const pauseMs = job.full ? Math.min(2 * job.full.pauseMs, longestFullPauseMs) : firstFullPauseMs;
-    job.full = { ending, pauseMs, retryAt: performance.now() + pauseMs, report };
+    const retryAt = Math.min(performance.now() + pauseMs, lacksRoom(failure) ? Infinity : (job.targetDeadline ?? 0));
+    job.full = { ending, pauseMs, retryAt, report };
     this.unsettled--;
     if (keepsSlot) this.#keptSlots--;
     this.#jobs.set(job.id, job);
@@ -412,7 +417,9 @@ export class Leases {
       job.lacksOverflow = true;
       return withOverflow(ending, false);
     }
-    if (!lacksRoom(failure)) return deathAfter(ending, failure);
+    job.targetDeadline ??= performance.now() + lateTargetMs;
+    const awaitsTarget = lacksTarget(ending, failure) && performance.now() < job.targetDeadline;
+    if (!lacksRoom(failure) && !awaitsTarget) return deathAfter(ending, failure);
     if (isDelete && ending.fields.Send && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
     const { queue } = obstacleOf(ending, failure);

@@ -23,6 +23,22 @@ export function lacksRoom({ code }: Failure): boolean {
   return code === "queue_full" || code === "disk_low";
 }
 
+/** How long a finished job waits for its target. Services that start together create their queues a moment apart. */
+export const lateTargetMs = 15_000;
+
+/** Reports whether follow-up jobs lack a queue, set or permission, which may still come. */
+export function lacksTarget({ action }: Ending, { code }: Failure): boolean {
+  return action === "DeleteMessage" && ["queue_not_found", "set_not_found", "forbidden"].includes(code);
+}
+
+/** Returns the progress of a job whose last write must be repeated. */
+export function describeWait(ending: Ending, failure: Failure): string {
+  const { queue, detail } = obstacleOf(ending, failure);
+  const [state, jobs] = ending.action === "DeleteMessage" ? ["finished", "follow-up jobs"] : ["made a call", "children"];
+  if (!lacksRoom(failure)) return `${state}, and waits up to ${lateTargetMs / 1000} seconds to send its ${jobs} to ${queue}: ${detail}`;
+  return `${state}, and waits for room for its ${hasOnlyResult(ending) ? "result" : jobs} in ${queue}: ${detail}`;
+}
+
 export function hasOnlyResult({ action, fields }: Ending): boolean {
   return action === "DeleteMessage" && Boolean(fields.Result) && !fields.Send;
 }
