@@ -7,32 +7,31 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
 func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
-	t.Parallel()
-	c, ctx := clienttest.StartNode(t).Client, t.Context()
+	const queue = "outermost"
+	ctx, c, done := connect(queue, client.QueueSettings{MaxAttempts: 1})
+	defer done()
 	check := func(_ any, err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	check(c.CreateQueue(ctx, "q", client.QueueSettings{MaxAttempts: 1}))
-	check(c.SendBatch(ctx, "q", []client.Message{
+	check(c.SendBatch(ctx, queue, []client.Message{
 		{Body: "Declined: no money"},
 		{Body: "KeyError: 'card'\n  File\nraised as LookupError\nraised as Declined: no card"},
 		{Body: "OSError: it was raised as Declined"},
 		{Body: "timeout\nand refused\nin AggregateError: all failed"},
 	}))
 	options := client.WorkerOptions{UntilEmpty: true, OnError: func(error) {}}
-	check(nil, c.Work(ctx, "q", options, func(_ context.Context, d client.Delivery) error {
+	check(nil, c.Work(ctx, queue, options, func(_ context.Context, d client.Delivery) error {
 		return errors.New(d.Body)
 	}))
 	for text, want := range map[string]int{"Declined": 2, "Declined: no c": 1, "LookupError": 0, "Aggregate": 1} {
 		found := 0
-		for m, err := range c.Peek(ctx, "q", client.Filter{Error: text}) {
+		for m, err := range c.Peek(ctx, queue, client.Filter{Error: text}) {
 			check(m, err)
 			found++
 		}
@@ -43,7 +42,7 @@ func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
 	handlesOne := func(task client.Task, err error) {
 		t.Helper()
 		for check(task, err); task.Status == client.TaskRunning; time.Sleep(10 * time.Millisecond) {
-			for listed, err := range c.Tasks(ctx, "q") {
+			for listed, err := range c.Tasks(ctx, queue) {
 				if check(listed, err); listed.ID == task.ID {
 					task = listed
 				}
@@ -54,6 +53,6 @@ func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
 		}
 	}
 	declined := client.Filter{State: client.Dead, Error: "Declined"}
-	handlesOne(c.DeleteAll(ctx, "q", declined, client.TaskOptions{}))
-	handlesOne(c.ReturnAll(ctx, "q", declined, client.TaskOptions{}))
+	handlesOne(c.DeleteAll(ctx, queue, declined, client.TaskOptions{}))
+	handlesOne(c.ReturnAll(ctx, queue, declined, client.TaskOptions{}))
 }

@@ -57,6 +57,10 @@ type WorkerOptions struct {
 	// TimeLimit is how long a job can run. Then its context ends with ErrTimeLimit. If the job has not
 	// returned two seconds later, its attempt fails anyway, and another job gets its place. 0 means no limit.
 	TimeLimit time.Duration
+	// KeepSlot lets a job that was cancelled or has lost its lease count towards Concurrency until it returns or
+	// reaches its TimeLimit. Use it if Concurrency protects a resource, such as a GPU. By default, another job gets
+	// the slot after two seconds.
+	KeepSlot bool
 	// Limit ends Work after this number of messages, or when a receive returns none. Such a worker
 	// receives with HTTP requests. 0 means no limit.
 	Limit int

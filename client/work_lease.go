@@ -140,7 +140,11 @@ func (w *worker) checkLease(j *job, now time.Time) {
 func (w *worker) lose(j *job, why error) {
 	if !j.lost && !j.over {
 		j.lost = true
-		j.end(ErrLeaseLost, time.Now().Add(limitHangTime))
+		if w.o.KeepSlot {
+			j.cancel(ErrLeaseLost)
+		} else {
+			j.end(ErrLeaseLost, time.Now().Add(limitHangTime))
+		}
 		w.held++ // Work waits for OnError
 		go func() {
 			defer w.settled()

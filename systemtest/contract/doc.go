@@ -14,6 +14,7 @@
 //	shared       SLOTS is the concurrency of the worker, and the queues have none of their own
 //	in-order     the queues do not take turns for shared slots
 //	until-empty  the worker ends with exit code 0 when its queues are empty
+//	keep-slot    a cancelled job keeps its slot until it returns
 //
 // It is one process. SIGTERM and SIGINT stop it gracefully, with exit code 0. If the worker ends with an error, the program prints
 // it and exits with another code.

@@ -125,7 +125,8 @@ func followUpAwaitsItsTarget(s *scene) {
 	s.waitsFor(forbidden, "forbidden")
 	_, err := s.admin.CreateQueue(s.Context(), missing.queue, client.QueueSettings{})
 	must(s.T, err)
-	s.allow("send", forbidden)
+	_, err = s.admin.UpdateAPIKey(s.Context(), s.key.ID, client.APIKeyUpdate{Can: append(s.key.Can, "send "+forbidden.queue)})
+	must(s.T, err)
 	for name, target := range map[string]*scene{"missing": missing, "forbidden": forbidden} {
 		s.isDone(name, "")
 		s.ranOnce(name)

@@ -19,6 +19,7 @@ func TestSystemHungJobLosesItsSlot(t *testing.T) {
 			reachTimeLimit(s, s.hang())
 			s.logs(s.workers[0], "has not returned")
 		}},
+		check{name: "unless it must keep it", run: cancelledJobKeepsItsSlot, applies: inProcess},
 		check{name: "a late success counts", run: lateSuccessCounts, applies: inProcess},
 	)
 }
@@ -48,6 +49,20 @@ func cancelledJobLosesItsSlot(s *scene) {
 		}
 	} else if !s.posts {
 		s.logs(w, "has not returned")
+	}
+}
+
+func cancelledJobKeepsItsSlot(s *scene) {
+	const timeLimit = 8
+	s.create(client.QueueSettings{})
+	s.send("long "+s.hang()+" 100", "next ok")
+	s.start(options{visibility: 4, timeLimit: timeLimit, words: "keep-slot"})
+	s.begins("long")
+	began := time.Now()
+	must(s.T, s.admin.Cancel(s.Context(), s.queue, client.ByID(s.ids["long"])))
+	s.prints((timeLimit+2)*time.Second+margin, "begin next")
+	if took := time.Since(began); took < (timeLimit-1)*time.Second {
+		s.Errorf("the next job began after %s, before the time limit of the cancelled one", took)
 	}
 }
 

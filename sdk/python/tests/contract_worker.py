@@ -139,6 +139,7 @@ if __name__ == "__main__":
     size = {"processes" if style == "process" else "concurrency": slots or 1}
     times = {"visibility_timeout": visibility, "time_limit": time_limit, "drain_time": drain_time}
     options = {name: value for name, value in times.items() if value} | ({} if "shared" in flags else size)
+    options["keep_slot"] = "keep-slot" in flags
     order = "added" if "in-order" in flags else "turns"
     worker = Worker(**(size if "shared" in flags else {}), order=order, until_empty="until-empty" in flags)
     for queue in queues:

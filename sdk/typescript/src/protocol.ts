@@ -101,6 +101,7 @@ export interface Plan {
   leaseMs: number;
   timeLimitMs: number;
   drainMs: number;
+  keepSlot: boolean;
   children: ChildPlan | undefined;
 }
 

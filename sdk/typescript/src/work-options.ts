@@ -25,6 +25,12 @@ export interface HandlerOptions {
    */
   timeLimit?: number | undefined;
   /**
+   * Whether a job that was cancelled or has lost its lease counts towards the concurrency until its handler returns
+   * or reaches the time limit. Use it if the concurrency protects a resource, such as a GPU.
+   * Default: false, so another job gets the slot after two seconds.
+   */
+  keepSlot?: boolean | undefined;
+  /**
    * The number of child processes, up to 1,000. Each runs one job at a time. The handler must be a module, and the
    * children share no variables with this process. Default: the concurrency for a module, and none for a function.
    * The queues of a Worker with a concurrency share their children, and each child imports all their modules.
@@ -78,7 +84,15 @@ export interface WorkerOptions extends RunOptions {
 }
 
 /** @internal */
-export const handlerOptionNames = ["concurrency", "visibilityTimeout", "timeLimit", "processes", "jobsPerProcess", "importTimeout"];
+export const handlerOptionNames = [
+  "concurrency",
+  "visibilityTimeout",
+  "timeLimit",
+  "processes",
+  "jobsPerProcess",
+  "importTimeout",
+  "keepSlot",
+];
 /** @internal */
 export const runOptionNames = ["drainTime", "signal", "handleSignals", "logger", "untilEmpty", "middleware"];
 
@@ -100,7 +114,8 @@ export function checkWorkerOptions(options: WorkerOptions): void {
 /** @internal */
 export function planOf(queue: string, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Plan {
   const { visibilityTimeout = 30, timeLimit = Infinity, processes, jobsPerProcess, importTimeout } = options;
-  const { concurrency = processes ?? worker.concurrency ?? 1 } = options;
+  const { concurrency = processes ?? worker.concurrency ?? 1, keepSlot = false } = options;
+  if (typeof keepSlot !== "boolean") throw invalid("keepSlot must be true or false.");
   const example = 'such as new URL("./handler.js", import.meta.url)';
   if (isModule(handler)) {
     moduleUrl(handler);
@@ -121,6 +136,7 @@ export function planOf(queue: string, handler: unknown, options: HandlerOptions,
     leaseMs: 1000 * Math.ceil(checkNumber("visibilityTimeout", visibilityTimeout, 2, 43_200)),
     timeLimitMs: timeLimit === Infinity ? Infinity : 1000 * checkNumber("timeLimit", timeLimit, 0.001, longestTimer),
     drainMs: 1000 * (worker.drainTime ?? 30),
+    keepSlot,
     children: isModule(handler)
       ? {
           module: moduleUrl(handler),

@@ -14,5 +14,5 @@ Object.assign(process.env, { CONTRACT_WORKER: process.pid, CONTRACT_QUEUE: names
 const [shared, own] = has("shared") ? [slots, undefined] : [undefined, slots];
 const worker = new Worker({ concurrency: shared, order: has("in-order") ? "added" : undefined, untilEmpty: has("until-empty"), drainTime });
 for (const name of names.split(","))
-  worker.add(client.queue(name, { text: true }), jobs, { concurrency: own, visibilityTimeout, timeLimit });
+  worker.add(client.queue(name, { text: true }), jobs, { concurrency: own, visibilityTimeout, timeLimit, keepSlot: has("keep-slot") });
 await worker.run();

@@ -36,6 +36,7 @@ func main() {
 		OnError: func(err error) { log.Print(err) },
 	}
 	o.InOrder, o.UntilEmpty = slices.Contains(os.Args[6:], "in-order"), slices.Contains(os.Args[6:], "until-empty")
+	o.KeepSlot = slices.Contains(os.Args[6:], "keep-slot")
 	if err := work(ctx, c, o); err != nil {
 		log.Fatal(err)
 	}

@@ -53,6 +53,7 @@ class Slots:
     """Runners call take and finish. The thread of the stream calls the rest, so a job that blocks holds up no renewal."""
 
     runner: Runner
+    keep_slot = False  # see WorkOptions
     _is_patient = True  # nothing waits for the result of a plain delete
 
     def __init__(
@@ -378,7 +379,7 @@ class Slots:
 
     def _lose(self, lease: Lease) -> None:
         lease.leased = lease.renew_at = math.inf
-        self._end(lease, LEASE_LOST, time.monotonic() + _LIMIT_HANG_TIME)
+        self._end(lease, LEASE_LOST, math.inf if self.keep_slot else time.monotonic() + _LIMIT_HANG_TIME)
 
     def _renew(self, lease: Lease) -> None:
         now, progress = time.monotonic(), lease.job._progress

@@ -32,6 +32,10 @@ class WorkOptions(TypedDict, total=False):
     """Seconds after which a job is told to end. Two seconds later, its attempt has failed. A thread cannot be
     interrupted, so its handler may go on beside the retry. Call `job.check()` in long loops, or use `processes`,
     whose child is killed after one second. 0 means no limit, and logs a warning. Default: none."""
+    keep_slot: bool
+    """Whether a job that was cancelled or has lost its lease counts towards the concurrency until its handler returns
+    or reaches the time limit. Use it if the concurrency protects a resource, such as a GPU.
+    Default: False, so another job gets the slot after two seconds."""
     drain_time: float | timedelta
     """Seconds that running jobs get after a stop. Then they are told to end, and use no attempt.
     Keep it below the time after which your platform kills the process. Default: 30."""

@@ -46,6 +46,7 @@ class Assignment:
     drain_time: float
     pool: Pool | None = None  # its own child processes
     slots: type[Slots] = Slots
+    keep_slot: bool = False
 
 
 class Worker:
@@ -95,6 +96,7 @@ class Worker:
         if not limit and limit is not None:
             log.warning("Queue %s: time_limit=0 means no limit. Give None for that, or seconds above 0.", queue.name)
         drain_time = seconds("drain_time", options.get("drain_time", 30))
+        keep_slot = switch("keep_slot", options.get("keep_slot", False))
         self._handles_signals &= switch("handle_signals", options.get("handle_signals", True))
         self._until_empty |= switch("until_empty", options.get("until_empty", False))
         pool = own_pool or self._pool
@@ -111,7 +113,7 @@ class Worker:
             return ThreadRunner(slots, lambda lease: handling.run(lease.job, wait))
 
         is_async, concurrency = handling.is_async and not pool, min(concurrency, self._shared or concurrency)
-        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool))
+        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, keep_slot=keep_slot))
         return self
 
     def run(self) -> None:
@@ -220,6 +222,7 @@ class Worker:
             fail = partial(self._fail, queue=one.queue.name)
             slots = one.slots(stream, one.queue.name, one.concurrency, one.visibility, one.time_limit, fail, self._is_stopped, share)
             slots.runner = one.runner(slots, loop)
+            slots.keep_slot = one.keep_slot
             stream.add(slots, one.visibility)
             all_slots.append(slots)
         try:

@@ -282,7 +282,8 @@ export class Leases {
     // A child is dead by then, but the result of its job can be waiting for a blocked event loop.
     const isOverTime = now >= job.began + this.#plan.timeLimitMs + Math.max(hangMs, this.#plan.children ? this.#plan.leaseMs : 0);
     if (job.lostAt !== undefined) {
-      if (now >= job.lostAt + hangMs) this.#abandon(job);
+      const losesSlot = this.#plan.keepSlot ? isOverTime || now >= this.#giveUpAt : now >= job.lostAt + hangMs;
+      if (losesSlot) this.#abandon(job);
     } else if (isOverTime || now >= this.#giveUpAt) {
       if (!isOverTime) this.#owner.log(`job ${job.messageId} returns to the queue, but still runs. Let its handler use job.signal`);
       this.#owner.notify({ type: "tell", id: job.id, cause: isOverTime ? "time_limit" : "worker_stopping" });
