@@ -4,16 +4,16 @@ from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
 from typing import Annotated, Any, TypedDict
-from uuid import UUID
+from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
 
 import pytest
 from conftest import PATIENCE
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, SecretStr, create_model
 
-from fastqueue import InvalidError, JobFailedError
+from fastqueue import Client, InvalidError, JobFailedError
 from fastqueue._codec import Codec
-from fastqueue.testing import working
+from fastqueue.testing import run, working
 
 ID = UUID(int=7)
 
@@ -60,12 +60,25 @@ def in_model(hint, value):
     [
         (*in_model(dict[str, Any], {"a": SecretStr("hush")}), "payload.x.a would arrive as asterisks"),
         (*in_model(set[SecretStr], {"hush"}), "payload.x would arrive with another value"),
-        (*in_model(Any, b"hush"), "payload.x would arrive as str"),
         (*in_model(Decimal | str, "00710"), "payload.x would arrive as Decimal"),
-        (*in_model(User, Admin(name="a", level=1)), "payload.x.level would not arrive"),
-        (*in_model(Annotated[int, AfterValidator(lambda n: n * 100)], 1), "payload.x would arrive with another value"),
         (Open, Open(token=SecretStr("hush")), "payload.token would arrive as asterisks"),
         (list[Row], [{"id": ID, "code": "00710"}], "payload[0].code would arrive as Decimal"),
+        (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "have a secret arrive as asterisks"),
+        (Row, {"more": 1, "id": ID, "code": "00710"}, "payload.code would arrive as Decimal"),
+    ],
+)
+def test_changed_value_is_rejected(kind, value, reason):
+    with pytest.raises(InvalidError, match=re.escape(reason)) as rejected:
+        Codec("payload", kind).encode(value)
+    assert "hush" not in str(rejected.value)
+
+
+@pytest.mark.parametrize(
+    ("kind", "value", "reason"),
+    [
+        (*in_model(Any, b"hush"), "payload.x would arrive as str"),
+        (*in_model(User, Admin(name="a", level=1)), "payload.x.level would not arrive"),
+        (*in_model(Annotated[int, AfterValidator(lambda n: n * 100)], 1), "payload.x would arrive with another value"),
         (Row, {"id": ID, "code": "x", "more": 1}, "payload.more would not arrive"),
         (str | UUID, ID, "payload would arrive as str"),
         (datetime | date, date(2030, 1, 1), "payload would arrive as datetime"),
@@ -75,12 +88,23 @@ def in_model(hint, value):
         (dict, {1: "a"}, "payload[1] would not arrive"),
         (float, 2**53 + 1, "payload would arrive with another value"),
         (Stamped, Stamped(), "payload.stamp would arrive with another value"),
+        (dict, {"user": ID, "owner": ID}, "payload.user would arrive as str"),
+        (UUID | str, str(ID), "payload would arrive as UUID"),
     ],
 )
-def test_changed_value_is_rejected(kind, value, reason):
-    with pytest.raises(InvalidError, match=re.escape(reason)) as rejected:
-        Codec("payload", kind).encode(value)
-    assert "hush" not in str(rejected.value)
+def test_conversion_gets_one_warning_but_no_step_takes_it(kind, value, reason, caplog):
+    name = uuid4().hex
+    for _ in range(2):
+        assert run(lambda job: None, value, queue=Client().queue(name, payload=kind)).error is None
+    assert len(caplog.records) == 1 and reason in caplog.text and "hush" not in caplog.text
+    with pytest.raises(InvalidError, match=re.escape(reason.replace("payload", "value"))):
+        Codec("value", kind).encode(value)
+
+
+def test_decimal_can_be_a_number_of_another_language():
+    read = Codec("payload", list[Decimal]).decode("[19.90, 7, 0.12345678901234567890123]")
+    assert list(map(str, read)) == ["19.90", "7", "0.12345678901234567890123"]
+    assert repr(Codec("payload", Decimal | float).decode("1.5")) == "1.5"
 
 
 @pytest.mark.parametrize(

@@ -7,39 +7,75 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 from functools import lru_cache
-from typing import Any
+from typing import Any, NamedTuple
+
+from ._schema import plain
 
 Path = tuple[Any, ...]  # the name and the type of the whole value, and then keys and indexes
 
 _SCALARS = frozenset((str, int, float, bool, type(None)))
 _SEQUENCES = (list, tuple, deque)
 _MAPPINGS = (dict, Mapping)
+_ASTERISKS = "**********"  # what Pydantic writes for a secret
+_AS_ASTERISKS = "arrive as asterisks. Give the field a serializer, or use str"
 
 
-def check_arrival(sent: Any, read: Any, path: Path) -> None:
-    """Raises ValueError if a value that has its declared type would arrive changed.
+class Change(NamedTuple):
+    """A part of a value that the reader gets in another form."""
+
+    path: Path
+    how: str
+    destroys: bool = False  # False for a usual conversion to JSON, such as a UUID as its text
+
+    def __str__(self) -> str:
+        steps = "".join(f".{step}" if isinstance(step, str) else f"[{step}]" for step in self.path[2:])
+        return f"{self.path[0]}{steps} would {self.how}."
+
+
+def find_changes(sent: Any, read: Any, path: Path) -> list[Change]:
+    """Returns the parts of a value that have their declared type, and would arrive changed.
 
     A value of another type, such as a dict for a dataclass, may be converted to the declared one.
     """
+    changes: list[Change] = []
+    _compare(sent, read, path, changes)
+    if changes and _masks_a_secret(sent, read):  # also inside a part whose class has changed
+        changes.append(Change(path, "have a secret " + _AS_ASTERISKS, destroys=True))
+    return changes
+
+
+def _compare(sent: Any, read: Any, path: Path, changes: list[Change]) -> None:
     if type(sent) in _SCALARS and sent == read:
         return
     if isinstance(sent, _SEQUENCES) and isinstance(read, _SEQUENCES) and len(sent) == len(read):
         for i, (before, after) in enumerate(zip(sent, read, strict=True)):
-            check_arrival(before, after, (*path, i))
+            _compare(before, after, (*path, i), changes)
     elif (fields := _fields(sent.__class__)) is not None and _fields(read.__class__) is not None:
-        _check_record(sent, read, fields, path)
+        _check_record(sent, read, fields, path, changes)
     elif isinstance(sent, _MAPPINGS) and isinstance(read, _MAPPINGS):
         for key, before in sent.items():
-            if key not in read:
-                raise _changed((*path, key), "not arrive. Use keys that are str, and that the type has")
-            check_arrival(before, read[key], (*path, key))
+            if key in read:
+                _compare(before, read[key], (*path, key), changes)
+            else:
+                how = "not arrive" if isinstance(key, str) else "not arrive under this key"
+                changes.append(Change((*path, key), f"{how}. Use keys that are str, and that the type has"))
     elif not _is_equal(sent, read):
-        _check_conversion(sent, read, path)
+        _check_conversion(sent, read, path, changes)
 
 
-def _changed(path: Path, how: str) -> ValueError:
-    steps = "".join(f".{step}" if isinstance(step, str) else f"[{step}]" for step in path[2:])
-    return ValueError(f"{path[0]}{steps} would {how}.")
+def _leaves(value: Any) -> Iterator[Any]:
+    parts = value if isinstance(value, (*_SEQUENCES, set, frozenset)) else _parts(value).values()
+    for part in parts:
+        yield from _leaves(part)
+    if not parts:
+        yield value
+
+
+def _masks_a_secret(sent: Any, read: Any) -> bool:
+    if not any(hasattr(leaf, "get_secret_value") for leaf in _leaves(sent)):
+        return False
+    texts = (leaf.get_secret_value() if hasattr(leaf, "get_secret_value") else leaf for leaf in _leaves(read))
+    return any(isinstance(text, str | bytes) and _ASTERISKS in repr(text) for text in texts)
 
 
 @lru_cache(1024)
@@ -52,23 +88,24 @@ def _fields(kind: Any) -> tuple[str, ...] | None:
     return None
 
 
-def _check_record(sent: Any, read: Any, fields: tuple[str, ...], path: Path) -> None:
+def _check_record(sent: Any, read: Any, fields: tuple[str, ...], path: Path, changes: list[Change]) -> None:
     if not isinstance(sent, type(read)):
         advice = "In a union, give each class a Literal field with its name"
-        raise _changed(path, f"arrive as {type(read).__name__}. {advice}")
+        changes.append(Change(path, f"arrive as {type(read).__name__}. {advice}", destroys=True))
+        return
     given = getattr(read, "model_fields_set", None)
     for name in fields:
         before, after = getattr(sent, name, ...), getattr(read, name, ...)
         if after is ... and before is not ...:
             advice = f"Declare the type {type(sent).__name__}, or a union with it"
-            raise _changed((*path, name), f"not arrive. {advice}")
-        if given is None or name in given:
-            check_arrival(before, after, (*path, name))
+            changes.append(Change((*path, name), f"not arrive. {advice}"))
+        elif given is None or name in given:
+            _compare(before, after, (*path, name), changes)
         elif not _is_equal(before, after):
             advice = "Use the same alias for serialization and validation"
-            raise _changed((*path, name), f"arrive as its default. {advice}")
+            changes.append(Change((*path, name), f"arrive as its default. {advice}", destroys=True))
     if given is not None and sent.model_extra:
-        check_arrival(sent.model_extra, read.model_extra or {}, path)
+        _compare(sent.model_extra, read.model_extra or {}, path, changes)
 
 
 def _is_equal(sent: Any, read: Any) -> bool:
@@ -84,20 +121,32 @@ def _is_equal(sent: Any, read: Any) -> bool:
         return type(sent) is type(read)
 
 
-def _check_conversion(sent: Any, read: Any, path: Path) -> None:
+def _check_conversion(sent: Any, read: Any, path: Path, changes: list[Change]) -> None:
     if hasattr(sent, "get_secret_value"):
         if sent.get_secret_value() != read:
-            raise _changed(path, "arrive as asterisks. Give the field a serializer, or use str")
+            changes.append(Change(path, _AS_ASTERISKS, destroys=True))
     elif type(sent) is type(read) or {type(sent), type(read)} == {int, float}:
-        raise _changed(path, "arrive with another value. Check its type, serializer and validator")
+        how = "arrive with another value. Check its type, serializer and validator"
+        changes.append(Change(path, how, destroys=_masks_a_secret(sent, read)))
     elif _is_declared(sent, path):
         advice = "Convert it, or declare its type without Any or a union of types with the same JSON"
-        raise _changed(path, f"arrive as {type(read).__name__}, but is {type(sent).__name__}. {advice}")
+        how = f"arrive as {type(read).__name__}, but is {type(sent).__name__}. {advice}"
+        changes.append(Change(path, how, destroys=_loses_text(sent, read)))
     else:
         before, after = _parts(sent), _parts(read)
         for name in before.keys() & after.keys():
             if type(before[name]) not in (*_SCALARS, list, dict):  # validators may change raw input
-                check_arrival(before[name], after[name], (*path, name))
+                _compare(before[name], after[name], (*path, name), changes)
+
+
+def _loses_text(sent: Any, read: Any) -> bool:
+    """Reports whether a text becomes a value that has another text, as "00710" becomes 710."""
+    if not isinstance(sent, str):
+        return False
+    try:
+        return bool(plain(read) != (sent.replace("Z", "+00:00") if isinstance(read, datetime) else sent))
+    except TypeError:
+        return str(read) != sent
 
 
 def _parts(value: Any) -> Mapping[str, Any]:

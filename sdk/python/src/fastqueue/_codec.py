@@ -1,11 +1,13 @@
 """Turns payloads and results into text, and back."""
 
 import json
+from contextlib import suppress
 from typing import Any
 
-from ._arrival import check_arrival
-from ._errors import invalid
-from ._schema import plain, reader_for
+from ._arrival import Change, find_changes
+from ._errors import InvalidError, invalid
+from ._schema import plain, read_with_decimals, reader_for
+from ._warnings import warn_once
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=plain).encode
 _decode_start = json.JSONDecoder().raw_decode
@@ -34,10 +36,11 @@ def utf8_size(text: str, what: str) -> int:
 class Codec:
     """The form of the payloads or of the results of a queue."""
 
-    def __init__(self, what: str, kind: object = None, *, is_text: bool = False) -> None:
+    def __init__(self, what: str, kind: object = None, *, is_text: bool = False, queue: str = "") -> None:
         if is_text and kind is not None:
             raise invalid(f"A queue with text=True has no type for its {what}.")
         self._what = what
+        self.queue = queue
         self.is_text = is_text
         self.has_type = kind is not None
         self._path = (what, kind)
@@ -52,13 +55,18 @@ class Codec:
             text = _encode(value)
         except (TypeError, ValueError, RecursionError) as error:
             raise invalid(f"The {self._what} cannot be JSON: {error}", f"invalid_{self._what}") from None
-        if self._read:
-            read = self.decode(text)
-            try:
-                check_arrival(value, read, self._path)
-            except ValueError as error:
-                raise invalid(str(error), f"invalid_{self._what}") from None
+        if self._read and (changes := find_changes(value, self._decode(text), self._path)):
+            self._report(changes)
         return text
+
+    def _report(self, changes: list[Change]) -> None:
+        """The values of steps must not change at all, because the same handler continues with them."""
+        for change in changes:
+            if change.destroys or self._what == "value":
+                raise invalid(str(change), f"invalid_{self._what}")
+        where = f"Queue {self.queue}: " if self.queue else ""
+        for change in changes:
+            warn_once(f"{where}{change}", topic=(self.queue, self._what, change.how))
 
     def missing(self) -> Any:
         """Returns the value for no text, which the cluster cannot tell from "". Raises InvalidError if the type needs one."""
@@ -67,6 +75,15 @@ class Codec:
     def decode(self, text: str) -> Any:
         if self.is_text:
             return text
+        try:
+            return self._decode(text)
+        except InvalidError:
+            if self._read:
+                with suppress(ValueError, RecursionError):
+                    return read_with_decimals(self._read, text, self._what)
+            raise
+
+    def _decode(self, text: str) -> Any:
         try:
             value = _parse(text)
         except (ValueError, RecursionError) as error:

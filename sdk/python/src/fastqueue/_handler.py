@@ -61,7 +61,7 @@ class Handling:
         self._payloads = payloads
 
     def __reduce__(self) -> tuple[Any, ...]:
-        codecs = [(*codec._path, codec.is_text) for codec in (self._payloads, self.results)]
+        codecs = [(*codec._path, codec.is_text, codec.queue) for codec in (self._payloads, self.results)]
         return _restore, (self._handler, self._middleware, codecs)
 
     def decode(self, job: Job[Any]) -> Job[Any]:
@@ -142,5 +142,5 @@ def _for_middleware(job: Job[Any], value: Any) -> Any:
     return value
 
 
-def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool]]) -> Handling:
-    return Handling(handler, middleware, *(Codec(what, kind, is_text=is_text) for what, kind, is_text in codecs))
+def _restore(handler: Any, middleware: tuple[Middleware, ...], codecs: list[tuple[str, object, bool, str]]) -> Handling:
+    return Handling(handler, middleware, *(Codec(what, kind, is_text=is_text, queue=queue) for what, kind, is_text, queue in codecs))

@@ -68,8 +68,8 @@ class QueueCalls(Generic[In, Out]):
     def __init__(self, api: Api, name: str, payload: object, result: object, text: bool) -> None:
         self.name = checked_name("queue", name)
         self._api = api
-        self._payloads = Codec("payload", payload, is_text=text)
-        self._results = Codec("result", result, is_text=text)
+        self._payloads = Codec("payload", payload, is_text=text, queue=name)
+        self._results = Codec("result", result, is_text=text, queue=name)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name}>"

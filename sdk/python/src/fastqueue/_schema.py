@@ -6,6 +6,7 @@ import json
 import types
 import typing
 from collections.abc import Callable, Mapping, Sequence
+from contextvars import ContextVar
 from datetime import date, time
 from decimal import Decimal
 from typing import Any
@@ -16,6 +17,34 @@ from ._errors import invalid
 Reader = Callable[[Any, str], Any]  # gets a value and its path, and raises ValueError
 
 _JSON_NAMES = {str: "a string", int: "a whole number", float: "a number", bool: "true or false", list: "a list", dict: "an object"}
+
+# Set only during read_with_decimals: the digits of each float, by the id of the object.
+_digits: ContextVar[dict[int, str]] = ContextVar("digits")
+
+
+def read_with_decimals(read: Reader, text: str, path: str) -> Any:
+    """Reads a text whose Decimals may be numbers, as Java and Go write them, with all their digits.
+
+    It is for a text that does not fit otherwise, so that 1.5 stays a float in `Decimal | float`.
+    """
+    digits: dict[int, str] = {}
+
+    def parse_float(token: str) -> float:
+        number = float(token)
+        digits[id(number)] = token
+        return number
+
+    before = _digits.set(digits)
+    try:
+        return read(json.loads(text, parse_float=parse_float), path)
+    finally:
+        _digits.reset(before)
+
+
+def _decimal(value: Any) -> Decimal:
+    if type(value) in (int, float) and (digits := _digits.get(None)) is not None:
+        return Decimal(value if type(value) is int else digits.get(id(value), value))
+    return Decimal(_expect(value, str, ""))
 
 
 def _expect(value: Any, kind: type, path: str) -> Any:
@@ -40,7 +69,9 @@ def reader_for(hint: Any, records: dict[Any, Reader]) -> Reader:
         return _converted(lambda value: arguments[arguments.index(value)], f"one of {arguments}")
     if isinstance(hint, enum.EnumType):
         return _converted(hint, f"a value of {hint.__name__}")
-    if hint in (UUID, Decimal) or hasattr(hint, "fromisoformat"):  # fake clocks have their own classes
+    if hint is Decimal:
+        return _converted(_decimal, "a Decimal as a string")
+    if hint is UUID or hasattr(hint, "fromisoformat"):  # fake clocks have their own classes
         parse = getattr(hint, "fromisoformat", hint)
         return _converted(lambda value: parse(_expect(value, str, "")), f"a {hint.__name__} as a string")
     if dataclasses.is_dataclass(hint) or hasattr(hint, "__required_keys__"):  # is_typeddict misses those of typing_extensions
