@@ -1,7 +1,8 @@
 import { checkText } from "./check.js";
 import { hasCode, invalid } from "./errors.js";
 import { GiveUp } from "./job.js";
-import { changedNumbers, guardNumbers, lostInText } from "./json.js";
+import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
+import { type Warn, warnOnce } from "./warnings.js";
 
 /** The part of Standard Schema that this library uses. Zod, Valibot and ArkType implement it. */
 export interface Schema<Input = unknown, Output = Input> {
@@ -25,14 +26,16 @@ export class Codec {
   readonly #what: What;
   readonly #isText: boolean;
   readonly #schema: Schema | undefined;
+  readonly #warn: Warn;
 
-  constructor(what: What, isText: boolean, schema?: Schema) {
+  constructor(what: What, isText: boolean, schema?: Schema, warn: Warn = warnOnce()) {
     if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function") {
       throw invalid(`The option ${what === "value" ? "result" : what} must be a Standard Schema, such as one of Zod or Valibot.`);
     }
     this.#what = what;
     this.#isText = isText;
     this.#schema = schema;
+    this.#warn = warn;
   }
 
   get hasSchema(): boolean {
@@ -44,7 +47,7 @@ export class Codec {
   }
 
   withoutSchema(): Codec {
-    return new Codec(this.#what, this.#isText);
+    return new Codec(this.#what, this.#isText, undefined, this.#warn);
   }
 
   /** The schema checks what the reader will get, so a Date that JSON turns into a string fails here and not there. */
@@ -85,11 +88,17 @@ export class Codec {
       throw this.#invalid(this.#isText ? why.replace("invalid: ", "") : `The ${this.#what} cannot be written as JSON: ${why}`);
     }
     if (text === undefined) throw this.#invalid(`The ${this.#what} has the type ${typeof value}, which JSON does not have. Use null.`);
-    const lost = !this.#isText && lostInText(value, text, this.#what === "value");
-    if (lost === "a Promise") throw this.#invalid(`The ${this.#what} contains a Promise. Add await, or await Promise.all for a list.`);
-    if (lost === "a Response") throw this.#invalid("The value contains a Response. Use its status, or await its json() or text().");
-    if (lost) throw this.#invalid(`The ${this.#what} contains ${lost}, which JSON does not have. Use null, a string or an array.`);
+    if (!this.#isText) for (const loss of lostInText(value, text, this.#what === "value")) this.#report(loss);
     return text;
+  }
+
+  #report({ name, isRejected }: Loss): void {
+    let advice = ", which JSON does not have. Use null, a string or an array.";
+    if (name === "a Promise") advice = ". Add await, or await Promise.all for a list.";
+    if (name === "a Response") advice = ". Use its status, or await its json() or text().";
+    const text = `The ${this.#what} contains ${name}${advice}`;
+    if (isRejected) throw this.#invalid(text);
+    this.#warn(`${text} It arrives as null or as a plain object.`);
   }
 
   #parse(text: string): unknown {

@@ -5,24 +5,35 @@ import { types } from "node:util";
 const maybeHuge = /\d(?:\d{15}|[eE]\+?\d{3})/;
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
 
-/** Returns the name of a part of the value that its JSON text has lost. Payloads and results are not strict, as in version 0.3. */
-export function lostInText(value: unknown, text: string, isStrict: boolean): string | undefined {
-  if (!text.includes("null") && !text.includes("{}")) return undefined;
+/** A part of a value that its JSON text has lost. */
+export interface Loss {
+  name: string;
+  /** Otherwise, it gets a warning. */
+  isRejected: boolean;
+}
+
+/** Only the values of steps and signals are strict. In payloads and results, NaN becomes null, as usual in JSON. */
+export function lostInText(value: unknown, text: string, isStrict: boolean): Loss[] {
+  const losses: Loss[] = [];
+  if (!text.includes("null") && !text.includes("{}") && !text.includes('{"0":')) return losses;
+  const lose = (name: string, isRejected: boolean) => losses.push({ name, isRejected });
   for (const parts = [value]; parts.length > 0; ) {
     let part = parts.pop();
     if (typeof part === "object" && part !== null && "toJSON" in part && typeof part.toJSON === "function") {
-      if (types.isDate(part) && Number.isNaN(part.getTime())) return "an invalid Date";
+      if (types.isDate(part) && Number.isNaN(part.getTime())) lose("an invalid Date", isStrict);
       part = part.toJSON("");
     }
-    if (typeof part === "number" && !Number.isFinite(part)) return String(part);
+    if (typeof part === "number" && !Number.isFinite(part)) lose(String(part), isStrict);
     if (typeof part !== "object" || part === null) continue;
-    if (types.isPromise(part)) return "a Promise";
     const members = Array.isArray(part) ? part : Object.values(part);
-    if (members.length === 0 && (types.isMap(part) || types.isSet(part)) && (isStrict || part.size > 0)) return "a Map or Set";
-    if (isStrict && Object(part)[Symbol.toStringTag] === "Response") return "a Response";
-    for (const member of members) parts.push(member);
+    if (types.isPromise(part)) lose("a Promise", true);
+    else if (Object(part)[Symbol.toStringTag] === "Response") lose("a Response", isStrict);
+    else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
+    else if (members.length > 0) for (const member of members) parts.push(member);
+    else if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
+    else if (types.isNativeError(part) || types.isRegExp(part)) lose("an Error or RegExp", false);
   }
-  return undefined;
+  return losses;
 }
 
 /** Returns the text of each number that gets other digits, by its parsed value. Fractions may be rounded. */

@@ -22,6 +22,7 @@ import {
 } from "./queue-settings.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
+import { type Warn, warnOnce } from "./warnings.js";
 import { type QueueParts, workOn } from "./work.js";
 import type { WorkOptions } from "./work-options.js";
 
@@ -57,14 +58,16 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   readonly result: Codec;
   readonly #connection: Connection;
   readonly #source: JobSource;
+  readonly #warn: Warn;
 
   /** @internal */
   constructor(connection: Connection, name: string, options: QueueOptions<In, Out, Sent, Returned>) {
     checkOptions(options, ["payload", "result", "text"]);
     const isText = Boolean(options.text);
     this.name = checkName("The name of a queue", name);
-    this.payload = new Codec("payload", isText, options.payload);
-    this.result = new Codec("result", isText, options.result);
+    this.#warn = warnOnce(connection.logger, name);
+    this.payload = new Codec("payload", isText, options.payload, this.#warn);
+    this.result = new Codec("result", isText, options.result, this.#warn);
     this.#connection = connection;
     this.#source = { http: connection.http, path: pathOf("queue", name), result: this.result };
   }

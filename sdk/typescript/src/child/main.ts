@@ -26,6 +26,7 @@ import type { Queue } from "../queue.js";
 import { writeSpill } from "../spill.js";
 import { startThread } from "../start-thread.js";
 import { Trace } from "../trace.js";
+import { warnOnce } from "../warnings.js";
 import { keepDirectory, lacksDescriptors, watchErrors, watchProcesses, withOrigin } from "./leftovers.js";
 
 /** An ending that is unsent for this long is spilled. A kill comes 500 ms after the time limit. */
@@ -87,7 +88,9 @@ function ask(call: Call, post: (message: FromChild) => void = send): Promise<unk
 
 /** Schemas cannot pass between processes, so the worker applies them. */
 function codecsOfWorker(setup: QueueSetup): Pick<Task, "payload" | "result" | "isCheckedByWorker"> {
-  const [payload, result] = [new Codec("payload", setup.isText), new Codec("result", setup.isText)];
+  const warn = warnOnce(console, setup.queue);
+  const payload = new Codec("payload", setup.isText, undefined, warn);
+  const result = new Codec("result", setup.isText, undefined, warn);
   return {
     payload: setup.hasPayloadSchema ? { decode: (text) => ask({ type: "decode", text }), withoutSchema: () => payload } : payload,
     result: setup.hasResultSchema ? { hasSchema: true, encode: (value) => result.encode(value) } : result,
