@@ -104,7 +104,7 @@ class Connections:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._pid = os.getpid()
-        self._idle: dict[Address, deque[tuple[socket.socket, float]]] = {address: deque() for address in settings.addresses}
+        self._idle: dict[Address, deque[tuple[socket.socket, float]]] = defaultdict(deque)
         self._lanes = Lanes(concurrent.futures.Future)
         weakref.finalize(self, _close_all, self._idle)
 

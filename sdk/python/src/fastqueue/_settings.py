@@ -2,11 +2,13 @@
 
 import os
 import ssl
-from collections.abc import Iterable, Sequence
+import weakref
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import TypedDict
+from typing import ClassVar, TypedDict
 from urllib.parse import urlsplit
 
 from ._errors import FastQueueError, InvalidError, UnavailableError, invalid
@@ -81,9 +83,13 @@ class Address:
 
 
 class Settings:
+    from_environment: ClassVar[weakref.WeakSet["Settings"]] = weakref.WeakSet()
+    """The settings of all clients that were created without an address."""
+
     def __init__(self, url: str | Sequence[str] | None, options: ClientOptions) -> None:
         check_names(options, ClientOptions)
         env = os.environ
+        has_own_url = bool(url)
         url = url or env.get("FASTQUEUE_URL") or "http://127.0.0.1:9080"
         urls = url.split(",") if isinstance(url, str) else url
         self.addresses = [Address.parse(one.strip().rstrip("/").removesuffix("/v1")) for one in urls]
@@ -101,6 +107,18 @@ class Settings:
         self._last_read = ""
         self._ca_file = options.get("ca_file") or env.get("FASTQUEUE_CA_FILE") or None
         self._cert_file = options.get("cert_file") or env.get("FASTQUEUE_CERT_FILE")
+        if not has_own_url:
+            self.from_environment.add(self)
+
+    @contextmanager
+    def redirected(self, url: str, api_key: str) -> Iterator[None]:
+        """Lets the client use the node of a test. Its calls keep an index into the addresses, so their number stays."""
+        before = self.addresses, self._key, self._key_file
+        self.addresses, self._key, self._key_file = [Address.parse(url)] * len(self.addresses), api_key, None
+        try:
+            yield
+        finally:
+            self.addresses, self._key, self._key_file = before
 
     def authorization(self) -> str:
         """Returns the value of the header. Clients are often created on import, so a missing key fails only the first call."""

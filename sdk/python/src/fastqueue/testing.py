@@ -28,6 +28,7 @@ from ._worker import Handler, Worker, WorkOptions
 __all__ = ["FollowUp", "Node", "Run", "RunOptions", "run", "run_async", "working"]
 
 _START_SECONDS = 60
+_running: set[str] = set()  # the URLs of all nodes
 
 
 def _free_address() -> str:
@@ -85,6 +86,7 @@ class Node:
                     raise UnavailableError(f"The node has not started: {log.read_text()[-2000:]}", code="no_response") from error
                 time.sleep(0.02)
         self.env = {"FASTQUEUE_URL": self.url, "FASTQUEUE_API_KEY": self.api_key}
+        _running.add(self.url)
 
     def _call(self, token: str, method: str, path: str, fields: object = None) -> Any:
         api = Api(Settings(self.url, {"api_key": token, "retry_timeout": 0}))
@@ -109,6 +111,7 @@ class Node:
 
     def close(self) -> None:
         """Ends the node and deletes its folder."""
+        _running.discard(getattr(self, "url", ""))
         if process := getattr(self, "_process", None):
             process.kill()
             process.wait()
