@@ -17,7 +17,7 @@ def on_sigterm():
     signal.signal(signal.SIGTERM, before)
 
 
-def test_application_gets_the_signal_after_all_workers(queue, fastqueue_client, on_sigterm):
+def test_application_gets_the_signal_after_all_workers(queue, fastqueue_client, on_sigterm, caplog):
     job, states = queue.send(1), []
     fastqueue_client.queue("idle").create()
     on_sigterm(lambda: states.append(job.status().state))
@@ -26,6 +26,7 @@ def test_application_gets_the_signal_after_all_workers(queue, fastqueue_client, 
         async def handle(job):
             signal.raise_signal(signal.SIGTERM)
             await idle
+            await asyncio.to_thread(eventually, lambda: "signal handler is called only when" in caplog.text)
 
         idle = asyncio.create_task(AsyncClient().queue("idle").work(handle))
         await AsyncClient().queue("jobs").work(handle)

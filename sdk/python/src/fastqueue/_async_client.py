@@ -1,8 +1,11 @@
 """The client for asyncio. Its classes have the methods of the blocking ones."""
 
+import inspect
 from collections.abc import AsyncIterator, Iterable, Sequence
-from typing import Any, Literal, Self, Unpack, overload
+from functools import update_wrapper
+from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
+from ._awaiting import WatchedSend, dropped_sends
 from ._calls import Api
 from ._message import Message, SendOptions
 from ._newest_last import newest_last
@@ -83,6 +86,15 @@ class AsyncJobSet(SetCalls):
 
 class AsyncQueue(QueueCalls[In, Out]):
     """A queue whose payloads have the type In, and whose results have the type Out."""
+
+    if not TYPE_CHECKING:  # a type checker would then accept any attribute
+
+        def __getattribute__(self, name: str) -> Any:
+            """Notices a send without await in a plain handler. The methods stay coroutine functions, which mocks rely on."""
+            member = object.__getattribute__(self, name)
+            if name in ("send", "send_many") and dropped_sends.get() is not None and inspect.ismethod(member):
+                return update_wrapper(WatchedSend(member), member)
+            return member
 
     async def create(self, **settings: Unpack[QueueSettings]) -> Self:
         """Creates the queue with QueueSettings. An existing queue stays as it is, and any right on it is enough.

@@ -7,6 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, Asyn
 from typing import Any, TypeAlias
 
 from . import _tracing
+from ._awaiting import dropped_sends, finished
 from ._codec import Codec
 from ._endings import GiveUp
 from ._errors import InvalidError, invalid
@@ -81,14 +82,21 @@ class Handling:
 
     def attempt(self, job: Job[Any], wait: Wait) -> Outcome:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
+        dropped: list[str] = []
+        before = dropped_sends.set(dropped)
         try:
             value = self.call(job, wait)
+            if dropped:
+                advice = "In a handler without async, use job.send or a queue of Client."
+                raise GiveUp(f"send_not_awaited: nothing was sent to the async queue {dropped[0]}. {advice}")
             if job._flow:
                 job._flow.check_awaited()
         except BaseException:
             if not (job._flow and job._flow.close()):
                 raise
             value = None
+        finally:
+            dropped_sends.reset(before)
         return (job._flow and job._flow.close() and job._flow.outcome()) or after_return(job, value, self.results)
 
     def call(self, job: Job[Any], wait: Wait) -> Any:
@@ -125,7 +133,7 @@ class Handling:
                     stack.enter_context(manager)
             try:
                 with EndsForks():
-                    value = await self._handler(job)
+                    value = await finished(await self._handler(job))
             except BaseException:
                 if not (job._flow and job._flow.ended):
                     raise

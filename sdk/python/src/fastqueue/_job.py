@@ -18,6 +18,7 @@ from ._operations import QueueCalls, checked_name
 from ._outcome import Outcome
 from ._sets import note_follow_up
 from ._status import SetCounts
+from ._warnings import warn_once
 
 In = TypeVar("In")
 Next = TypeVar("Next")
@@ -168,6 +169,8 @@ class Job(Generic[In]):
 
     def progress(self, text: str) -> None:
         """Shows the first 1,024 bytes of a text in the status of the job. It does not block, so call it as often as you like."""
+        if isinstance(text, (dict, list, tuple)):
+            warn_once(f"Queue {self.queue}: job.progress takes a text, and stores Python's repr of other values. Use json.dumps.")
         self._progress = str(text).encode(errors="replace")[:_MAX_PROGRESS_BYTES].decode(errors="ignore")
         if self._link:
             self._link("progress", self._progress)

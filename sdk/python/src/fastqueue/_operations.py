@@ -30,6 +30,7 @@ from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, s
 from ._option_names import with_position
 from ._queue_settings import LEVEL_3_SETTINGS, QueueSettings, QueueUpdate, api_fields, check_topics, differences
 from ._status import JobStatus
+from ._warnings import warn_once
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -40,6 +41,7 @@ _MAX_BATCH = 1000
 _LONGEST_WAIT = 20  # seconds of one request
 _POLLS_PER_SECOND = 300  # of all waits outside their lane
 _LONGEST_OUTAGE = 60  # seconds for which a wait goes on without a node, once one has responded
+_CHECK_WORKER = "Check that a worker runs."
 _NOT_STORED = "This send has stored nothing, because its set was sealed already. set.jobs() has the members."
 
 
@@ -143,6 +145,11 @@ class QueueCalls(Generic[In, Out]):
         if isinstance(items, str | bytes | dict):
             raise invalid(f"send_many takes a list of payloads, not one {type(items).__name__}. Use send.")
         entries = [self._entry(m.data, options | m.options) if isinstance(m, Message) else self._entry(m, options) for m in items]
+        if key := options.get("key"):
+            groups = [one.get("MessageGroupId") for one in entries if one.get("MessageDeduplicationId") == key]
+            if len(set(groups)) < len(groups):
+                advice = "Give each job its own with Message(data, key=...)."
+                warn_once(f"Queue {self.name}: send_many gives its key to all jobs, so they are duplicates of each other. {advice}")
         results: list[Sent | FastQueueError] = []
         with _tracing.sending(self.name, entries, is_batch=True):
             for batch in _batches(entries):
@@ -264,7 +271,7 @@ def wait_for(look: Callable[[int, float], Call[Out | None]], timeout: Timeout, w
             if is_in_lane:
                 lane.leave()
         if time.monotonic() >= deadline:
-            raise WaitTimeoutError(f"{what} has not ended within the timeout. Check that a worker runs.", code="wait_timeout")
+            raise WaitTimeoutError(f"{what} has not ended within the timeout. {_CHECK_WORKER}", code="wait_timeout")
         yield max(0.0, min(began + 0.05, deadline) - time.monotonic())
 
 
@@ -314,11 +321,21 @@ class JobCalls(Generic[Out]):
         return JobStatus._of((yield from self._peek()))
 
     def _result(self, timeout: Timeout) -> Call[Out]:
+        is_kept = True
+
         def look(wait: int, deadline: float) -> Call[dict[str, Any] | None]:
+            nonlocal is_kept
             peeked = yield from self._peek(wait, deadline)
+            is_kept = "KeepSeconds" in peeked  # a node rejects the wait for other jobs, but a short timeout makes no wait
             return peeked if JobStatus._of(peeked).has_ended else None
 
-        peeked = yield from wait_for(look, timeout, f"Job {self.id or self._key['MessageDeduplicationId']}")
+        try:
+            peeked = yield from wait_for(look, timeout, f"Job {self.id or self._key['MessageDeduplicationId']}")
+        except WaitTimeoutError as late:
+            if not is_kept:
+                late.detail = late.detail.replace(_CHECK_WORKER, "It is not kept, so it will have no result. Send it with keep=SECONDS.")
+                late.args = (late.detail,)
+            raise
         status = JobStatus._of(peeked)
         if status.state != "done":
             reason = status.reason or ""

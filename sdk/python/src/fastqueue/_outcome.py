@@ -4,6 +4,7 @@ import json
 import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ._awaiting import explain_surplus_await
 from ._calls import log
 from ._codec import Codec, utf8_size
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
@@ -87,6 +88,7 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     if job._flow and (name := job._flow.uncaught(error)):
         log.error("Job %s in %s is dead, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
         return failure(describe(error), Dead=True, FailedStep=name)
+    explain_surplus_await(error, job)
     decision = decision_of(error)
     if decision and decision.delay is None:
         log.error("Job %s in %s is dead: %s", job.id, job.queue, decision.reason)

@@ -9,6 +9,7 @@ from queue import SimpleQueue
 from typing import Any
 
 from . import _tracing
+from ._awaiting import UNFINISHED, finished
 from ._clock import unfreeze_loop
 from ._endings import DRAINED
 from ._event_loop import run_job
@@ -28,7 +29,7 @@ async def _await(job: Job[Any], value: Awaitable[Any], *, in_own_loop: bool = Fa
         cancel_when_told(job, task)
     try:
         with EndsForks():
-            result = await value
+            result = await finished(await value)
         if job._flow:
             job._flow.check_awaited()
         return result
@@ -141,6 +142,8 @@ class TaskRunner:
                 try:
                     with EndsForks():
                         value = await self._handling.start(self._handling.decode(job))
+                        if isinstance(value, UNFINISHED):
+                            value = await finished(value)
                     if job._flow:
                         job._flow.check_awaited()
                 except BaseException:

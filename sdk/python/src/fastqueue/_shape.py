@@ -1,7 +1,9 @@
 """Recognizes handlers and middleware that would fail every job, without calling them. If in doubt, they pass."""
 
+import dataclasses
 import dis
 import inspect
+import typing
 from contextlib import AsyncContextDecorator, ContextDecorator, asynccontextmanager, contextmanager
 from itertools import pairwise
 from typing import Any
@@ -20,6 +22,20 @@ def takes_a_job(function: Any) -> bool:
     except TypeError:
         return False
     return True
+
+
+def annotated_record(handler: Any) -> type | None:
+    """Returns the dataclass or model in a handler's annotation, such as Doc for Job[Doc] or Job[list[Doc]]."""
+    try:
+        hints = list(typing.get_args(next(iter(inspect.signature(handler, eval_str=True).parameters.values())).annotation))
+    except Exception:  # annotations can name what only a type checker imports
+        return None
+    while hints:
+        hint = hints.pop()
+        if isinstance(hint, type) and (dataclasses.is_dataclass(hint) or hasattr(hint, "model_fields")):
+            return hint
+        hints += typing.get_args(hint)
+    return None
 
 
 def can_be_middleware(one: Any) -> bool:

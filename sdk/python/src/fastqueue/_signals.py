@@ -47,6 +47,10 @@ def _pass_on(handler: Callable[[], object]) -> None:
         _postponed.append(partial(_raise, error))
 
 
+def has_postponed_handler() -> bool:
+    return bool(_postponed) and any(list(_listeners.values()))
+
+
 def _raise(error: BaseException) -> None:
     raise error
 

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypedDict, Unpack
 
 from . import _clock as time
+from ._awaiting import explain_surplus_await
 from ._codec import Codec
 from ._errors import invalid
 from ._handler import Handler, Handling, Middleware, Wait, checked_middleware
@@ -135,6 +136,7 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
                 run.result = results.decode(fields["Result"]) if fields.get("Result") else results.missing()
                 break
         except Exception as error:
+            explain_surplus_await(error, job)
             run.error, run.follow_ups = error, []
             break
         message["SystemAttributes"]["ApproximateReceiveCount"] = "1"

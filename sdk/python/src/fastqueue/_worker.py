@@ -23,16 +23,22 @@ from ._operations import In, Out, QueueCalls
 from ._pool import Pool
 from ._runners import TaskRunner, ThreadRunner, waiting_in
 from ._settings import Settings, check_names
+from ._shape import annotated_record
 from ._share import Share
-from ._signals import stop_signals
+from ._signals import has_postponed_handler, stop_signals
 from ._slots import STEP, Runner, Slots
 from ._stream import MAX_SUBSCRIBERS, Stream
 from ._until_empty import wait_until_empty
+from ._warnings import warn_once
 from ._work_options import WorkerOptions, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions
 
 _UNSUBSCRIBE_TIME = 2  # seconds for which a stop waits for the jobs that are on their way, to return them
 _DRAINED_HANG_TIME = 2  # seconds for which it waits for jobs after the drain time
+_POSTPONED_HANDLER = (
+    "The application's signal handler is called only when the jobs have ended. "
+    "If it must tell them to end, use handle_signals=False, and let it call worker.stop()."
+)
 
 
 @dataclass
@@ -70,6 +76,7 @@ class Worker:
         self._middleware = checked_middleware(options.get("middleware", ()))
         self._until_empty = switch("until_empty", options.get("until_empty", False))
         self._assignments: list[Assignment] = []
+        self._handlers: dict[object, object] = {}  # by the name of the queue and the addresses of its cluster
         self._stopped = math.inf  # when
         self._hurried = math.inf
         self._error: FastQueueError | None = None
@@ -113,8 +120,18 @@ class Worker:
             return ThreadRunner(slots, lambda lease: handling.run(lease.job, wait))
 
         is_async, concurrency = handling.is_async and not pool, min(concurrency, self._shared or concurrency)
-        self._assignments.append(Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, keep_slot=keep_slot))
+        self._assignments.append(
+            Assignment(queue, runner, is_async, concurrency, visibility, time_limit, drain_time, own_pool, keep_slot=keep_slot)
+        )
+        self._warn_of_mistakes(queue, handler)
         return self
+
+    def _warn_of_mistakes(self, queue: QueueCalls[Any, Any], handler: object) -> None:
+        if self._handlers.setdefault((queue.name, *queue._api.settings.addresses), handler) != handler:
+            log.warning("Queue %s has two handlers, and each job goes to either one. Give each type of job its own queue.", queue.name)
+        if not queue._payloads.has_type and (record := annotated_record(handler)):
+            advice = "Give the type to the queue: client.queue(name, payload=...)."
+            log.warning("Queue %s: the handler expects a %s, but an annotation converts no JSON. %s", queue.name, record.__name__, advice)
 
     def run(self) -> None:
         """Runs jobs until stop, or in the main thread until SIGTERM or Ctrl-C. A second signal ends the drain time.
@@ -280,6 +297,8 @@ class Worker:
             for slots, one in zip(all_slots, self._assignments, strict=True):
                 if now >= self._stopped and slots.wants_jobs and (running := slots.stop()) and one.drain_time < math.inf:
                     log.warning("Stopping: waiting up to %g s for %d jobs in %s", one.drain_time, running, slots.queue)
+                if has_postponed_handler() and slots.runs_jobs():
+                    warn_once(_POSTPONED_HANDLER, topic=(id(self), self._stopped))
                 if now >= (drained := min(self._stopped + one.drain_time, self._hurried)):
                     slots.drain(drained + _DRAINED_HANG_TIME)
                 last_drain = max(last_drain, drained)

@@ -1,0 +1,66 @@
+"""What a worker does about a missing or a surplus `await` in a handler."""
+
+import asyncio
+import linecache
+import re
+import traceback
+from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
+from functools import partial
+from types import CoroutineType
+from typing import Any
+
+UNFINISHED = (CoroutineType, asyncio.Future)
+
+# Set while a plain handler runs: the queues whose sends it has dropped without awaiting them.
+dropped_sends: ContextVar[list[str] | None] = ContextVar("dropped_sends", default=None)
+
+_NOT_AWAITABLE = re.compile(r"can't be (used in 'await' expression|awaited)$")
+_AWAITED_METHOD = re.compile(r"await\s+(\w+)\.(send|progress|check|sleep|has|step|wait|wait_for|call|call_many)\(")
+_ASYNC_FORMS = {"step": "job.step_async", "sleep": "asyncio.sleep"}
+
+
+async def finished(value: Any) -> Any:
+    """Awaits what an async handler has returned without `await`, as in `return deliver(mail)`."""
+    while isinstance(value, UNFINISHED):
+        value = await value
+    return value
+
+
+def explain_surplus_await(error: BaseException, job: object) -> None:
+    """Adds the remedy to Python's error for `await job.send(...)` and the like."""
+    if type(error) is not TypeError or not error.__traceback__ or not _NOT_AWAITABLE.search(str(error)):
+        return
+    *_, (frame, number) = traceback.walk_tb(error.__traceback__)
+    found = _AWAITED_METHOD.search(linecache.getline(frame.f_code.co_filename, number))
+    if found and frame.f_locals.get(found[1]) is job:
+        remedy = f"Use {_ASYNC_FORMS[found[2]]}" if found[2] in _ASYNC_FORMS else "It never blocks, so remove the await"
+        error.args = (f"{error}: job.{found[2]} takes no await. {remedy}.",)
+
+
+class _Send:
+    """Notes its queue if its coroutine is dropped before it has begun."""
+
+    def __init__(self, queue: str, dropped: list[str]) -> None:
+        self._queue = queue
+        self._dropped = dropped
+        self._has_begun = False
+
+    async def run(self, send: Callable[[], Awaitable[Any]]) -> Any:
+        self._has_begun = True
+        return await send()
+
+    def __del__(self) -> None:
+        if not self._has_begun:
+            self._dropped.append(self._queue)
+
+
+class WatchedSend(partial[Any]):
+    """A method of an async queue in a plain handler. As a partial, it still counts as a coroutine function."""
+
+    def __call__(self, /, *args: Any, **options: Any) -> Any:
+        method: Any = self.func
+        dropped = dropped_sends.get()
+        if dropped is None or asyncio._get_running_loop():
+            return method(*args, **options)
+        return _Send(method.__self__.name, dropped).run(partial(method, *args, **options))
