@@ -7,6 +7,7 @@ import { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
 import { noteFollowUp, type SetCounts } from "./job-set.js";
 import type { SendOptions } from "./message.js";
 import { type Destination, destinationOf, fitTogether, maxOutgoing, type Outgoing, toOutgoing } from "./outgoing.js";
+import { progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
 import { reasonOf } from "./reason.js";
 import { failedEntry } from "./step-errors.js";
@@ -196,7 +197,7 @@ export class Attempt implements Job {
   }
 
   #report(text: string): void {
-    this.#channel({ type: "progress", text: String(text) });
+    this.#channel({ type: "progress", text: progressText(text) });
   }
 
   #addFollowUp(queue: string | { name: string }, data: unknown, options: SendOptions = {}): void {

@@ -3,7 +3,7 @@ import { Codec } from "./codec.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import type { Http } from "./http.js";
 import { entryOf, type StepEntry, type WireEntry } from "./step-entry.js";
-import { type WaitOptions, waitFor } from "./wait.js";
+import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
 
 export type JobState = "delayed" | "ready" | "leased" | "dead" | "done" | "cancelled" | "expired";
 
@@ -39,6 +39,7 @@ export interface Peeked {
   Attempts: number;
   Progress?: string;
   Result?: string;
+  KeepSeconds?: number;
   Failures?: { Error: string }[];
   MessageDeduplicationId?: string;
   MessageGroupId?: string;
@@ -116,14 +117,18 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
    */
   async result(options: WaitOptions = {}): Promise<Out> {
     let name = this.#name;
-    const done = await waitFor(this.#source.http.waits, this.id ? `Job ${this.id}` : "The job", options, async (wait, deadline, signal) => {
+    let advice = checkWorker;
+    const look = async (wait: number, deadline: number, signal?: AbortSignal) => {
       const job = await this.#peek(name, wait, deadline, signal);
       name = { MessageId: job.MessageId }; // the key can be free when the job has ended
       if (job.State === "dead" || job.State === "cancelled" || job.State === "expired") {
         throw new JobFailedError(job.MessageId, job.State, job.Failures?.at(-1)?.Error ?? "", job.ReplacedBy);
       }
+      // A node rejects the wait for such a job, but a short timeout makes no wait.
+      if (!job.KeepSeconds) advice = "It is not kept, so it will have no result. Send it with the option keep.";
       return job.State === "done" ? job : undefined;
-    });
+    };
+    const done = await waitFor(this.#source.http.waits, this.id ? `Job ${this.id}` : "The job", options, look, () => advice);
     return (done.Result ? this.#source.result.decode(done.Result) : this.#source.result.decodeMissing()) as Out;
   }
 

@@ -34,3 +34,13 @@ export class Progress {
     return undefined;
   }
 }
+
+/** JavaScript can pass any value as the progress. An object without a text of its own becomes JSON. */
+export function progressText(value: unknown): string {
+  const text = String(value);
+  try {
+    return typeof value === "object" && text.includes("[object Object]") ? (JSON.stringify(value) ?? text) : text;
+  } catch {
+    return text; // a progress must not fail its job
+  }
+}

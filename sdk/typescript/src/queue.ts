@@ -139,6 +139,10 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
         trace?.inject(entry);
         entries.push(entry);
       }
+      const withKey = options?.key ? entries.filter((entry) => entry.MessageDeduplicationId === options.key) : [];
+      if (new Set(withKey.map((entry) => entry.MessageGroupId)).size < withKey.length) {
+        this.#warn("sendMany gives its key to all jobs, so they are duplicates of each other. Give each job its own: { data, key }");
+      }
       trace?.set("messaging.batch.message_count", entries.length);
       const jobs = await sendEntries<Out>(this.#source, entries);
       if (jobs.some((job) => job instanceof FastQueueError)) throw new BatchError(jobs);

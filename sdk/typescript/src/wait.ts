@@ -13,6 +13,8 @@ export interface WaitOptions {
 
 type Look<T> = (wait: number, deadline: number, signal?: AbortSignal) => Promise<T | undefined>;
 
+export const checkWorker = "Check that a worker runs, or wait again.";
+
 /** How long a wait goes on while no node responds, once one has. */
 const longestOutageMs = 60_000;
 /** The time for the last response, after the timeout. */
@@ -21,11 +23,11 @@ const graceMs = 2000;
 const pollStepMs = 1000 / 300;
 
 /** Calls look until it returns a value. */
-export async function waitFor<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>): Promise<T> {
+export async function waitFor<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>, advise = () => checkWorker): Promise<T> {
   checkOptions(options, ["timeout", "signal"]);
   const { signal } = options;
   checkSignal(signal);
-  if (!signal) return poll(lane, what, options, look);
+  if (!signal) return poll(lane, what, options, look, advise);
   if (signal.aborted) throw signal.reason;
   const own = new AbortController(); // each request adds a listener
   return new Promise((resolve, reject) => {
@@ -33,25 +35,26 @@ export async function waitFor<T>(lane: Lane, what: string, options: WaitOptions,
       reject(signal.reason);
       own.abort();
     });
-    poll(lane, what, options, (wait, deadline) => look(wait, deadline, own.signal))
+    poll(lane, what, options, (wait, deadline) => look(wait, deadline, own.signal), advise)
       .finally(ignore)
       .then(resolve, reject);
   });
 }
 
 /** The first look is short, because only a response lets the wait outlive an outage. */
-async function poll<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>): Promise<T> {
+async function poll<T>(lane: Lane, what: string, options: WaitOptions, look: Look<T>, advise: () => string): Promise<T> {
   const end = performance.now() + 1000 * checkNumber("timeout", options.timeout ?? Infinity, 0, Infinity);
   let responded: number | undefined;
   for (;;) {
     const isInLane = await lane.enter(Math.min(100 + lane.waiting * pollStepMs, end - performance.now()));
     const began = performance.now();
     const wait = isInLane ? Math.max(0, Math.min(responded ? 20 : 1, Math.floor((end - began + 50) / 1000))) : 0;
-    let advice = "Check that a worker runs, or wait again.";
+    let advice: string;
     try {
       const value = await look(wait, end + graceMs);
       if (value !== undefined) return value;
       responded = performance.now();
+      advice = advise();
     } catch (error) {
       const now = performance.now();
       const givesUp = !responded || now - responded > longestOutageMs + 1000 * wait;

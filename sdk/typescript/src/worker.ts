@@ -27,7 +27,12 @@ export class Worker {
     if (this.#isRunning) throw invalid("The worker is running. Add all queues before run.");
     if (!queue?.parts) throw invalid("The first argument of add must be a queue, such as client.queue(name).");
     checkOptions(options, handlerOptionNames);
-    this.#assignments.push(assign(queue.parts, handler, options, this.#options));
+    const added = assign(queue.parts, handler, options, this.#options);
+    if (this.#assignments.some((other) => areRivals(added, other))) {
+      const { logger = added.connection.logger } = this.#options;
+      logger.warn(`fastqueue: queue ${queue.name} has two handlers, and each job goes to either one. Give each type of job its own queue`);
+    }
+    this.#assignments.push(added);
     return this;
   }
 
@@ -42,4 +47,10 @@ export class Worker {
       this.#isRunning = false;
     }
   }
+}
+
+/** Reports whether two different handlers have the same queue of the same cluster. */
+function areRivals(a: Assignment, b: Assignment): boolean {
+  const isSameQueue = a.queue === b.queue && String(a.connection.settings.urls) === String(b.connection.settings.urls);
+  return isSameQueue && (a.plan.children?.module ?? a.handler) !== (b.plan.children?.module ?? b.handler);
 }

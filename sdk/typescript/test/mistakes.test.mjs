@@ -1,0 +1,36 @@
+// Obvious programs that must work, or say what is wrong.
+
+import { test } from "vitest";
+import { Worker } from "../dist/index.js";
+import { run } from "../dist/testing.js";
+import { failure, newClient, newQueue } from "./helpers.mjs";
+
+async function withLogs() {
+  const logs = [];
+  return { logs, queue: newClient({ logger: { warn: (text) => logs.push(text) } }).queue((await newQueue()).name) };
+}
+
+test("a second handler of a queue gets a warning", async (t) => {
+  const { logs, queue } = await withLogs();
+  const worker = new Worker().add(queue, String).add(queue, String);
+  t.expect(logs).toEqual([]);
+  worker.add(queue, Boolean);
+  t.expect(logs.join()).toMatch(`${queue.name} has two handlers`);
+});
+
+test("one key for many jobs gets a warning", async (t) => {
+  const { logs, queue } = await withLogs();
+  await queue.sendMany([{ data: 1 }, { data: 2, key: "own" }], { key: "a" });
+  t.expect(logs).toEqual([]);
+  await queue.sendMany([{ data: 1 }, { data: 2 }], { key: "b" });
+  t.expect(logs.join()).toMatch("gives its key to all jobs");
+});
+
+test("a short wait says that the job is not kept", async (t) => {
+  const job = await (await newQueue()).send(1, { keep: 0 });
+  t.expect((await failure(job.result({ timeout: 0.5 }))).message).toMatch("not kept");
+});
+
+test("an object as the progress becomes JSON", async (t) => {
+  t.expect((await run((job) => job.progress({ done: 1 }), 1)).progress).toEqual(['{"done":1}']);
+});
