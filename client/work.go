@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math"
 	"net/http"
 	"os"
@@ -68,7 +69,7 @@ type WorkerOptions struct {
 	// jobs continue, and the other messages stay in the queue. Work calls it often and holds a lock, so it must not block. nil means Concurrency.
 	Throttle func() int
 	// OnError is called for failed jobs and requests, and for jobs that wait to run alone. Work continues. Several
-	// goroutines may call it at the same time. nil means that nothing reports them, because Work does not log.
+	// goroutines may call it at the same time. nil means a warning in the default logger of log/slog.
 	OnError func(error)
 
 	// Batch is the largest number of messages in one receive. 0 means MaxBatch.
@@ -98,9 +99,6 @@ func (o WorkerOptions) withDefaults() WorkerOptions {
 	o.VisibilityTimeout = max(o.VisibilityTimeout, 2*time.Second)
 	if o.DrainTime == 0 {
 		o.DrainTime = DefaultDrainTime
-	}
-	if o.OnError == nil {
-		o.OnError = func(error) {}
 	}
 	return o
 }
@@ -180,6 +178,9 @@ func (c *Client) Work(ctx context.Context, queue string, o WorkerOptions, job fu
 }
 
 func (c *Client) newWorker(ctx context.Context, queue string, o WorkerOptions, job func(context.Context, Delivery) error, mu *sync.Mutex) *worker {
+	if o.OnError == nil {
+		o.OnError = func(err error) { slog.Warn("fastqueue: worker", "queue", queue, "error", err) }
+	}
 	w := &worker{
 		c: c, queue: queue, name: workerName(), o: o, job: o.Middleware.around(queue, job), mu: mu,
 		values: context.WithoutCancel(ctx), changed: make(chan struct{}, 1), left: math.MaxInt, stopped: make(chan struct{}),

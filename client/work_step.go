@@ -44,7 +44,7 @@ func Step[T any](ctx context.Context, d Delivery, name string, run func(context.
 		if err != nil {
 			return "", err
 		}
-		text, err := json.Marshal(value)
+		text, err := marshalValue(value)
 		if err == nil {
 			err = json.Unmarshal(text, new(T)) // once it is saved, no run could go on
 		}

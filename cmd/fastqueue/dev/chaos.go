@@ -53,7 +53,7 @@ func (d *devCluster) runChaos(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	working, stop := context.WithCancel(ctx)
 	all.Go(func() error {
-		return cli.UnlessStopped(working, api.Work(working, chaosQueue, client.WorkerOptions{Concurrency: 32, VisibilityTimeout: chaosLease}, c.run))
+		return cli.UnlessStopped(working, api.Work(working, chaosQueue, client.WorkerOptions{Concurrency: 32, VisibilityTimeout: chaosLease, OnError: func(error) {}}, c.run))
 	})
 	all.Go(func() error {
 		c.showProgress(working, end, d.duration)

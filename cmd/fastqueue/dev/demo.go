@@ -184,7 +184,7 @@ func (s *demoShop) produceSets(ctx context.Context, q demoQueue) error {
 }
 
 func (s *demoShop) work(ctx context.Context, q demoQueue) error {
-	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond}
+	options := client.WorkerOptions{Concurrency: q.workers, DrainTime: time.Millisecond, OnError: func(error) {}}
 	if q.name == demoOrders.name {
 		return s.api.Work(ctx, q.name, options, s.checkOut)
 	}

@@ -44,7 +44,7 @@ func (w *worker) runHandlers(ctx context.Context) {
 	api, err := client.New(config)
 	if err == nil {
 		defer api.Close()
-		o := client.WorkerOptions{Concurrency: h.slots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second}
+		o := client.WorkerOptions{Concurrency: h.slots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second, OnError: func(error) {}}
 		err = api.Work(ctx, handledQueue, o, h.run)
 	}
 	if err != nil {

@@ -69,7 +69,7 @@ func (w *worker) runSteps(ctx context.Context, mortal bool) {
 		defer s.kill()
 		defer api.Close()
 		o := client.WorkerOptions{
-			Concurrency: stepSlots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second,
+			Concurrency: stepSlots, VisibilityTimeout: handledLease, Wait: longestWait, DrainTime: time.Second, OnError: func(error) {},
 		}
 		err := api.WorkQueues(ctx, o,
 			client.Handler{Queue: flowsQueue, Job: s.runJob}, client.Handler{Queue: movedFlowsQueue, Job: s.runJob},
