@@ -18,21 +18,26 @@ def fastqueue_node() -> Iterator[Node]:
 
 
 @pytest.fixture
-def fastqueue_client(fastqueue_node: Node, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
-    """A client of a node without queues. During the test, all clients without an address of their own use that node."""
-    fastqueue_node.reset()
+def fastqueue_client(_fastqueue_empty_node: Node, monkeypatch: pytest.MonkeyPatch) -> Iterator[Client]:
+    """A client of a node without queues. During the test, all clients of FASTQUEUE_URL use that node."""
     with ExitStack() as stack:
+        _use_node(_fastqueue_empty_node, monkeypatch, stack)  # again, because other fixtures can set the variables
+        yield stack.enter_context(_fastqueue_empty_node.client())
+
+
+@pytest.fixture
+def _fastqueue_empty_node(fastqueue_node: Node) -> Iterator[Node]:
+    fastqueue_node.reset()
+    with ExitStack() as stack, pytest.MonkeyPatch.context() as monkeypatch:
         _use_node(fastqueue_node, monkeypatch, stack)
-        yield stack.enter_context(fastqueue_node.client())
+        yield fastqueue_node
 
 
 @pytest.fixture(autouse=True)
-def _fastqueue_isolation(request: pytest.FixtureRequest) -> Iterator[None]:
+def _fastqueue_isolation(request: pytest.FixtureRequest) -> None:
     """Keeps the other fixtures of a test with fastqueue_client off the real cluster, whatever their order is."""
-    with ExitStack() as stack:
-        if "fastqueue_client" in request.fixturenames and "fastqueue_node" in request.fixturenames:
-            _use_node(request.getfixturevalue("fastqueue_node"), stack.enter_context(pytest.MonkeyPatch.context()), stack)
-        yield
+    if "_fastqueue_empty_node" in request.fixturenames:
+        request.getfixturevalue("_fastqueue_empty_node")
 
 
 def _use_node(node: Node, monkeypatch: pytest.MonkeyPatch, stack: ExitStack) -> None:

@@ -84,12 +84,12 @@ class Address:
 
 class Settings:
     from_environment: ClassVar[weakref.WeakSet["Settings"]] = weakref.WeakSet()
-    """The settings of all clients that were created without an address."""
+    """The settings of all clients that were created without an address, or with that of FASTQUEUE_URL."""
 
     def __init__(self, url: str | Sequence[str] | None, options: ClientOptions) -> None:
         check_names(options, ClientOptions)
         env = os.environ
-        has_own_url = bool(url)
+        has_own_url = bool(url) and url not in (given := env.get("FASTQUEUE_URL", ""), given.split(","))
         url = url or env.get("FASTQUEUE_URL") or "http://127.0.0.1:9080"
         urls = url.split(",") if isinstance(url, str) else url
         self.addresses = [Address.parse(one.strip().rstrip("/").removesuffix("/v1")) for one in urls]
