@@ -45,6 +45,15 @@ def test_returned_coroutine_is_awaited(queue, middleware):
     assert job.result(0) == testing.run(handle, 1, middleware=middleware).result == ["sent"]
 
 
+def test_returned_task_stays_in_the_background(queue, caplog):
+    async def handle(job):
+        return asyncio.create_task(asyncio.sleep(600))
+
+    queue.send(1, keep=0)
+    queue.work(handle, until_empty=True, time_limit=5)
+    assert queue.details()["dead"] == 0 and "has returned a task" in caplog.text
+
+
 def test_surplus_await_is_explained(queue):
     async def sends(job):
         await job.send(queue, 1)
@@ -70,6 +79,8 @@ def test_plain_handler_cannot_drop_an_async_send(queue):
         return inspect.iscoroutinefunction(mails.send)
 
     assert "nothing was sent to the async queue jobs" in str(testing.run(drops, 1).error)
+    in_step = testing.run(lambda job: [job.step("ask", drops, job), job.wait("pause", 1)], 1)
+    assert "send_not_awaited" in str(in_step.error) and not in_step.steps
     assert testing.run(awaits, 1).result is True and queue.details()["ready"] == 1
 
 

@@ -10,6 +10,9 @@ from functools import partial
 from types import CoroutineType
 from typing import Any
 
+from ._endings import GiveUp
+from ._warnings import warn_once
+
 UNFINISHED = (CoroutineType, asyncio.Future)
 
 # Set while a plain handler runs: the queues whose sends it has dropped without awaiting them.
@@ -23,8 +26,18 @@ _ASYNC_FORMS = {"step": "job.step_async", "sleep": "asyncio.sleep"}
 async def finished(value: Any) -> Any:
     """Awaits what an async handler has returned without `await`, as in `return deliver(mail)`."""
     while isinstance(value, UNFINISHED):
+        if isinstance(value, asyncio.Task):  # it runs by itself, and may be meant for the background
+            warn_once("A handler has returned a task, and its job does not wait for that task. Use `return await`.")
+            break
         value = await value
     return value
+
+
+def check_sends() -> None:
+    """Raises GiveUp if the running handler has dropped a send, because another attempt would do the same."""
+    if dropped := dropped_sends.get():
+        advice = "In a handler without async, use job.send or a queue of Client."
+        raise GiveUp(f"send_not_awaited: nothing was sent to the async queue {dropped[0]}. {advice}")
 
 
 def explain_surplus_await(error: BaseException, job: object) -> None:

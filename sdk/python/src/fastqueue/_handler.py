@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, Asyn
 from typing import Any, TypeAlias
 
 from . import _tracing
-from ._awaiting import dropped_sends, finished
+from ._awaiting import check_sends, dropped_sends, finished
 from ._codec import Codec
 from ._endings import GiveUp
 from ._errors import InvalidError, invalid
@@ -82,13 +82,10 @@ class Handling:
 
     def attempt(self, job: Job[Any], wait: Wait) -> Outcome:
         """Raises the error of the job. If its steps have ended the run, they decide, whatever the handler has done."""
-        dropped: list[str] = []
-        before = dropped_sends.set(dropped)
+        before = dropped_sends.set([])
         try:
             value = self.call(job, wait)
-            if dropped:
-                advice = "In a handler without async, use job.send or a queue of Client."
-                raise GiveUp(f"send_not_awaited: nothing was sent to the async queue {dropped[0]}. {advice}")
+            check_sends()
             if job._flow:
                 job._flow.check_awaited()
         except BaseException:
@@ -147,6 +144,7 @@ def _for_middleware(job: Job[Any], value: Any) -> Any:
     if job._flow:
         job._flow.check_awaited()
         job._flow.outcome()
+    check_sends()
     return value
 
 

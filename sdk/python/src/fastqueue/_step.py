@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypedDict
 
 from . import _tracing
+from ._awaiting import check_sends
 from ._calls import log
 from ._codec import utf8_size
 from ._endings import LEASE_LOST, TIME_LIMIT, GiveUp, JobCancelled, StepFailed
@@ -216,10 +217,13 @@ class Step:
             value.close()
             return invalid_step(f'the function of step "{self._name}" is async. Use await job.step_async(...)')
         try:
+            check_sends()
             text = self._codec.encode(value)
             size = utf8_size(text, "value")
         except Exception as error:  # also from the validators of a type
-            return invalid_step(f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError) else repr(error)}')
+            return invalid_step(
+                f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError | GiveUp) else repr(error)}'
+            )
         if size > _MAX_VALUE_BYTES:
             advice = "Store it elsewhere, and return its address"
             return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')

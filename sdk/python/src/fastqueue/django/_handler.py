@@ -14,6 +14,7 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
+from .._awaiting import check_sends
 from .._codec import Codec
 from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
 from .._errors import FastQueueError
@@ -99,6 +100,7 @@ def _storable(job: Job[Any], value: object) -> object:
     except (TypeError, ValueError, RecursionError) as error:
         raise GiveUp(TypeError(f"The return value cannot be JSON: {error}")) from None
     try:
+        check_sends()
         after_return(job, value, Codec("result"))
     except GiveUp as error:
         raise GiveUp(ValueError(error.reason)) from None
