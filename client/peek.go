@@ -18,7 +18,7 @@ type Filter struct {
 	State       State                `json:"State,omitzero"`          // empty: all states of messages that are not finished
 	Group       string               `json:"MessageGroupId,omitzero"` // as in Message.Group
 	Worker      string               `json:"Worker,omitzero"`         // worker that received the message last
-	Error       string               `json:"Error,omitzero"`          // beginning of the newest error
+	Error       string               `json:"Error,omitzero"`          // beginning of the newest error; peeks and retries also match its outermost exception
 	Attributes  map[string]Attribute `json:"Attributes,omitempty"`    // the message can have others, too
 	Text        string               `json:"Text,omitzero"`           // part of the body
 	MinAttempts int                  `json:"MinAttempts,omitzero"`    // at least this many attempts

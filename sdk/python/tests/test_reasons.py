@@ -48,6 +48,12 @@ def test_reason_begins_with_the_real_error(error, lines):
     assert describe(error).splitlines() == lines
 
 
+def test_reason_ends_with_the_raised_group():
+    with pytest.raises(ExceptionGroup) as raised:
+        raise group(*map(ValueError, range(9)))
+    assert describe(raised.value).splitlines()[-1].startswith("raised as ExceptionGroup: several")
+
+
 def test_reason_of_endless_errors_is_short():
     circle, chain = ValueError("a"), ValueError("root")
     caused(circle, caused(ValueError("b"), circle))

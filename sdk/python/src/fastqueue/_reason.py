@@ -97,6 +97,8 @@ def describe(error: str | BaseException | None) -> str:
     if (handled := chain[-1].__context__) is not None and not chain[-1].__suppress_context__:
         others.append(("while handling", next(chains(handled))[-1]))
     lines = list(dict.fromkeys(f"{how} {headline(one, 250)}" for how, one in others))
+    if isinstance(error, BaseExceptionGroup) and error.__traceback__:  # filters look for what the handler has raised
+        lines = [*lines[: _MAX_OTHERS - 1], f"raised as {headline(error, 250)}"]
     head, tail = headline(chain[real]) + "\n", "\n".join(lines[:_MAX_OTHERS])
     frames = [line for one in chain[: real + 1] for line in traceback.format_tb(one.__traceback__)]
     trace = "".join(frames or traceback.format_tb(error.__traceback__)).encode(errors="replace")
