@@ -67,6 +67,15 @@ var leftOut = []omission{
 		},
 	},
 	{
+		reason: "They expect errors for values that 0.3 accepted, and that now get a warning. " +
+			"Today's tests check the values that are still rejected.",
+		commits: []string{release.Level3},
+		tests: []releasedTest{
+			{pytestDir + "test_arrival.py", "test_changed_value_is_rejected"},
+			{vitestDir + "arrival.test.mjs", "values that JSON would lose are rejected"},
+		},
+	},
+	{
 		reason:  "It calls methods whose signatures differ between the releases (see clientExceptions).",
 		commits: []string{release.Schema2},
 		tests:   []releasedTest{{"client/calls_test.go", "TestCallsOnTheWire"}},

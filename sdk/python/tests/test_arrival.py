@@ -64,6 +64,8 @@ def in_model(hint, value):
         (Open, Open(token=SecretStr("hush")), "payload.token would arrive as asterisks"),
         (list[Row], [{"id": ID, "code": "00710"}], "payload[0].code would arrive as Decimal"),
         (dict, {"id": ID, "a": in_model(SecretStr, "hush")[1]}, "have a secret arrive as asterisks"),
+        (dict[str, Decimal | str], {1: "00710"}, "payload[1] would arrive as Decimal"),
+        (dict, {1: "a", "1": "b"}, "payload[1] would not arrive"),
         (Row, {"more": 1, "id": ID, "code": "00710"}, "payload.code would arrive as Decimal"),
     ],
 )
@@ -89,7 +91,8 @@ def test_changed_value_is_rejected(kind, value, reason):
         (float, 2**53 + 1, "payload would arrive with another value"),
         (Stamped, Stamped(), "payload.stamp would arrive with another value"),
         (dict, {"user": ID, "owner": ID}, "payload.user would arrive as str"),
-        (UUID | str, str(ID), "payload would arrive as UUID"),
+        (datetime | str, "2030-01-01T00:00:00.000Z", "payload would arrive as datetime"),
+        (UUID | str, ID.hex, "payload would arrive as UUID"),
     ],
 )
 def test_conversion_gets_one_warning_but_no_step_takes_it(kind, value, reason, caplog):

@@ -29,9 +29,12 @@ export function lostInText(value: unknown, text: string, isStrict: boolean): Los
     if (types.isPromise(part)) lose("a Promise", true);
     else if (Object(part)[Symbol.toStringTag] === "Response") lose("a Response", isStrict);
     else if (ArrayBuffer.isView(part) || types.isAnyArrayBuffer(part)) lose("binary data", false);
-    else if (members.length > 0) for (const member of members) parts.push(member);
-    else if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
-    else if (types.isNativeError(part) || types.isRegExp(part)) lose("an Error or RegExp", false);
+    else if (members.length === 0) {
+      const kind = Object.prototype.toString.call(part).slice(8, -1);
+      if (types.isMap(part) || types.isSet(part)) lose("a Map or Set", isStrict || part.size > 0);
+      else if (!["Object", "Array", "Number", "Boolean", "String"].includes(kind)) lose(`an instance of ${kind}`, false);
+    }
+    for (const member of members) parts.push(member);
   }
   return losses;
 }

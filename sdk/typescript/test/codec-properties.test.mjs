@@ -33,6 +33,7 @@ function generate(seed, depth) {
     new Map([[1, 2]]),
     new Set(),
     /a/,
+    new URLSearchParams("a=1"),
     new Error("a"),
     Uint8Array.of(1),
     Promise.resolve(),

@@ -1,13 +1,15 @@
 """Compares a typed value with what its reader gets. Errors name no values, which can be secret."""
 
 import dataclasses
+import json
 import types
 import typing
 from collections import deque
 from collections.abc import Iterator, Mapping
-from datetime import datetime
+from datetime import date, datetime, time
 from functools import lru_cache
 from typing import Any, NamedTuple
+from uuid import UUID
 
 from ._schema import plain
 
@@ -57,10 +59,19 @@ def _compare(sent: Any, read: Any, path: Path, changes: list[Change]) -> None:
             if key in read:
                 _compare(before, read[key], (*path, key), changes)
             else:
-                how = "not arrive" if isinstance(key, str) else "not arrive under this key"
-                changes.append(Change((*path, key), f"{how}. Use keys that are str, and that the type has"))
+                _check_lost_key(sent, read, (*path, key), changes)
     elif not _is_equal(sent, read):
         _check_conversion(sent, read, path, changes)
+
+
+def _check_lost_key(sent: Mapping[Any, Any], read: Mapping[Any, Any], path: Path, changes: list[Change]) -> None:
+    key, advice = path[-1], "Use keys that are str, and that the type has"
+    text = json.dumps(key) if type(key) in _SCALARS and not isinstance(key, str) else str(key)
+    if text in read:
+        changes.append(Change(path, f"not arrive under this key, but under its text. {advice}", destroys=text in sent))
+        _compare(sent[key], read[text], path, changes)
+    else:
+        changes.append(Change(path, f"not arrive. {advice}"))
 
 
 def _leaves(value: Any) -> Iterator[Any]:
@@ -141,10 +152,10 @@ def _check_conversion(sent: Any, read: Any, path: Path, changes: list[Change]) -
 
 def _loses_text(sent: Any, read: Any) -> bool:
     """Reports whether a text becomes a value that has another text, as "00710" becomes 710."""
-    if not isinstance(sent, str):
+    if not isinstance(sent, str) or isinstance(read, date | time | UUID):  # those have several spellings
         return False
     try:
-        return bool(plain(read) != (sent.replace("Z", "+00:00") if isinstance(read, datetime) else sent))
+        return bool(plain(read) != sent)
     except TypeError:
         return str(read) != sent
 
