@@ -35,15 +35,17 @@ var unmistakableCode = regexp.MustCompile(`^((queue|message|receipt|set|schedule
 // isOfMock reports whether an error without an outcome or request ID comes from a user's mock of a
 // node: it has one of our codes with the right status, and no field that a node does not write.
 //
-// A gateway can also say "forbidden" or "not_found", and that must not end a worker. So once a real
-// node has responded, only the unmistakable codes count.
+// A gateway can also say "forbidden", and that must neither end a worker nor prevent a failover. So
+// with a real node or several addresses, only the unmistakable codes count. "not_found" never does,
+// because a worker that starts before the route of its gateway must wait.
 func (c *Client) isOfMock(status int, body []byte) bool {
 	var b errorBody
 	if json.Unmarshal(body, &b, json.RejectUnknownMembers(true)) != nil {
 		return false
 	}
 	isOwn := ownError.MatchString(fmt.Sprint(status, " ", b.Code))
-	return isOwn && (!c.knowsRealNode.Load() || unmistakableCode.MatchString(b.Code))
+	mayBeGateway := c.knowsRealNode.Load() || len(c.bases) > 1 || b.Code == "not_found"
+	return isOwn && (!mayBeGateway || unmistakableCode.MatchString(b.Code))
 }
 
 // talksToMock reports whether all responses of the API so far have come from a mock.

@@ -23,6 +23,9 @@ func TestMockNeedsOnlyTheCode(t *testing.T) {
 			`{"code":%q,"message":"Log in."}`: CodeBadResponse,
 		} {
 			body := fmt.Sprintf(format, row[2])
+			if row[2] == "not_found" {
+				want = CodeBadResponse
+			}
 			if e := new(Client).failure(nil, &http.Response{StatusCode: status}, []byte(body)); e.Code != want {
 				t.Errorf("%d %s: %v", status, body, e)
 			}

@@ -201,7 +201,9 @@ export class Http {
           clearTimeout(timer);
           const status = response.statusCode ?? 0;
           const isSuccess = status < 300 && (call.expect ? value && call.expect in value : value || status === 204);
-          const failure = isSuccess ? undefined : responseFailure(url, response, value, this.#knowsRealNode);
+          const failure = isSuccess
+            ? undefined
+            : responseFailure(url, response, value, this.#knowsRealNode || this.#settings.urls.length > 1);
           this.#knowsRealNode ||= Boolean(failure ? failure.requestId : response.headers["x-request-id"]);
           resolve(failure ? { failure } : { value: value ?? {} });
         }, fail);

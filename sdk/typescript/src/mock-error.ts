@@ -28,11 +28,11 @@ const ownFields = ["code", "detail", "right", "request_id", "outcome"];
 
 /**
  * An error of a mock has one of our codes with the right status, and no field that a node does not write.
- * A gateway can also say "forbidden" or "not_found", and that must not end a worker. So once a real
- * node has responded, only the unmistakable codes count.
+ * A gateway can also say "forbidden" or "not_found", and that must neither end a worker nor prevent
+ * a failover. So with a real node or several addresses (mayBeGateway), only the unmistakable codes count.
  */
-export function isOfMock(status: number, body: { code?: string }, knowsRealNode: boolean): boolean {
-  if (knowsRealNode && !unmistakableCode.test(String(body.code))) return false;
+export function isOfMock(status: number, body: { code?: string }, mayBeGateway: boolean): boolean {
+  if (mayBeGateway && !unmistakableCode.test(String(body.code))) return false;
   const isOwn = ownErrors.some((pattern) => pattern.test(`${status} ${body.code}`));
   return isOwn && Object.keys(body).every((field) => ownFields.includes(field));
 }

@@ -44,13 +44,13 @@ export function responseFailure(
   url: string,
   response: IncomingMessage,
   body: Partial<WireError> | undefined,
-  knowsRealNode: boolean,
+  mayBeGateway: boolean,
 ): Failure {
   const status = response.statusCode ?? 0;
   const retry_after = Number(response.headers["retry-after"]) || 0;
   if (isOfApi(body)) return wireFailure({ ...body, detail: String(body.detail ?? ""), status, retry_after });
   const outcome = status >= 300 && status < 500 ? "not_applied" : "unknown";
-  if (body?.code && isOfMock(status, body, knowsRealNode)) {
+  if (body?.code && isOfMock(status, body, mayBeGateway)) {
     return wireFailure({ code: body.code, detail: String(body.detail ?? ""), status, outcome, retry_after });
   }
   if (status >= 500 || status === 408 || status === 429) {

@@ -31,7 +31,10 @@ export function dial(url: string, session: string, authorization: string, settin
     const timer = setTimeout(() => onError(new Error("the timeout is over")), settings.timeoutMs);
     socket.on("error", onError).on("close", onClose);
     socket.on("unexpected-response", (_, response) => {
-      readObject(response).then((body) => fail(explain(responseFailure(url, response, body, hasConnected))), onError);
+      readObject(response).then(
+        (body) => fail(explain(responseFailure(url, response, body, hasConnected || settings.urls.length > 1))),
+        onError,
+      );
     });
     let wire: Opened["wire"];
     socket.once("upgrade", (response) => {
