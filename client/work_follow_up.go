@@ -24,15 +24,16 @@ var positionOfFollowUp = regexp.MustCompile(`^(?:Nothing was changed, because )?
 
 // ending is the delete of a job that has succeeded, or the return of one that waits.
 type ending struct {
-	result    string
-	wait      *ReturnOptions // nil: the job has succeeded
-	followUps []FollowUp     // or the children of the wait
-	unread    []int          // positions of the signals that no wait has taken
-	overflow  bool           // the follow-up messages may fill a queue to twice its maximum length
-	isTooOld  bool           // the cluster, for overflow
-	full      string         // the queue for which the job waits
-	reported  time.Time      // when OnError was told of that
-	rejected  time.Time      // when the cluster first rejected the request
+	result      string
+	wait        *ReturnOptions // nil: the job has succeeded
+	followUps   []FollowUp     // or the children of the wait
+	unread      []int          // positions of the signals that no wait has taken
+	overflow    bool           // the follow-up messages may fill a queue to twice its maximum length
+	isTooOld    bool           // the cluster, for overflow
+	full        string         // the queue for which the job waits
+	obstruction string         // what that queue does, for the log
+	reported    time.Time      // when OnError was told of that
+	rejected    time.Time      // when the cluster first rejected the request
 }
 
 // awaitsTarget reports whether the follow-up messages lack a queue, set or permission that may still come.
@@ -100,8 +101,8 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 	}
 	switch {
 	case err == ErrDrained:
-		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s has no room for its %s",
-			j.MessageID, e.full, e.sends()))
+		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s %s its %s",
+			j.MessageID, e.full, e.obstruction, e.sends()))
 		w.returnMessage(j, ReturnOptions{})
 	case isUnfit(err):
 		why := e.rejection(err)
@@ -163,6 +164,10 @@ func (w *worker) awaitRoom(j *job, e *ending, full error) error {
 // reportWait tells OnError and the job's progress what it waits for, if that is another queue or waitLogPause is over.
 func (w *worker) reportWait(j *job, e *ending, full error) {
 	queue, why := e.obstacle(full)
+	e.obstruction = "does not accept"
+	if lacksRoom(full) {
+		e.obstruction = "has no room for"
+	}
 	if queue == e.full && time.Since(e.reported) < waitLogPause {
 		return
 	}

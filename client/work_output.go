@@ -37,8 +37,8 @@ func (d *Delivery) write(method, otherwise string, change func(*jobOutput)) {
 // neither.
 //
 // Follow-up messages may fill a queue to twice its MaxLength. Beyond that, the worker keeps the lease and waits for
-// room, so the job does not run again unless the worker stops. If the cluster rejects one for another reason, such as a
-// missing queue, the job is dead at once. So it is if a Step of the job is running, because a replay would skip that Send.
+// room, so the job does not run again unless the worker stops. If the cluster rejects one for another reason, or its queue
+// is missing for 15 seconds, the job is dead. So it is if a Step of the job is running, because a replay would skip that Send.
 //
 // Send panics for a message of Receive. Give the follow-up messages to Delete instead.
 func (d *Delivery) Send(queue string, m Message) {

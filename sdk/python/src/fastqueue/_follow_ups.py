@@ -67,6 +67,7 @@ class WaitingDelete:
     def __init__(self, job: Job[Any], delete: Outcome, visibility: int, send: Send, done: Callable[[FastQueueError | None], None]) -> None:
         self.is_paused = False
         self.queue = ""  # the full one
+        self.cause = ""
         self._job = job
         self._delete = delete
         self._visibility = visibility
@@ -106,6 +107,7 @@ class WaitingDelete:
     def _wait(self, error: FastQueueError) -> None:
         now = time.monotonic()
         queue, why = obstacle(self._delete, error)
+        self.cause = f"there is no room in {queue}" if needs_room(error) else f"{queue} does not accept its follow-up jobs"
         if queue != self.queue or now >= self._log_at:
             done, sent = (f"reached {self._delete.wait}", "children") if self._delete.wait else ("finished", "follow-up jobs")
             sent = sent if self._delete.follow_ups else "result"

@@ -297,7 +297,7 @@ class Slots:
     def _check_deletes(self, now: float) -> None:
         for lease, waiting in list(self._deleting.items()):
             if self._is_drained and waiting.is_paused:
-                self._note(lease.job, f"will run again, because the worker stops, and there is no room in {waiting.queue}")
+                self._note(lease.job, f"will run again, because the worker stops, and {waiting.cause}")
                 del self._deleting[lease]
                 self._settle(lease, UNUSED)
             else:

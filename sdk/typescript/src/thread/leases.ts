@@ -424,7 +424,8 @@ export class Leases {
     if (isDelete && ending.fields.Send && !Overflow && !job.lacksOverflow) return withOverflow(ending, true);
     if (canWait && !job.isLost && this.#giveUpAt === Infinity) return undefined;
     const { queue } = obstacleOf(ending, failure);
-    this.#owner.log(`job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queue} still has no room`);
+    const cause = awaitsTarget ? "does not accept its follow-up jobs" : "still has no room";
+    this.#owner.log(`job ${job.messageId} ${isDelete ? "has finished, but " : ""}will run again, because ${queue} ${cause}`);
     return unused;
   }
 
