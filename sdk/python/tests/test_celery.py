@@ -305,3 +305,22 @@ def test_scheme_that_fits_the_variable_gets_no_warning(url, scheme, no_node, cap
     with make("fits", result_backend=url) as app:
         assert app.backend.url == url
     assert "not encrypted" not in caplog.text
+
+
+@pytest.mark.parametrize("host", ["queue.test", "127.0.0.1.test", "localhost.test", "192.0.2.1"])
+@pytest.mark.parametrize("url", ["fastqueues://", "fastqueues://localhost;fastqueue://{host}"])
+def test_tls_scheme_refuses_plain_text_beyond_loopback(host, url, monkeypatch):
+    """Neither call connects to a host."""
+    monkeypatch.setenv("FASTQUEUE_URL", f"https://localhost,http://{host}")
+    url = url.format(host=host)
+    with make("clear", broker_url=url, result_backend=url) as app:
+        for use in (lambda: app.backend, lambda: app.connection().transport.cluster):
+            with pytest.raises(InvalidError, match=f"http://{host}.* is not encrypted"):
+                use()
+
+
+@pytest.mark.parametrize("host", ["LOCALHOST", "127.0.0.2", "[::1]", "[::ffff:127.0.0.1]"])
+def test_tls_scheme_accepts_plain_text_on_loopback(host, monkeypatch):
+    monkeypatch.setenv("FASTQUEUE_URL", f"http://{host}")
+    with make("clear", result_backend="fastqueues://") as app:
+        assert app.backend.url == "fastqueues://"

@@ -22,6 +22,7 @@ from ._backend import Backend
 from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
 from ._dead_tasks import watch_dead_tasks
+from ._key_prefix import watch_old_queues
 from ._request import watch
 from ._transport import Transport
 
@@ -33,4 +34,5 @@ signals.worker_init.connect(become_worker)
 signals.beat_init.connect(become_worker)
 signals.task_received.connect(watch)
 signals.worker_ready.connect(watch_dead_tasks)
+signals.worker_ready.connect(watch_old_queues)
 count_chords()

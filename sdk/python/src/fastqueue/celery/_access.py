@@ -1,6 +1,7 @@
 """Waits for what a listener needs: level 3 and a right. Both can come after a worker has started."""
 
 import asyncio
+import math
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -20,13 +21,17 @@ def has_topics(api: Api, deadline: float) -> Call[bool]:
     return bool(cluster["level"] >= 3)
 
 
+def rights(api: Api, deadline: float = math.inf) -> Call[Rights]:
+    caller = yield from api.request("GET", "/v1/auth/me", effect="none", deadline=deadline)
+    return sorted(caller.get("can") or [])
+
+
 def _usable_rights(api: Api) -> Call[Rights]:
     """Returns the rights of this process, or none while the cluster has no topics."""
     deadline = time.monotonic() + api.settings.timeout
     if not (yield from has_topics(api, deadline)):
         return []
-    caller = yield from api.request("GET", "/v1/auth/me", effect="none", deadline=deadline)
-    return sorted(caller.get("can") or [])
+    return (yield from rights(api, deadline))
 
 
 def await_change(settings: Settings, tried: Rights, is_wanted: Callable[[], bool], then: Callable[[Rights], None]) -> None:

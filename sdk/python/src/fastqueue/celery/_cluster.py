@@ -1,5 +1,6 @@
 """The cluster that the URL of a broker or backend names."""
 
+import ipaddress
 import math
 import re
 from collections.abc import Mapping, Sequence
@@ -13,6 +14,7 @@ from .._errors import AuthError, FastQueueError, invalid
 from .._operations import Sent
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, Settings
+from . import _key_prefix
 
 SCHEMES = {"fastqueue": "http", "fastqueues": "https"}
 
@@ -56,14 +58,25 @@ def warn_of_ssl() -> None:
     _warn_once("broker_use_ssl has no effect with FastQueue. For TLS, use fastqueues://HOST:PORT and the transport option ca_file.")
 
 
-def _warn_of_plain_text(settings: Settings) -> None:
-    """An error would stop programs that work with version 0.3."""
-    if plain := ", ".join(address.url for address in settings.addresses if not address.is_tls):
-        _warn_once(
-            "The connection to %s is not encrypted, although fastqueues:// asks for TLS. "
-            "Write each node as fastqueues://HOST:PORT, or name no host and use https:// in FASTQUEUE_URL.",
-            plain,
-        )
+def _require_tls(settings: Settings) -> None:
+    """Plain text to a loopback address gets only a warning, so that development set-ups work."""
+    text = (
+        "The connection to %s is not encrypted, although fastqueues:// asks for TLS. "
+        "Write each node as fastqueues://HOST:PORT, or name no host and use https:// in FASTQUEUE_URL."
+    )
+    plain = [address for address in settings.addresses if not address.is_tls]
+    if remote := [address.url for address in plain if not _is_loopback(address.host)]:
+        raise invalid(text % ", ".join(remote) + " To connect without TLS, use fastqueue://.")
+    if plain:
+        _warn_once(text, ", ".join(address.url for address in plain))
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost"
+    return (getattr(address, "ipv4_mapped", None) or address).is_loopback
 
 
 class Cluster:
@@ -90,10 +103,12 @@ class Cluster:
                 addresses.append(f"{SCHEMES[parts.scheme]}://{host}" + ("" if parts.port or parts.scheme == "fastqueues" else ":9080"))
             if prefix := parts.path.strip("/"):
                 self._prefix = prefix + "."
+        self._url_prefix = self._prefix
+        self._chosen: dict[str, str] = {}  # the names with or without global_keyprefix
         self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
         if any(urlsplit(url.strip()).scheme == "fastqueues" for url in urls):
-            _warn_of_plain_text(self._api.settings)
+            _require_tls(self._api.settings)
 
     @property
     def api(self) -> Api:
@@ -107,8 +122,28 @@ class Cluster:
         return _LONGEST_NAME - len(_escaped(self._prefix))
 
     def queue(self, name: str) -> Queue[str, str]:
+        """Returns a queue for tasks or results, which version 0.3 named without global_keyprefix."""
+        if self._prefix == self._url_prefix:
+            return self.prefixed_queue(name)
+        if name not in self._chosen:
+            self._chosen[name] = self._choose(name).name
+        return self._named(self._chosen[name])
+
+    def _choose(self, name: str) -> Queue[str, str]:
+        old = self._named(self._url_prefix + name)
+        if len(self._prefix + name) > _LONGEST_NAME:
+            _warn_once("global_keyprefix is ignored for %s, whose name would be too long.", old.name)
+            return old
+        return _key_prefix.choose(old, self.prefixed_queue(name), _warn_once)
+
+    def prefixed_queue(self, name: str) -> Queue[str, str]:
+        return self._named(self._prefix + name)
+
+    def check_old_queue(self, name: str) -> None:
+        _key_prefix.warn_of_messages(self._named(self._url_prefix + name), self.queue(name), _warn_once)
+
+    def _named(self, name: str) -> Queue[str, str]:
         """Celery allows any name, such as "mail:high"."""
-        name = self._prefix + name
         return Queue(self.api, _escaped(name) if name.isascii() else self._beyond_ascii(name), None, None, text=True)
 
     def _beyond_ascii(self, name: str) -> str:
