@@ -16,6 +16,8 @@ from celery import uuid
 from celery.exceptions import TaskRevokedError
 from celery_app import make
 from conftest import PATIENCE, eventually
+from kombu import Connection, Exchange, Queue
+from kombu.common import Broadcast
 from test_celery import node, worker  # noqa: F401
 
 from fastqueue.celery import _access
@@ -255,3 +257,57 @@ def test_listener_gets_events_when_the_level_has_risen(node, upgraded):
         receiver.on_iteration = lambda: setattr(receiver, "should_stop", bool(seen))
         receiver.capture(timeout=PATIENCE)
     assert seen
+
+
+@pytest.fixture(params=["right", "level"])
+def late(request, upgraded, as_admin):
+    """Returns a prefix, a connection that cannot use topics yet, and a function that changes that."""
+    (url, risen), prefix = upgraded, uuid()[:8]
+    can = ["manage *"] if request.param == "level" else [f"manage {prefix}.own*"]
+    key = as_admin("POST", "/v1/auth/api-keys", {"name": "late", "can": can})
+    if request.param == "right":
+        risen.set()
+
+    def allow():
+        as_admin("PATCH", f"/v1/auth/api-keys/{key['id']}", {"can": ["manage *"]})
+        risen.set()
+
+    with Connection(url.replace("http://", f"fastqueue://:{key['key']}@") + f"/{prefix}") as connection:
+        yield prefix, connection, allow
+
+
+def test_consumer_gets_broadcasts_and_bindings_as_soon_as_it_can(node, late):
+    (prefix, connection, allow), received = late, []
+    work = Exchange("work", "topic")
+    queues = [Queue("own1", work, "a.#"), Queue("own2", Exchange("news", "fanout")), Broadcast("all")]
+    unbound = Queue("own3", work, "a.#")
+
+    def drain_until(is_true):
+        def drain():
+            with contextlib.suppress(TimeoutError):
+                connection.drain_events(timeout=0.05)
+            return is_true()
+
+        eventually(drain)
+
+    with connection.Consumer([unbound, *queues], on_message=received.append):
+        unbound(connection.default_channel).unbind_from(work, "a.#")
+        allow()
+        drain_until(lambda: temporary_queues(node, prefix))
+        assert node.client().queue(f"{prefix}.celery.bus._bindings").details()["delayed"] == 1
+        with Connection(f"fastqueue:///{prefix}") as other:
+            for queue in queues:
+                other.Producer(exchange=queue.exchange).publish(queue.exchange.name, routing_key="a.b")
+        drain_until(lambda: len(received) == 3)
+    assert sorted(message.payload for message in received) == ["all", "news", "work"]
+
+
+def test_producer_binds_a_fanout_queue_as_soon_as_it_can(node, late):
+    prefix, connection, allow = late
+    queue = Queue("own", Exchange("news", "fanout"))
+    producer = connection.Producer(exchange=queue.exchange)
+    with pytest.raises(NotImplementedError):
+        producer.publish("early", declare=[queue])
+    allow()
+    producer.publish("late", declare=[queue])
+    assert node.client().queue(f"{prefix}.own").details()["ready"] == 1

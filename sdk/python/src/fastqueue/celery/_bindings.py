@@ -41,10 +41,15 @@ class Bindings:
     def add(self, binding: Binding) -> None:
         body, attributes = json.dumps(binding._asdict()), {"exchange": binding.exchange}
         fields = entry(body, {"key": binding.key, "if_exists": "replace", "delay": LONGEST_DELAY, "attributes": attributes})
-        self._bus.attempt(lambda: _cluster.send(self._bus.queue(_QUEUE), fields, {"deduplication_window": 0}))
-        self.forget()
+
+        def store() -> None:
+            _cluster.send(self._bus.queue(_QUEUE), fields, {"deduplication_window": 0})
+            self.forget()
+
+        self._bus.postponed.do_or_add(binding.key, lambda: self._bus.attempt(store))
 
     def remove(self, binding: Binding) -> None:
+        self._bus.postponed.cancel(binding.key)
         queue, fields = self._bus.queue(_QUEUE), {"Action": "DeleteMessage", "MessageDeduplicationId": binding.key}
         with suppress(NotFoundError):
             self._bus.attempt(lambda: queue._api.run(queue._api.request("POST", f"/v1/queue/{queue.name}", fields)))
@@ -52,6 +57,7 @@ class Bindings:
 
     def forget(self) -> None:
         self._known.clear()
+        self._forbidden_until = -math.inf
 
     def of(self, exchange: str) -> list[Binding]:
         until, bindings = self._known.get(exchange, (-math.inf, []))

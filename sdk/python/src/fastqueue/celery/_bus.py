@@ -19,6 +19,7 @@ from .._calls import Api, Call, log
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
 from . import _access, _cluster
+from ._postponed import Postponed
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
 
@@ -85,7 +86,8 @@ def create(api: Api, name: str, fields: dict[str, Any], deadline: float = math.i
 class Bus:
     """It belongs to one connection of kombu."""
 
-    def __init__(self, cluster: _cluster.Cluster) -> None:
+    def __init__(self, cluster: _cluster.Cluster, wake_loop: Callable[[], None]) -> None:
+        self.postponed = Postponed(cluster.api, wake_loop)
         self.privates: dict[str, Private] = {}  # by their names in kombu
         self._cluster = cluster
         self._has_topics = False
@@ -97,7 +99,7 @@ class Bus:
         if len(name) > room or not name.isascii():
             digest = hashlib.sha256(name.encode(errors="surrogatepass")).hexdigest()[:16]
             name = name.encode("ascii", "replace").decode()[: max(room - len(digest), 0)] + digest
-        return self._cluster.queue(_START + name)
+        return self._cluster.prefixed_queue(_START + name)
 
     def topic(self, exchange: str) -> Queue[str, str]:
         """The topic of events stays, so it is not named like the queues of its listeners, which a check for leftovers looks for."""
@@ -124,6 +126,7 @@ class Bus:
 
     def delete(self, private: Private) -> None:
         """If it fails, the cluster deletes the queue later."""
+        self.postponed.cancel(private.queue.name)
         exists, private.declared = private.declared > -math.inf and not private.refusal, -math.inf
         if exists and private.owner == os.getpid():
             api, deadline = private.queue._api, time.monotonic() + _BRIEF_SECONDS
@@ -139,7 +142,7 @@ class Bus:
                 api.run(create(api, topic, {"topic": True}))
                 api.run(api.request("PATCH", f"/v1/queues/{queue.name}", {"topics": [*topics, topic]}))
 
-        self.attempt(add)
+        self.postponed.do_or_add(queue.name, lambda: self.attempt(add), exchange)
 
     def attempt(self, action: Callable[[], object]) -> str:
         """Does something that needs level 3 and rights. Returns why it cannot be done, or ""."""
@@ -179,10 +182,12 @@ class Bus:
         topic = self.topic(exchange)
 
         def send() -> None:
+            self.postponed.run_before_send()
             if not _cluster.send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
                 topic._api.run(create(topic._api, topic.name, {"topic": True}))
 
         if refusal := self.attempt(send):
+            self.postponed.note_refused_send()
             raise NotImplementedError(refusal)
 
     def reply(self, name: str, entry: dict[str, Any]) -> None:

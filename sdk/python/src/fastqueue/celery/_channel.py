@@ -5,27 +5,27 @@ import math
 import re
 from collections import deque
 from collections.abc import Callable
-from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from kombu import Message
-from kombu.utils import json
 
+from .. import _clock as time
 from .._calls import log
-from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import seconds
 from .._outcome import UNUSED, failure
 from .._reason import describe
-from . import _access, _cluster, _envelope, _revoked
+from . import _cluster, _revoked
 from ._bus import Private, note_command
 from ._consumer import Consumer, TaskMessage
-from ._listener import Listener, join, take_unread
+from ._fetched import Fetched, as_message
+from ._listener import Listener, join
 from ._order import Order
 from ._routes import RoutingChannel
 
 _CLOSE_SECONDS = 10  # for the last acknowledgements
-_CAN_BEGIN_LATER = ("commands", "events")
+_PUSH_SECONDS = 0.1  # for a message that is on its way to a consumer
 
 Callback = Callable[[Any], None]
 
@@ -40,11 +40,11 @@ class Channel(RoutingChannel):
         self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
         self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
         self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
-        self._postponed: set[str] = set()  # the tags of listeners that wait for the level of the cluster or a right
+        self._postponed: set[str] = set()  # the tags of consumers that wait for the level of the cluster or a right
         self._stopped: list[Consumer] = []
         self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
-        self._fetched: dict[str, Queue[str, str]] = {}  # where the messages of basic_get are from, by delivery tag
+        self._fetched = Fetched()
         self._calls: deque[Callable[[], None]] = deque()
 
     def basic_qos(self, prefetch_size: int = 0, prefetch_count: int = 0, apply_global: bool = False) -> None:
@@ -54,14 +54,19 @@ class Channel(RoutingChannel):
         self.connection.wake()
 
     def basic_consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str, **_: Any) -> None:
-        own, private = self._queue(queue), self._bus.privates.get(queue)
+        private = self._bus.privates.get(queue)
         self.connection.listen()
-        if private and private.refusal:
-            if private.kind == "results":
-                raise NotImplementedError(private.refusal)
-            if private.kind in _CAN_BEGIN_LATER:
-                self._listen_later(private, callback, consumer_tag, tried=[])
-            return
+        if not (private and private.refusal):
+            self._consume(queue, no_ack, callback, consumer_tag)
+        elif private.kind == "results":
+            raise NotImplementedError(private.refusal)
+        else:
+            consume = partial(self._consume, queue, no_ack, callback, consumer_tag)
+            self._postpone(private, consumer_tag, consume)
+        self._bus.postponed.run_in_loop()
+
+    def _consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str) -> None:
+        own, private = self._queue(queue), self._bus.privates.get(queue)
         if private and private.kind != "tasks":
             self._listen(private, callback, consumer_tag)
             return
@@ -83,34 +88,26 @@ class Channel(RoutingChannel):
         if private.kind == "commands":
             _revoked.follow(listener)
 
-    def _listen_later(self, private: Private, callback: Callback, tag: str, tried: _access.Rights) -> None:
-        def listen(rights: _access.Rights) -> None:
-            if tag not in self._postponed:
-                return
-            self._postponed.remove(tag)
-            earlier_refusal = private.refusal
-            try:
-                self._bus.try_to_create(private)
-            except FastQueueError as error:  # Celery would return the messages of its running tasks
-                log.warning("This process gets no %s yet, and will try again: %s", private.kind, error)
-                self._listen_later(private, callback, tag, tried=[])
-                return
-            if not private.refusal:
-                log.info("This process now gets %s.", private.kind)
-                self._listen(private, callback, tag)
-                return
-            if private.refusal != earlier_refusal:
-                log.warning("This process still gets no %s. %s", private.kind, private.refusal)
-            self._listen_later(private, callback, tag, tried=rights)
+    def _postpone(self, private: Private, tag: str, consume: Callable[[], None]) -> None:
+        what = "broadcasts" if private.kind == "tasks" else private.kind
 
-        def on_change(rights: _access.Rights) -> None:
-            self.call_soon(lambda: listen(rights))
+        def attempt() -> str:
+            earlier_refusal = private.refusal
+            self._bus.try_to_create(private)
+            if not private.refusal:
+                consume()
+                self._postponed.remove(tag)
+                log.info("This process now gets %s.", what)
+            elif private.refusal != earlier_refusal:
+                log.warning("This process still gets no %s. %s", what, private.refusal)
+            return private.refusal
 
         self._postponed.add(tag)
-        _access.await_change(self._cluster.api.settings, tried, lambda: tag in self._postponed, on_change)
+        self._bus.postponed.add((self, tag), attempt)
 
     def basic_cancel(self, consumer_tag: str) -> None:
         self._postponed.discard(consumer_tag)
+        self._bus.postponed.cancel((self, consumer_tag))
         if entry := self._subscribed.pop(consumer_tag, None):
             self._order.remove(consumer_tag)
             entry[0].stop()
@@ -122,22 +119,32 @@ class Channel(RoutingChannel):
                 self._bus.delete(private)
 
     def basic_get(self, queue: str, no_ack: bool = False, **_: Any) -> Message | None:
-        """The backend rpc:// reads states in this way, while the listener of an earlier `get` goes on."""
-        if not (private := self._bus.privates.get(queue)):
-            raise NotImplementedError("FastQueue pushes messages, so use a Consumer.")
-        if private.refusal:
-            raise NotImplementedError(private.refusal)
-        if not (received := take_unread(private.queue)):
-            if not (messages := _act(private.queue, Action="ReceiveMessage").get("Messages")):
-                return None
-            received = messages[0]
-        self._fetched[received["ReceiptHandle"]] = private.queue
-        if no_ack:
-            self.basic_ack(received["ReceiptHandle"])
-        return self._as_message(received)
+        if private := self._bus.privates.get(queue):
+            if private.refusal:
+                raise NotImplementedError(private.refusal)
+            message = self._fetched.get_private(self, private.queue)
+        else:
+            own = self._queue(queue)
+            message = self._take_prefetched(own.name, 0) or self._fetched.get(self, own, no_ack)
+            message = message or self._take_prefetched(own.name, _PUSH_SECONDS)
+        if message and no_ack:
+            self.basic_ack(message.delivery_tag)
+        return message
 
-    def _as_message(self, received: dict[str, Any]) -> Message:
-        return Message(channel=self, delivery_tag=received["ReceiptHandle"], **_envelope.unwrap(json.loads(received["Body"])))
+    def _take_prefetched(self, queue: str, seconds: float) -> Message | None:
+        """SimpleQueue.get leaves a consumer running, which leases the next messages."""
+        consumers = [one for one, _, _ in self._subscribed.values() if one._queue.name == queue]
+        deadline = time.monotonic() + seconds
+        while consumers:
+            for consumer in consumers:
+                if consumer.is_woken and (message := consumer.next_message(self)):
+                    self._held[message.delivery_tag] = message
+                    message.claim(deletes=False)
+                    return message
+            if time.monotonic() >= deadline:
+                break
+            time.sleep(0.005)
+        return None
 
     def message_to_python(self, message: Message) -> Message:
         return message
@@ -155,10 +162,10 @@ class Channel(RoutingChannel):
                 self._pass_on(received, callback, private)
                 if private.kind != "commands":  # all revokes must come before the next task
                     break
-            if listener.is_forbidden and private.kind in _CAN_BEGIN_LATER and tag in self._listeners:
+            if listener.is_forbidden and tag in self._listeners:
                 del self._listeners[tag]
                 listener.leave(self.connection.wake)
-                self._listen_later(private, callback, tag, tried=[])
+                self._postpone(private, tag, partial(self._listen, private, callback, tag))
         while self._calls:
             self._calls.popleft()()
         for tag in list(self._order.tags):
@@ -190,7 +197,7 @@ class Channel(RoutingChannel):
 
     def _pass_on(self, received: dict[str, Any], callback: Callback, private: Private) -> None:
         try:
-            message = self._as_message(received)
+            message = as_message(self, received)
         except Exception as error:
             log.warning("Message %s in %s is not from Celery: %s", received["MessageId"], private.queue.name, describe(error))
             return
@@ -233,15 +240,15 @@ class Channel(RoutingChannel):
         if message := self._held.pop(delivery_tag, None):
             message.consumer.finish(message.lease, message.after_ack())
             self._resume()
-        elif queue := self._fetched.pop(delivery_tag, None):
-            _act(queue, Action="DeleteMessage", ReceiptHandle=delivery_tag)
+        else:
+            self._fetched.ack(delivery_tag)
 
     def basic_reject(self, delivery_tag: str, requeue: bool = False) -> None:
         if message := self._held.pop(delivery_tag, None):
             message.consumer.finish(message.lease, message.after_reject(requeue))
             self._resume()
-        elif queue := self._fetched.pop(delivery_tag, None):
-            _act(queue, Action="ReturnMessage" if requeue else "DeleteMessage", ReceiptHandle=delivery_tag)
+        else:
+            self._fetched.reject(delivery_tag, requeue)
 
     def forget(self, message: TaskMessage) -> None:
         """Makes room for another message, after a claim has failed."""
@@ -256,6 +263,7 @@ class Channel(RoutingChannel):
         while self._held:
             message = self._held.popitem()[1]
             message.consumer.finish(message.lease, UNUSED)
+        self._fetched.return_all()
 
     def close(self) -> None:
         """Returns the messages that Celery has not acknowledged."""
@@ -275,10 +283,3 @@ class Channel(RoutingChannel):
             if message.deletion and message.deletion.done() and message.deletion.result() and not message.has_begun:
                 message.consumer.restore(message)
         super().close()
-
-
-def _act(queue: Queue[str, str], **fields: str) -> dict[str, Any]:
-    with suppress(NotFoundError):
-        response: dict[str, Any] = queue._api.run(queue._api.request("POST", f"/v1/queue/{queue.name}", fields))
-        return response
-    return {}

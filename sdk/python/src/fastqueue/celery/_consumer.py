@@ -15,6 +15,7 @@ from .._calls import log
 from .._client import Queue
 from .._errors import FastQueueError
 from .._gate import gate
+from .._job import Job
 from .._lease import Lease
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from .._reason import describe
@@ -23,7 +24,8 @@ from .._worker import Assignment, Worker
 from . import _cluster, _envelope
 from ._prefetch import PrefetchSlots
 
-_MAX_PREFETCH = 1000  # for Celery's "no limit"
+_DEFAULT_PREFETCH = 1000  # for Celery's "no limit"
+_MAX_PREFETCH = 10_000  # the renewals of all leases must fit into the open writes of one stream
 _COPY_KEY = "failed:"  # marks the copy of a failed task. A body that an operator sends again has no key, so it runs
 
 
@@ -90,7 +92,7 @@ class Consumer:
         self._queue = queue
         self._keeps_failed = keeps_failed
         self._wake_loop = wake_loop
-        self._prefetch = min(prefetch or _MAX_PREFETCH, _MAX_PREFETCH)
+        self._prefetch = min(prefetch or _DEFAULT_PREFETCH, _MAX_PREFETCH)
         self._slots: PrefetchSlots | None = None
         self._worker = Worker()
         self._worker._assignments.append(
@@ -121,7 +123,7 @@ class Consumer:
 
     def set_prefetch(self, prefetch: int) -> None:
         with gate.lock:
-            self._prefetch = min(prefetch or _MAX_PREFETCH, _MAX_PREFETCH)
+            self._prefetch = min(prefetch or _DEFAULT_PREFETCH, _MAX_PREFETCH)
             if self._slots:
                 self._slots.concurrency = self._prefetch
                 self._slots.resume()
@@ -134,12 +136,10 @@ class Consumer:
         try:
             envelope = json.loads(lease.job._message["Body"])
             message = TaskMessage(self, lease, envelope, channel)
-            reason = str(envelope.get("failure") or "")
         except Exception as error:
-            log.error("Message %s in %s is dead, because it is not from Celery", lease.job.id, self._queue.name)
-            self.finish(lease, failure(f"invalid_payload: The message is not from Celery ({type(error).__name__}: {error})", Dead=True))
+            self.finish(lease, end_of_foreign_message(lease.job, error))
             return None
-        if reason and (lease.job.key or "").startswith(_COPY_KEY) and (outcome := self._bury(lease, reason)):
+        if outcome := end_of_copy(self._queue, lease.job, envelope):
             self.finish(lease, outcome)
             return None
         return message
@@ -178,16 +178,29 @@ class Consumer:
         except FastQueueError as error:
             log.error("The failed task %s will not be among the dead letters: %s", message.headers.get("id"), error)
 
-    def _bury(self, lease: Lease, reason: str) -> Outcome | None:
-        """Only a worker that holds a message can give it an error, so a copy dies at its first delivery. After a retry, it runs."""
-        try:
-            errors = self._queue.job(lease.job.id).status().errors
-        except FastQueueError as error:
-            log.warning("Cannot read the failures of message %s in %s: %s", lease.job.id, self._queue.name, error)
-            return Outcome(UNUSED.action, ',"DelaySeconds":5')
-        name = reason.partition(":")[0]
-        return None if any(error.startswith(name) for error in errors) else failure(reason, Dead=True)
-
     def stop(self) -> None:
         """Takes no more jobs. The thread of the stream ends when Celery has finished with all messages."""
         self._worker.stop()
+
+
+def end_of_foreign_message(job: Job[Any], error: Exception) -> Outcome:
+    log.error("Message %s in %s is dead, because it is not from Celery", job.id, job.queue)
+    cause = f"{type(error).__name__}: {error}"
+    return failure(f"invalid_payload: The message is not from Celery ({cause})", Dead=True)
+
+
+def end_of_copy(queue: Queue[str, str], job: Job[Any], envelope: dict[str, Any]) -> Outcome | None:
+    """Only a worker that holds a message can give it an error.
+
+    So the copy of a failed task dies at its first delivery. After a retry, it runs.
+    """
+    reason = str(envelope.get("failure") or "")
+    if not (reason and (job.key or "").startswith(_COPY_KEY)):
+        return None
+    try:
+        errors = queue.job(job.id).status().errors
+    except FastQueueError as error:
+        log.warning("Cannot read the failures of message %s in %s: %s", job.id, queue.name, error)
+        return Outcome(UNUSED.action, ',"DelaySeconds":5')
+    name = reason.partition(":")[0]
+    return None if any(error.startswith(name) for error in errors) else failure(reason, Dead=True)

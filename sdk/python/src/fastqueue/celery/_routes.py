@@ -11,8 +11,8 @@ from kombu.transport import virtual
 
 from .._calls import log
 from .._client import Queue
-from .._errors import NotFoundError, QueueFullError, UnavailableError, invalid
-from . import _cluster, _envelope, _revoked
+from .._errors import AuthError, NotFoundError, QueueFullError, UnavailableError, invalid
+from . import _cluster, _envelope, _repeatable, _revoked
 from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus
 
@@ -125,6 +125,7 @@ class RoutingChannel(virtual.Channel):
         if private := self._bus.privates.get(queue):
             self._bus.delete(private)
         else:
+            self._bus.postponed.cancel(self._cluster.queue(queue).name)
             super().queue_delete(queue, *arguments, **options)
 
     def _queue(self, name: str) -> Queue[str, str]:
@@ -137,8 +138,12 @@ class RoutingChannel(virtual.Channel):
         if self._client.transport_options.get("redis_priorities"):
             priority = -priority
         entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope))
+        _repeatable.add_key(entry, envelope.get("task"))
         try:
             self._route(message, entry, exchange or "", routing_key)
+        except AuthError as error:
+            _repeatable.note_refusal(error)
+            raise
         except (UnavailableError, QueueFullError) as error:  # applications expect this class. A retry by kombu could store a task twice
             raise OperationalError(str(error)) from error
 

@@ -49,7 +49,7 @@ class Transport(virtual.Transport):
 
     @cached_property
     def bus(self) -> Bus:
-        return Bus(self.cluster)
+        return Bus(self.cluster, self.wake)
 
     @cached_property
     def bindings(self) -> Bindings:
@@ -96,7 +96,9 @@ class Transport(virtual.Transport):
             self.wake()
 
     def _deliver_some(self) -> bool:
-        return sum(channel.deliver_some() for channel in list(self.channels)) > 0
+        has_tried: bool = sum(channel.deliver_some() for channel in list(self.channels)) > 0
+        self.bus.postponed.run_in_loop()
+        return has_tried
 
     def drain_events(self, connection: object, timeout: float | None = None) -> None:
         """Waits for a message, for callers without Celery's event loop."""
@@ -123,4 +125,5 @@ class Transport(virtual.Transport):
             end.close()
         self._is_woken, self._hub = False, None
         if self._cluster:
+            self.bus.postponed.clear()
             self._cluster.close()
