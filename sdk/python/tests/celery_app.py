@@ -15,8 +15,17 @@ import fastqueue.celery
 fastqueue.celery._access._LOOK_SECONDS = 0.1
 
 
+def wait_at_gate(name, args, kwargs, options, **_):
+    """A router that holds up the send of a task until the file in its argument `gate` exists."""
+    if gate := (kwargs or {}).get("gate"):
+        open(gate + ".reached", "a").close()
+        while not os.path.exists(gate):
+            time.sleep(0.02)
+
+
 def make(prefix, **settings):
     app = Celery("shop", broker=f"fastqueue:///{prefix}", backend=f"fastqueue:///{prefix}", set_as_current=False)
+    app.conf.task_routes = [wait_at_gate]
     app.conf.update({"accept_content": ["json", "pickle"], "broker_transport_options": {"lease_time": 2}} | settings)
     if app.conf.get("has_broadcast"):
         app.conf.task_queues = [Queue("celery"), Broadcast("all")]
@@ -26,7 +35,7 @@ def make(prefix, **settings):
         return a + b
 
     @app.task(shared=False, name="total")
-    def total(numbers):
+    def total(numbers, gate=None):
         return sum(numbers)
 
     @app.task(shared=False, name="now")

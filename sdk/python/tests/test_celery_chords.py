@@ -3,6 +3,7 @@
 import json
 import os
 import threading
+import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,7 +16,7 @@ from celery_app import make
 from conftest import PATIENCE, eventually
 from kombu import Message
 from kombu.exceptions import OperationalError
-from test_celery import action, app, node, worker  # noqa: F401
+from test_celery import action, app, dead_letters, node, worker  # noqa: F401
 
 from fastqueue._errors import too_old
 from fastqueue.celery import _cluster, _envelope
@@ -27,10 +28,10 @@ from fastqueue.celery._chord_log import Tally
 class Chord:
     """A chord whose tasks no worker runs. An old worker is one of version 0.3; systemtest/compatibility has real ones."""
 
-    def __init__(self, node, size, is_taken_over=True, **settings):
+    def __init__(self, node, size, is_taken_over=True, callback=None, **settings):
         self.node, self.prefix = node, uuid.uuid4().hex
         self.app = make(self.prefix, **settings)
-        self.callback = self.app.tasks["total"].s()
+        self.callback = callback(self.app) if callback else self.app.tasks["total"].s()
         self.result = self.callback.freeze()
         self.start(size)
         if is_taken_over:
@@ -42,6 +43,10 @@ class Chord:
     def end(self, index, value=None, is_old=False):
         request = Context(id=f"task{index}", group="chord", group_index=index, chord=None if is_old else dict(self.callback))
         self.app.backend.mark_as_done(request.id, index if value is None else value, request, store_result=is_old)
+
+    def fail(self, index, text="broken"):
+        request = Context(id=f"task{index}", group="chord", chord=dict(self.callback))
+        self.app.backend.mark_as_failure(request.id, ValueError(text), request=request)
 
     def take(self, task, deletes=True):
         """Removes the messages of a task from the broker, also delayed ones."""
@@ -103,6 +108,20 @@ def test_nested_group_needs_no_stored_results(app):
     quiet = app.tasks["add"].s().set(ignore_result=True)
     header = [quiet.clone((1, 1)), quiet.clone((1, 2)) | group(quiet.clone((1,)), quiet.clone((2,)))]
     assert chord(header, app.tasks["add"].s([6])).delay().get(PATIENCE) == [2, [4, 5], 6]
+
+
+def test_end_of_a_chord_is_outside_the_time_limit_of_its_last_task(app, node, tmp_path):
+    gates = [tmp_path / "soft_time_limit", tmp_path / "time_limit"]
+    results = []
+    for gate in gates:
+        last = app.tasks["add"].s(1, 2).set(countdown=1, **{gate.name: 2})
+        results.append(chord([last], app.tasks["total"].s(gate=str(gate))).delay())
+    eventually(lambda: all(gate.with_suffix(".reached").exists() for gate in gates))
+    time.sleep(2.2)
+    for gate in gates:
+        gate.touch()
+    assert [result.get(PATIENCE) for result in results] == [3, 3]
+    assert not dead_letters(node, "TimeLimitExceeded")
 
 
 def test_last_task_sends_the_results_in_order(node):

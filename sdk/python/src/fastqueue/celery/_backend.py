@@ -24,6 +24,7 @@ from .._message import entry
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
 from . import _cluster
+from ._chord_log import number_of
 from ._chords import ChordBackend
 from ._envelope import LONGEST_DELAY
 from ._waiting import Meta
@@ -162,6 +163,14 @@ class Backend(ChordBackend, BaseBackend):
         except WaitTimeoutError:
             return None
         return meta and self.meta_from_decoded(meta)
+
+    def _success_after(self, task_id: str, number: int) -> Meta | None:
+        with suppress(AuthError):  # a worker that counts needs no right to read results
+            response = self._queue._api.run(self._action("PeekMessage", _key("task", task_id), "none"))
+            meta = self._decoded(response)
+            if meta and meta["status"] == states.SUCCESS:
+                return meta if number_of(response["Messages"][0]["MessageId"]) > number else None
+        return None
 
     def _forget(self, task_id: str) -> None:
         self._delete(_key("state", task_id))

@@ -12,15 +12,18 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from celery import states
 from kombu.utils.functional import LRUCache
 
 from .._client import Queue
 from .._errors import NotFoundError, UpgradeError
 from .._message import entry
+from .._operations import Sent
 from .._queue_settings import QueueSettings
 from . import _cluster
 
 SETTINGS = QueueSettings(deduplication_window=0, retention=30 * 86400)
+NEVER = "fastqueue.never"  # the ID of no task and no chord
 
 # An event has a "name", a "value" or the number of its "parts", and one of these kinds:
 HEADER = "header"  # "size" tasks must end. Without this event, nothing closes the chord
@@ -28,7 +31,8 @@ ADDED = "added"  # "size" more tasks must end
 ENDED = "ended"  # a task has ended
 POLLED = "polled"  # all tasks that have not counted have a stored result
 CHECKPOINT = "checkpoint"  # has a tally of earlier events
-Event = dict[str, Any]
+HEARTBEAT = "heartbeat"  # the last task is still ending the chord
+Event = dict[str, Any]  # one that was read also has the "number" of its message
 
 _PAGE = 16  # events between two checkpoints
 _BATCH = 1000
@@ -45,6 +49,11 @@ def _digest(id: object) -> str:
 
 def name_of(kind: str, task_id: object) -> str:
     return kind if task_id is None else f"{kind}-{_digest(task_id)}"
+
+
+def number_of(message_id: str) -> int:
+    """A later message has a higher number, also in another queue."""
+    return int(message_id.replace("-", ""), 16)
 
 
 @dataclass
@@ -70,15 +79,15 @@ class ChordLog:
         self._queue = queue
         self._group = _digest(group_id)
 
-    def append(self, kind: str, value: object = None, task_id: object = None, **more: int) -> int:
-        """Stores an event, unless the same one exists. Returns the number of its message."""
+    def append(self, kind: str, value: object = None, task_id: object = None, **more: int) -> Sent:
+        """Stores an event, unless the same one exists."""
         event: Event = {"kind": kind, "name": name_of(kind, task_id), **more}
-        if len(text := json.dumps(value, separators=(",", ":"))) <= _LONGEST_INLINE:
-            event["value"] = value
+        if parts := _split(value):
+            event["parts"] = len(parts)
+            for name, part in zip(_parts(event), parts, strict=True):
+                self._send(name, part)
         else:
-            event["parts"] = -(-len(text) // _PART)
-            for i, name in enumerate(_parts(event)):
-                self._send(name, text[i * _PART : (i + 1) * _PART])
+            event["value"] = value
         if_exists = "replace" if kind == CHECKPOINT else None  # one that replaces a newer one is still correct
         body = json.dumps(event, separators=(",", ":"))
         try:
@@ -87,9 +96,13 @@ class ChordLog:
             self.delete([{"kind": CHECKPOINT, "name": CHECKPOINT}])
             return self._send(event["name"], body, group=self._group)
 
-    def end_task(self, task_id: object, value: object, is_long: bool) -> list[Event] | None:
+    def end_task(self, task_id: object, state: str, result: str, is_long: bool) -> list[Event] | None:
         """Returns all events if this task has closed the chord. is_long saves a request if the chord has a checkpoint."""
-        number, name = self.append(ENDED, value, task_id), name_of(ENDED, task_id)
+        value = [str(task_id), state, result]
+        sent = self.append(ENDED, value, task_id)
+        if sent.duplicate:
+            self._end_again(value)
+        number, name = number_of(sent.id), name_of(ENDED, task_id)
         if number in _too_early.get(chord := (self._queue.name, self._group), ()):
             return None
         tally = self._tally(is_long)
@@ -98,6 +111,37 @@ class ChordLog:
         if tally.closer == name and Tally().count(events := self.events()).closer == name:
             return events
         return None
+
+    def _end_again(self, value: list[str]) -> None:
+        """Lets a success replace a failure, as in the result backend.
+
+        Checkpoints have counted the first event, so it stays. The second one raises the size too,
+        which cancels its count. Readers use the later value, also those of version 0.4.
+        """
+        task_id, state, _ = value
+        if not (stored := self._read(name_of(ENDED, task_id))):
+            return
+        first = json.loads(stored)
+        unused_parts = _parts(first | {"parts": len(_split(value))})[first.get("parts", 0) :]
+        self.delete([{"kind": ENDED, "name": name} for name in unused_parts])
+        with suppress(LookupError):  # the chord has just ended
+            if state == states.SUCCESS and self.value_of(first)[1] != states.SUCCESS:
+                self.append(ENDED, value, ("again", task_id), size=1)
+
+    def hand_over(self) -> bool:
+        """Moves the header to the end in one step. Returns False if the chord has ended.
+
+        The header is then the event that closes the chord. So the next check ends the chord,
+        and no task does, also in workers of version 0.4.
+        """
+        if not (body := self._read(HEADER)):
+            return False
+        key = f"{self._group}:{HEADER}"
+        again = {"Queue": self._queue.name, **entry(body, {"key": key, "group": self._group})}
+        with suppress(NotFoundError):
+            self._action("DeleteMessage", "keyed", MessageDeduplicationId=key, Send=[again])
+            return True
+        return False
 
     def _tally(self, is_long: bool) -> Tally:
         tally, checkpoint = Tally(), None
@@ -123,7 +167,8 @@ class ChordLog:
             events += _events(page)
         if self._read(HEADER) is None:  # a deletion has begun, so some can be missing
             return [event for event in events if event["kind"] != HEADER]
-        return events
+        moved = [event for event in events if event["kind"] == HEADER][:-1]  # between two pages
+        return [event for event in events if event not in moved]
 
     def value_of(self, event: Event) -> Any:
         if "value" in event:
@@ -146,9 +191,9 @@ class ChordLog:
         api = self._queue._api
         return api.run(api.request("POST", f"/v1/queue/{self._queue.name}", {"Action": action, **fields}, effect=effect))
 
-    def _send(self, name: str, body: str, **options: Any) -> int:
+    def _send(self, name: str, body: str, **options: Any) -> Sent:
         fields: Any = {"key": f"{self._group}:{name}", **options}
-        return int(_cluster.store(self._queue, entry(body, fields), SETTINGS).id.replace("-", ""), 16)
+        return _cluster.store(self._queue, entry(body, fields), SETTINGS)
 
     def _read(self, name: str) -> str | None:
         with suppress(NotFoundError):
@@ -163,7 +208,15 @@ class ChordLog:
 
 
 def _events(page: Any) -> list[Event]:
-    return [json.loads(message["Body"]) for message in page["Messages"]]
+    return [json.loads(one["Body"]) | {"number": number_of(one["MessageId"])} for one in page["Messages"]]
+
+
+def _split(value: object) -> list[str]:
+    """Returns the parts of a value, or none if it fits into its event."""
+    text = json.dumps(value, separators=(",", ":"))
+    if len(text) <= _LONGEST_INLINE:
+        return []
+    return [text[start : start + _PART] for start in range(0, len(text), _PART)]
 
 
 def _parts(event: Event) -> list[str]:

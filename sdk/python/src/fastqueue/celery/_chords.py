@@ -4,36 +4,42 @@ A chord begins with Celery's task chord_unlock, and only the worker that holds t
 such as one of version 0.3, polls the stored results. Any other takes the chord over: it stores the header in the chord's log, and then
 the task that ends last sends the callback. It also turns chord_unlock into a rare check for tasks that have ended without counting.
 The check names a result that never exists, so a worker that cannot count only passes it on.
+It also ends a chord whose last task could not send the callback, or was killed.
 """
 
 import base64
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from functools import cached_property
 from typing import Any
 from weakref import WeakValueDictionary
 
 from celery import states, uuid
 from celery._state import _get_active_apps, connect_on_app_finalize
-from celery.canvas import maybe_signature
-from celery.exceptions import ChordError
+from celery.exceptions import ChordError, SoftTimeLimitExceeded
 from kombu.exceptions import EncodeError, OperationalError
 
 from .._calls import log
 from .._errors import AuthError, FastQueueError, UnavailableError
-from .._message import MAX_MESSAGE_BYTES
-from . import _cluster
+from ._chord_access import ChordAccess
+from ._chord_end import ChordEnd
 from ._chord_generator import LazyHeader
-from ._chord_log import ADDED, ENDED, HEADER, POLLED, SETTINGS, ChordLog, Event, Tally, name_of
-from ._waiting import WaitingBackend
+from ._chord_log import ADDED, ENDED, HEADER, NEVER, POLLED, ChordLog, Event, Tally, name_of
+from ._repeatable import begin_chord
+from ._waiting import Meta, WaitingBackend
 
 Shape = list[Any]  # the IDs of tasks, with a list for each nested group
 
 _QUEUE = "celery.chords"  # the console and the alerts know this end of a name
-_NEVER = "fastqueue.never"
 _FIRST_PAUSE = 5  # seconds until the first check. Each later pause is twice as long
 _LONGEST_PAUSE = 60
 _PAUSE_PER_TASK = 0.01  # is added to the longest pause, because a check reads all events
 _LONG_CHORD = 16
+
+# The last task of a closed chord is lost if this many checks in a row find no new heartbeat.
+# It counts checks instead of seconds, because an outage holds up both the task and the check.
+_SILENT_CHECKS = 3
+_CLOSED_PAUSE = 10
 
 _lazy_headers = WeakValueDictionary[str, LazyHeader]()  # by group, while Celery sends their tasks
 
@@ -59,40 +65,27 @@ def _wrap_unlock(sender: Any, **_: object) -> None:
 
 
 class ChordBackend(WaitingBackend):
-    _counts: bool | None = None  # None: the queue is not checked
+    def _success_after(self, task_id: str, number: int) -> Meta | None:
+        """Returns a success that was stored after the message with that number."""
+        raise NotImplementedError
 
     def _log(self, group_id: object) -> ChordLog:
-        return ChordLog(self._cluster.queue(_QUEUE), group_id)
+        return ChordLog(self._cluster.prefixed_queue(_QUEUE), group_id)
+
+    @cached_property
+    def _chord_access(self) -> ChordAccess:
+        return ChordAccess(lambda: self._cluster.prefixed_queue(_QUEUE))
 
     def _can_count(self) -> bool:
-        if self._counts is None:
-            try:
-                obstacle = self._obstacle()
-            except FastQueueError as error:
-                if error.code != "forbidden":
-                    log.warning("Cannot count the tasks of a chord: %s", error)
-                    return False
-                obstacle = error.detail
-            if obstacle:
-                log.warning("Chords poll instead of counting. %s", obstacle)
-            self._counts = not obstacle
-        return self._counts
-
-    def _obstacle(self) -> str | None:
-        queue = self._cluster.queue(_QUEUE)
-        details = _cluster.details(queue, SETTINGS)
-        if details["deduplication_window"] != 0 or details["fifo"] or details["delay"]:
-            return f'Run "fastqueue queue update {queue.name} --deduplication-window 0 --delay 0", and do not use a FIFO queue.'
-        trial = self._log(_NEVER)  # needs both rights
-        trial.append(POLLED)
-        trial.delete(trial.events())
-        return None
+        return self._chord_access.can_count()
 
     def apply_chord(self, header_result_args: Any, body: Any, **options: Any) -> None:
         group_id, results = header_result_args
         chord = self._log(group_id)
+        since = begin_chord(group_id)
         with _as_send(), suppress(AuthError):  # a producer needs only the right send
-            chord.delete(chord.events())  # of an earlier run of a frozen chord
+            earlier = [event for event in chord.events() if event["number"] < since]
+            chord.delete(earlier)  # of an earlier run of a frozen chord
         if lazy := LazyHeader.of(results, lambda frozen: self._start(group_id, frozen, body, options)):
             _lazy_headers[group_id] = lazy
         else:
@@ -111,7 +104,7 @@ class ChordBackend(WaitingBackend):
                 raise
             with _as_send():
                 _take_over(self._log(group_id), [one.as_tuple() for one in results])
-            never = self.app.GroupResult(group_id, [self.app.AsyncResult(_NEVER)])
+            never = self.app.GroupResult(group_id, [self.app.AsyncResult(NEVER)])
             self.fallback_chord_unlock(never, body, countdown=_FIRST_PAUSE, pause=_FIRST_PAUSE)
 
     def add_to_chord(self, chord_id: str, result: Any) -> None:
@@ -121,6 +114,12 @@ class ChordBackend(WaitingBackend):
         self._log(chord_id).append(ADDED, shape, result.id, size=len(set(_ids(shape))))
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **_: Any) -> None:
+        try:
+            self._count(request, state, result)
+        except SoftTimeLimitExceeded:  # it comes only once, and the task has already ended
+            self._count(request, state, result)
+
+    def _count(self, request: Any, state: str, result: Any) -> None:
         if not request.id or not request.group or not self._can_count():
             return
         try:
@@ -128,12 +127,13 @@ class ChordBackend(WaitingBackend):
         except EncodeError as error:
             state, value = states.FAILURE, self._pack(self.prepare_exception(EncodeError(str(error)[:1000])))
         chord = self._log(request.group)
-        if events := chord.end_task(request.id, [str(request.id), state, value], is_long=(request.group_index or 0) > _LONG_CHORD):
-            self._end(chord, events, request.chord)
+        if events := chord.end_task(request.id, state, value, is_long=(request.group_index or 0) > _LONG_CHORD):
+            ChordEnd(self, chord, events, request.chord).by_task()
 
     def _unlock(self, task: Any, group_id: str, callback: Any, result: Any, pause: float = 0, **options: Any) -> None:
         """Runs as chord_unlock. Only a check has a pause."""
         chord, size = self._log(group_id), 0
+        seen: list[int] = []  # the last event of a closed chord, once for each check that found it last
         route = {"exchange_type": kind} if (kind := options.get("_chord_unlock_exchange_type")) else {}
         if not pause:
             try:
@@ -149,14 +149,23 @@ class ChordBackend(WaitingBackend):
                 events = chord.events()
                 if (tally := Tally().count(events)).closer != POLLED:
                     chord.delete([event for event in events if event["kind"] == POLLED])
-            if tally.closer in (HEADER, POLLED):
-                self._end(chord, events, callback)
-            if tally.closer or not tally.has_header:
+            if not tally.has_header:
                 return
+            if tally.closer in (HEADER, POLLED):
+                ChordEnd(self, chord, events, callback).by_check()
+                return
+            if tally.closer:
+                last = events[-1]["number"]
+                seen = [number for number in options.get("seen", ()) if number == last] + [last]
+                if len(seen) > _SILENT_CHECKS:
+                    ChordEnd(self, chord, events, callback).after_lost_task()
+                    return
         except FastQueueError as error:
             log.warning("Cannot check the chord %s: %s", group_id, error)
         pause = min(2 * pause or _FIRST_PAUSE, _LONGEST_PAUSE + size * _PAUSE_PER_TASK)
-        check = {"result": [((_NEVER, None), None)], "pause": pause, "_chord_unlock_exchange_type": kind}
+        if seen:
+            pause = _CLOSED_PAUSE + size * _PAUSE_PER_TASK
+        check = {"result": [((NEVER, None), None)], "pause": pause, "seen": seen, "_chord_unlock_exchange_type": kind}
         task.signature_from_request(kwargs=check, countdown=pause, task_id=uuid(), **route).apply_async()  # a retry looks like an error
 
     def _has_stored_the_rest(self, chord: ChordLog, events: list[Event]) -> bool:
@@ -164,33 +173,18 @@ class ChordBackend(WaitingBackend):
         ids = reversed(list(_ids(_header(chord, events))))  # the last one is the least likely to have ended
         return all(name_of(ENDED, id) in counted or self._await_final(id, 0) for id in ids)
 
-    def _end(self, chord: ChordLog, events: list[Event], signature: Any) -> None:
-        callback = maybe_signature(signature, app=self.app)
-        try:
-            try:
-                results = self._results(chord, events)
-                is_large = not callback.immutable and len(repr(results)) > MAX_MESSAGE_BYTES // 4
-                callback.apply_async((results,), **{"compression": "zlib"} if is_large else {})
-            except ChordError:
-                raise
-            except Exception as error:
-                raise ChordError(f"The callback was not sent: {error!r}") from error
-        except ChordError as error:  # Celery reads the traceback of the current exception
-            log.exception("The chord of the callback %s has failed", callback.id)
-            self.chord_error_from_stack(callback, error)
-        try:
-            chord.delete(events)  # only now, so that a task with acks_late ends the chord again after a crash
-        except FastQueueError as error:
-            log.warning("The counts of the chord of %s stay until their retention is over: %s", callback.id, error)
-
     def _results(self, chord: ChordLog, events: list[Event]) -> Shape:
         header, values = _header(chord, events), {}
         ended = {id: (state, value) for id, state, value in (chord.value_of(one) for one in events if one["kind"] == ENDED)}
+        numbers = {event["name"]: event["number"] for event in events}
         ids = dict.fromkeys([*_ids(header), *ended])  # a failed chain can report a group instead of its tasks
         for id in sorted(ids, key=lambda id: id not in ended):
             if id in ended:
                 state, value = ended[id][0], self._unpack(ended[id][1])
                 value = self.exception_to_python(value) if state in states.EXCEPTION_STATES else value
+                if state in states.PROPAGATE_STATES:  # an older worker only stores the success of a retry
+                    retry = self._success_after(id, numbers[name_of(ENDED, id)])
+                    state, value = (states.SUCCESS, retry["result"]) if retry else (state, value)
             else:
                 meta = self.wait_for(id, self.app.conf.result_chord_join_timeout)
                 state, value = meta["status"], meta["result"]
