@@ -12,6 +12,8 @@ import java.io.IOException;
 import java.lang.reflect.Modifier;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
+import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDate;
@@ -28,9 +30,11 @@ import java.util.Base64;
 import java.util.Calendar;
 import java.util.Collection;
 import java.util.Date;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /** The types that Gson lacks, or would change silently. */
 final class Adapters implements TypeAdapterFactory {
@@ -48,6 +52,8 @@ final class Adapters implements TypeAdapterFactory {
           Map.entry(ZonedDateTime.class, ZonedDateTime::parse),
           Map.entry(Year.class, Year::parse),
           Map.entry(YearMonth.class, YearMonth::parse));
+
+  private static final Pattern WITHOUT_SECONDS = Pattern.compile("(^|\\dT)\\d\\d:\\d\\d(?!:)");
 
   private static final TypeAdapter<Boolean> BOOLEAN =
       new TypeAdapter<Boolean>() {
@@ -69,7 +75,7 @@ final class Adapters implements TypeAdapterFactory {
   }
 
   /** Returns null for the types that Gson handles well. */
-  private static TypeAdapter<?> adapter(Gson gson, TypeToken<?> type, Class<?> raw) {
+  private TypeAdapter<?> adapter(Gson gson, TypeToken<?> type, Class<?> raw) {
     if (raw == Optional.class) {
       return optional(
           gson,
@@ -94,7 +100,13 @@ final class Adapters implements TypeAdapterFactory {
       return text(ZoneId::of, Object::toString);
     }
     if (AS_TEXT.containsKey(raw)) {
-      return text(AS_TEXT.get(raw), Object::toString);
+      return text(AS_TEXT.get(raw), Adapters::format);
+    }
+    if (raw == BigInteger.class) {
+      return bigInteger(gson);
+    }
+    if (Map.class.isAssignableFrom(raw)) {
+      return withTimeKeys(gson.getDelegateAdapter(this, type));
     }
     check(raw);
     return null;
@@ -124,6 +136,61 @@ final class Adapters implements TypeAdapterFactory {
           type.getSimpleName()
               + " is abstract, and JSON never chooses a class. Declare a record or a concrete class.");
     }
+  }
+
+  private static boolean needsSeconds(Object value) {
+    return value instanceof OffsetDateTime
+        || value instanceof ZonedDateTime
+        || value instanceof LocalDateTime
+        || value instanceof OffsetTime;
+  }
+
+  /** At a full minute, toString leaves out the seconds, which RFC 3339 requires. */
+  private static String format(Object value) {
+    String text = String.valueOf(value);
+    return needsSeconds(value) ? WITHOUT_SECONDS.matcher(text).replaceFirst("$0:00") : text;
+  }
+
+  /** Gson writes the keys of a map with toString instead of their adapter. */
+  private static <T> TypeAdapter<T> withTimeKeys(TypeAdapter<T> maps) {
+    return new TypeAdapter<>() {
+      @Override
+      @SuppressWarnings("unchecked") // Gson's adapter writes any map
+      public void write(JsonWriter out, T value) throws IOException {
+        if (value instanceof Map<?, ?> map
+            && map.keySet().stream().anyMatch(Adapters::needsSeconds)) {
+          var copy = new LinkedHashMap<String, Object>();
+          map.forEach((key, item) -> copy.put(format(key), item));
+          maps.write(out, (T) copy);
+        } else {
+          maps.write(out, value);
+        }
+      }
+
+      @Override
+      public T read(JsonReader in) throws IOException {
+        return maps.read(in);
+      }
+    };
+  }
+
+  /** Also reads 1e+21, which is how JavaScript writes a large integer. */
+  private static TypeAdapter<BigInteger> bigInteger(Gson gson) {
+    return new TypeAdapter<BigInteger>() {
+      @Override
+      public void write(JsonWriter out, BigInteger value) throws IOException {
+        out.value(value);
+      }
+
+      @Override
+      public BigInteger read(JsonReader in) throws IOException {
+        try {
+          return gson.getAdapter(BigDecimal.class).read(in).toBigIntegerExact();
+        } catch (ArithmeticException e) {
+          throw new JsonParseException("Expected an integer at " + in.getPreviousPath(), e);
+        }
+      }
+    }.nullSafe();
   }
 
   private static Object constant(Class<?> type, String name) {

@@ -27,4 +27,14 @@ public interface Codec {
   static Codec standard() {
     return StandardCodec.INSTANCE;
   }
+
+  /**
+   * Returns a codec that reads back each value that the given one writes. If a value would arrive
+   * changed, it logs one warning with the type and the field. The value is sent all the same.
+   *
+   * @param codec must write the same JSON for equal values, and have no side effects
+   */
+  static Codec checked(Codec codec) {
+    return new CheckedCodec(codec);
+  }
 }

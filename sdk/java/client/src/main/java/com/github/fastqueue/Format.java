@@ -94,7 +94,9 @@ record Format<T>(String what, Type type, Codec codec) {
     try {
       text = codec == null ? (String) value : codec.encode(value, type);
     } catch (Exception | StackOverflowError e) {
-      throw misfit("cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e), e);
+      String advice = isLazyEntity(e) ? " Use an ID or a record instead of an entity." : "";
+      throw misfit(
+          "cannot be JSON of " + type.getTypeName() + ": " + Reason.message(e) + advice, e);
     }
     Text.checkedSize(what, text);
     return text;
@@ -123,6 +125,11 @@ record Format<T>(String what, Type type, Codec codec) {
     if (value == null && what.equals("payload") && type instanceof Class<?> raw && raw.isRecord()) {
       throw misfit("is a " + type.getTypeName() + ", and must not be null.", null);
     }
+  }
+
+  private static boolean isLazyEntity(Throwable error) {
+    return Reason.chain(error).stream()
+        .anyMatch(one -> one.getClass().getSimpleName().equals("LazyInitializationException"));
   }
 
   private FastQueueException misfit(String problem, Throwable cause) {

@@ -13,6 +13,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.StringReader;
 import java.lang.reflect.Type;
+import java.util.Optional;
 
 /**
  * Gson, with the types of modern Java, and without the defaults that would change values silently.
@@ -20,6 +21,9 @@ import java.lang.reflect.Type;
 final class StandardCodec implements Codec {
   static final Codec INSTANCE = new StandardCodec();
 
+  private static final String ADVICE = "Declare its own class, and no superclass.";
+
+  private final ChangeWarnings warnings = new ChangeWarnings();
   private final Gson gson =
       new GsonBuilder()
           .disableHtmlEscaping()
@@ -36,12 +40,24 @@ final class StandardCodec implements Codec {
       throw new IllegalArgumentException("a plain Object has no value.");
     }
     String json = gson.toJson(value);
-    // Only lengths are compared, because a set can come back in another order.
-    if (type != Object.class && gson.toJson(decode(json, type)).length() != json.length()) {
-      throw new IllegalArgumentException(
-          "it would arrive changed. Declare its own class, and no superclass.");
+    if (type != Object.class) {
+      checkArrival(json, type);
     }
     return json;
+  }
+
+  private void checkArrival(String json, Type type) throws IOException {
+    String arrived = gson.toJson(decode(json, type));
+    Optional<String> path = JsonDifference.find(json, arrived);
+    if (path.isEmpty()) {
+      return;
+    }
+    if (arrived.length() != json.length()) {
+      throw new IllegalArgumentException(
+          "it would arrive changed. " + ADVICE + " The change is at " + path.get() + ".");
+    }
+    // Programs for 0.4 can rely on a change of the same length being sent, such as a last digit.
+    warnings.changed(type, path.get(), ADVICE);
   }
 
   @Override

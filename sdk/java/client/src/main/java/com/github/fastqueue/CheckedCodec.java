@@ -1,0 +1,55 @@
+package com.github.fastqueue;
+
+import java.lang.reflect.Type;
+import java.util.Objects;
+import java.util.Optional;
+
+/** Reads back what another codec writes, and warns of a value that would arrive changed. */
+final class CheckedCodec implements Codec {
+  private static final String ADVICE =
+      "Use a record, or give the field a getter and a setter. Declare exact classes instead of"
+          + " Object or a superclass, and OffsetDateTime instead of ZonedDateTime."
+          + " Make a field transient if it need not arrive.";
+
+  private final Codec codec;
+  private final ChangeWarnings warnings = new ChangeWarnings();
+
+  CheckedCodec(Codec codec) {
+    this.codec = Objects.requireNonNull(codec, "codec");
+  }
+
+  @Override
+  public String encode(Object value, Type type) throws Exception {
+    String json = codec.encode(value, type);
+    try {
+      if (type != Object.class) {
+        check(value, json, type);
+      } else if (value != null && namesItsWholeType(value.getClass())) {
+        check(value, json, value.getClass()); // the likely type of the wait for a signal
+      }
+    } catch (Exception | LinkageError | StackOverflowError e) {
+      if (type != Object.class) {
+        warnings.unreadable(type, e);
+      }
+    }
+    return json;
+  }
+
+  @Override
+  public Object decode(String json, Type type) throws Exception {
+    return codec.decode(json, type);
+  }
+
+  private void check(Object value, String json, Type type) throws Exception {
+    Object copy = codec.decode(json, type);
+    Optional<String> path = JsonDifference.find(json, codec.encode(copy, type));
+    if (path.isEmpty()) {
+      path = FieldDifference.find(value, copy);
+    }
+    path.ifPresent(where -> warnings.changed(type, where, ADVICE));
+  }
+
+  private static boolean namesItsWholeType(Class<?> type) {
+    return type.getTypeParameters().length == 0;
+  }
+}
