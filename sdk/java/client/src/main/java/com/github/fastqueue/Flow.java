@@ -64,6 +64,7 @@ final class Flow {
   private final Set<String> used = new HashSet<>(); // by the steps and calls of this run
   private final Set<Step<?>> running = new HashSet<>(); // until their saves have results
   private final Set<Step<?>> failing = new HashSet<>(); // those that have only to save a failure
+  private final Set<Step<?>> suspended = new HashSet<>(); // while their threads run other steps
   private final Map<String, String> retryFrom = new HashMap<>(); // the first failure of each row
   private int count; // towards MAX_ENTRIES, with the running steps
   private Step<?> turn; // the failing step that saves now
@@ -149,7 +150,7 @@ final class Flow {
   }
 
   void checkOutside(String what) {
-    if (locked(() -> running.contains(INSIDE.get()))) {
+    if (locked(() -> running.contains(INSIDE.get())) && Step.isCaller()) {
       isSpoiled = true;
       throw reject(
           what + " is inside a step, where a replay would skip it. Move it out of the step");
@@ -307,12 +308,42 @@ final class Flow {
         () -> {
           failing.add(failed);
           boolean hadTo = false;
-          while (failing.size() < running.size() || running.contains(turn)) {
+          while (hasBusyStep(failed) || running.contains(turn)) {
             hadTo = true;
             stepEnded.awaitUninterruptibly();
           }
           turn = failed;
           return hadTo;
+        });
+  }
+
+  /** Notes that the thread of a step has begun or ended another step. */
+  void setSuspended(Step<?> step, boolean isSuspended) {
+    locked(
+        () -> {
+          stepEnded.signalAll();
+          return isSuspended ? suspended.add(step) : suspended.remove(step);
+        });
+  }
+
+  /** A step that has suspended another one cannot wait for suspended steps without a deadlock. */
+  private boolean hasBusyStep(Step<?> waiter) {
+    return running.stream()
+        .filter(step -> !failing.contains(step))
+        .anyMatch(step -> !waiter.suspendsSibling() || !suspended.contains(step));
+  }
+
+  /** Waits until a step can throw its failure. Reports whether the steps have ended the run. */
+  boolean awaitOthers(Step<?> failed) {
+    if (!failed.suspendsSibling()) {
+      return awaitSteps();
+    }
+    return locked(
+        () -> {
+          while (hasBusyStep(failed)) {
+            stepEnded.awaitUninterruptibly();
+          }
+          return ended != null;
         });
   }
 

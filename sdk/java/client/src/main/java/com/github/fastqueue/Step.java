@@ -3,7 +3,10 @@ package com.github.fastqueue;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ForkJoinPool;
+import java.util.stream.Stream;
 
 /**
  * Finds the saved value of a step, or runs its function and has the host save the outcome. A last
@@ -21,6 +24,9 @@ final class Step<T> {
   private final int attempts;
   private final Map<String, Object> fields = new LinkedHashMap<>();
 
+  /** The step of any job that waits in this thread until this step has ended, or null. */
+  private final Step<?> below = Flow.INSIDE.get();
+
   Step(Flow flow, String name, Format<T> format, int attempts) {
     this.flow = flow;
     this.job = flow.job;
@@ -29,7 +35,44 @@ final class Step<T> {
     this.attempts = attempts;
   }
 
+  /**
+   * Reports whether the function of this thread's step has called the current code. That is not so
+   * if the function waits for a ForkJoin task, and the pool has given its thread another task.
+   */
+  static boolean isCaller() {
+    return StackWalker.getInstance()
+        .walk(
+            frames -> frames.takeWhile(frame -> !isCallFrame(frame)).noneMatch(Step::isPoolFrame));
+  }
+
+  private static boolean isCallFrame(StackWalker.StackFrame frame) {
+    return frame.getClassName().equals(Step.class.getName())
+        && frame.getMethodName().equals("call");
+  }
+
+  private static boolean isPoolFrame(StackWalker.StackFrame frame) {
+    return frame.getClassName().startsWith(ForkJoinPool.class.getName());
+  }
+
+  /** Reports whether a step of the same run waits in this thread until this step has ended. */
+  boolean suspendsSibling() {
+    return Stream.<Step<?>>iterate(below, Objects::nonNull, step -> step.below)
+        .anyMatch(step -> step.flow == flow);
+  }
+
   T run(Callable<T> function) {
+    if (below == null) {
+      return valueOf(function);
+    }
+    below.flow.setSuspended(below, true);
+    try {
+      return valueOf(function);
+    } finally {
+      below.flow.setSuspended(below, false);
+    }
+  }
+
+  private T valueOf(Callable<T> function) {
     Fields entry = flow.locked(this::enter);
     if (entry == null) {
       Flow.End end = null;
@@ -54,7 +97,7 @@ final class Step<T> {
     if (entry.optional("Error").isEmpty()) {
       return flow.decode(entry, format);
     }
-    if (flow.awaitSteps()) {
+    if (flow.awaitOthers(this)) {
       throw flow.leave(null);
     }
     throw new StepFailed(name, entry.text("Error"));
@@ -106,7 +149,7 @@ final class Step<T> {
       throw error;
     } finally {
       job.cancellation.leave();
-      Flow.INSIDE.remove();
+      Flow.INSIDE.set(below);
       span.end(failure);
     }
   }
