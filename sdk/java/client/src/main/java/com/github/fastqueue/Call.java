@@ -6,7 +6,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -131,7 +130,6 @@ final class Call {
     HttpRequest.Builder builder =
         HttpRequest.newBuilder(URI.create(url + request.path()))
             .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(body))
-            .timeout(Duration.ofNanos(Clock.nanos(seconds)))
             .header("Content-Type", "application/json")
             .header("Authorization", authorization);
     if (key != null) {
@@ -139,7 +137,7 @@ final class Call {
     }
     HttpResponse<String> response;
     try {
-      response = settings.http().send(builder.build(), head -> new TimedBody(began + seconds));
+      response = settings.transport.send(builder, seconds);
     } catch (IOException e) {
       throw Errors.ofConnection(url, e, true);
     } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node

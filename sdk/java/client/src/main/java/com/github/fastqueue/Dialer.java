@@ -16,11 +16,13 @@ final class Dialer {
   volatile boolean hasResponse;
 
   private final Settings settings;
+  private final Loop loop;
   private final String session = UUID.randomUUID().toString();
   private volatile int next; // the node after that of the latest connection
 
-  Dialer(Settings settings) {
+  Dialer(Settings settings, Loop loop) {
     this.settings = settings;
+    this.loop = loop;
   }
 
   /** Ends a search, or its connection. */
@@ -36,19 +38,18 @@ final class Dialer {
   @SuppressWarnings("FutureReturnValueIgnored") // the callback cannot fail
   CompletableFuture<Socket> dial(double step, boolean untilSuccess) {
     var result = new CompletableFuture<Socket>();
-    Thread thread =
-        Threads.start(
-            "dialer",
-            () -> {
-              try {
-                Socket socket = untilSuccess ? search(step) : tryEachNode(step);
-                if (!result.complete(socket)) {
-                  socket.abort();
-                }
-              } catch (InterruptedException | RuntimeException | Error e) {
-                result.completeExceptionally(e);
-              }
-            });
+    Runnable task =
+        () -> {
+          try {
+            Socket socket = untilSuccess ? search(step) : tryEachNode(step);
+            if (!result.complete(socket)) {
+              socket.abort();
+            }
+          } catch (InterruptedException | RuntimeException e) {
+            result.completeExceptionally(e);
+          }
+        };
+    Thread thread = Threads.start("dialer", loop.guarded(task));
     result.whenComplete((socket, error) -> thread.interrupt());
     return result;
   }
@@ -68,13 +69,20 @@ final class Dialer {
     var attempts = new HashMap<Socket, Integer>();
     var results = new LinkedBlockingQueue<Socket>();
     var errors = new ArrayList<FastQueueException>();
+    double lastBegin = Clock.now();
     try {
       for (Socket ended = null; !attempts.isEmpty() || errors.size() < size; ) {
         int begun = attempts.size() + errors.size();
         if (begun < size + (ended == null ? EXTRA_ATTEMPTS : 0)) {
           attempts.put(attempt((next + begun) % size, results), (next + begun) % size);
+          lastBegin = Clock.now();
         }
-        ended = results.poll(Clock.nanos(step), TimeUnit.NANOSECONDS);
+        ended =
+            results.poll(Clock.nanos(Math.min(step, 2 * settings.timeout)), TimeUnit.NANOSECONDS);
+        if (ended == null && Clock.now() > lastBegin + 2 * settings.timeout) {
+          // Each attempt has a timeout, but a full heap can swallow the callback that reports it.
+          throw Errors.noResponse("No attempt to connect has ended in time.");
+        }
         if (ended == null) {
           continue;
         }

@@ -188,7 +188,8 @@ public final class Job {
    * transaction around this call drops it.
    *
    * <p>If its queue is full, the worker waits for room, and does not run the handler again. If the
-   * queue is missing or rejects it, this job is dead. So it is if you call this inside a step.
+   * queue rejects it, or is still missing or forbidden after 15 seconds, this job is dead. So it is
+   * if you call this inside a step.
    */
   public <I> void send(JobQueue<I, ?> to, I data) {
     send(to, data, o -> {});

@@ -1,23 +1,47 @@
 package com.github.fastqueue;
 
+import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ThreadFactory;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** The thread of a worker that owns its streams. It keeps the JVM alive. */
-@SuppressWarnings("FutureReturnValueIgnored") // each task reports its own error
+/**
+ * The thread of a worker that owns its streams. It keeps the JVM alive.
+ *
+ * <p>A worker that has lost a task to a full heap must end, or it would wait forever. So waiting
+ * for tasks and reporting a crash need no memory. The JDK's executors need some, and can lose their
+ * thread.
+ */
 final class Loop implements Executor {
-  private final ScheduledThreadPoolExecutor executor =
-      new ScheduledThreadPoolExecutor(
-          1, Threads.factory("stream", false), new ThreadPoolExecutor.DiscardPolicy());
-  private final Consumer<Throwable> crash;
+  private static final long FULL_HEAP_PAUSE_MILLIS = 100;
 
-  Loop(Consumer<Throwable> crash) {
-    this.crash = crash;
+  private record Task(double due, long number, Runnable action) implements Comparable<Task> {
+    @Override
+    public int compareTo(Task other) {
+      return due == other.due ? Long.compare(number, other.number) : Double.compare(due, other.due);
+    }
+  }
+
+  private final ThreadFactory threads = Threads.factory("stream", false);
+  private final Consumer<Throwable> end;
+
+  // The monitor of the loop guards these fields.
+  private final PriorityQueue<Task> tasks = new PriorityQueue<>();
+  private long added;
+  private Throwable failure;
+  private boolean isClosed;
+
+  /**
+   * After a crash, the loop calls {@code end}, and repeats that call until it has enough memory.
+   */
+  Loop(Consumer<Throwable> end) {
+    this.end = end;
+  }
+
+  void start() {
+    threads.newThread(this::run).start();
   }
 
   @Override
@@ -25,26 +49,94 @@ final class Loop implements Executor {
     after(0, task);
   }
 
-  void after(double seconds, Runnable task) {
-    executor.schedule(
-        () -> {
-          try {
-            task.run();
-          } catch (RuntimeException | Error e) {
-            crash.accept(e);
-          }
-        },
-        Clock.nanos(seconds),
-        TimeUnit.NANOSECONDS);
+  synchronized void after(double seconds, Runnable task) {
+    if (isClosed) {
+      return;
+    }
+    try {
+      tasks.add(new Task(Clock.now() + seconds, added++, task));
+      notifyAll();
+    } catch (OutOfMemoryError e) {
+      crash(e);
+    }
   }
 
+  @SuppressWarnings("FutureReturnValueIgnored") // the callback reports its own error
   <T> void when(CompletableFuture<T> future, BiConsumer<T, Throwable> done) {
-    future.whenComplete((value, error) -> execute(() -> done.accept(value, error)));
+    future.whenComplete(
+        (value, error) -> {
+          try {
+            execute(() -> done.accept(value, error));
+          } catch (Error e) {
+            crash(e);
+          }
+        });
+  }
+
+  /** Wraps the task of another thread, so that an error in it ends the worker. */
+  Runnable guarded(Runnable task) {
+    return () -> {
+      try {
+        task.run();
+      } catch (Error e) {
+        crash(e);
+      }
+    };
   }
 
   /** Drops the tasks that wait. Only the loop itself calls it. */
-  void close() {
-    executor.shutdownNow();
-    boolean unused = Thread.interrupted();
+  synchronized void close() {
+    isClosed = true;
+    tasks.clear();
+  }
+
+  private synchronized void crash(Throwable error) {
+    failure = failure == null ? error : failure;
+    notifyAll();
+  }
+
+  private void run() {
+    try {
+      for (Runnable task = next(); task != null; task = next()) {
+        task.run();
+      }
+    } catch (Throwable error) {
+      endAfter(error);
+    }
+  }
+
+  /** Returns null when the loop is closed, and throws the error of a crash in another thread. */
+  private synchronized Runnable next() throws Throwable {
+    while (!isClosed) {
+      if (failure != null) {
+        throw failure;
+      }
+      double left = tasks.isEmpty() ? Clock.NEVER : tasks.element().due() - Clock.now();
+      if (left <= 0) {
+        return tasks.remove().action();
+      }
+      pause((long) Math.ceil(left * 1000));
+    }
+    return null;
+  }
+
+  private void endAfter(Throwable error) {
+    while (true) {
+      try {
+        end.accept(error);
+        return;
+      } catch (VirtualMachineError e) {
+        pause(FULL_HEAP_PAUSE_MILLIS);
+      }
+    }
+  }
+
+  @SuppressWarnings("WaitNotInLoop") // the callers have the loops
+  private synchronized void pause(long millis) {
+    try {
+      wait(millis);
+    } catch (InterruptedException ignored) {
+      // Only the end of the worker ends its loop.
+    }
   }
 }

@@ -17,22 +17,43 @@ record Rejection(Ending ending, FastQueueException error) {
     return !error.isInDoubt() && (error.is("queue_full") || error.status == 507);
   }
 
-  /** Returns the queue, a colon, and the node's text. */
-  String obstacle() {
+  /** Reports whether a follow-up job lacks a queue or a right, which a deployment may soon add. */
+  boolean needsQueue() {
+    boolean hasFollowUps = ending.waitName() == null && !ending.sends().isEmpty();
+    return hasFollowUps
+        && !error.isInDoubt()
+        && (error.is("queue_not_found") || error.is("forbidden"));
+  }
+
+  /** Reports whether the worker should keep the lease, and repeat the operation. */
+  boolean canPass() {
+    return needsQueue()
+        || (needsRoom(error) && (!ending.sends().isEmpty() || error.is("disk_low")));
+  }
+
+  /** The queue that has rejected a job, and the node's text. */
+  record Obstacle(String queue, String why) {
+    @Override
+    public String toString() {
+      return queue + ": " + why;
+    }
+  }
+
+  Obstacle obstacle() {
     Matcher found = POSITION.matcher(error.detail);
     if (found.find()) {
       int i = Integer.parseInt(Objects.requireNonNullElse(found.group(1), found.group(2)));
       if (i < ending.sends().size()) {
-        return ending.sends().get(i) + ": " + error.detail.substring(found.end());
+        return new Obstacle(ending.sends().get(i), error.detail.substring(found.end()));
       }
     }
     if (ending.sends().isEmpty()) {
-      return "the cluster: " + error.detail;
+      return new Obstacle("the cluster", error.detail);
     }
     boolean isOldLimit = error.detail.contains("Send must be an array of at most 10 ");
-    return String.join(" or ", new LinkedHashSet<>(ending.sends()))
-        + ": "
-        + (isOldLimit ? Errors.tooOld("more than 10 follow-up jobs").detail : error.detail);
+    return new Obstacle(
+        String.join(" or ", new LinkedHashSet<>(ending.sends())),
+        isOldLimit ? Errors.tooOld("more than 10 follow-up jobs").detail : error.detail);
   }
 
   String reason() {

@@ -45,7 +45,7 @@ final class Session {
     this.settings = settings;
     this.loop = loop;
     this.fail = fail;
-    this.dialer = new Dialer(settings);
+    this.dialer = new Dialer(settings, loop);
   }
 
   void add(Slots slots, double lease) {
@@ -74,6 +74,16 @@ final class Session {
 
   boolean isConnected() {
     return link != null;
+  }
+
+  /** Reports whether there is no connection, or only one to a silent node. */
+  boolean needsConnection() {
+    return link == null || search != null;
+  }
+
+  /** Lets writes wait beyond their deadlines, because their leases were renewed in another way. */
+  void keepWritesUntil(double time) {
+    writes.keepUntil(time);
   }
 
   boolean isSubscribed() {

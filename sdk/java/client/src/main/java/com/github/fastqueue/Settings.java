@@ -19,11 +19,12 @@ final class Settings {
   final Credential credential;
   final Codec codec;
   final Tracing tracing;
+  final Transport transport = new Transport(this::newHttpClient);
+  final OneTimeWarnings warnings = new OneTimeWarnings();
 
   private final SSLContext sslContext;
   private final Path caFile;
   private final Path certFile;
-  private HttpClient http;
 
   Settings(ClientOptions options, Map<String, String> env) {
     String urls = first(options.url, env.get("FASTQUEUE_URL"), "http://127.0.0.1:9080");
@@ -47,20 +48,16 @@ final class Settings {
     certFile = file(options.certFile, env.get("FASTQUEUE_CERT_FILE"));
   }
 
-  /** It has a thread, so only the first request creates it. */
-  synchronized HttpClient http() {
-    if (http == null) {
-      HttpClient.Builder builder =
-          HttpClient.newBuilder()
-              .version(HttpClient.Version.HTTP_1_1)
-              .proxy(HttpClient.Builder.NO_PROXY)
-              .connectTimeout(Duration.ofNanos(Clock.nanos(timeout)));
-      if (sslContext != null || caFile != null || certFile != null) {
-        builder.sslContext(sslContext != null ? sslContext : Tls.context(caFile, certFile));
-      }
-      http = builder.build();
+  private HttpClient newHttpClient() {
+    HttpClient.Builder builder =
+        HttpClient.newBuilder()
+            .version(HttpClient.Version.HTTP_1_1)
+            .proxy(HttpClient.Builder.NO_PROXY)
+            .connectTimeout(Duration.ofNanos(Clock.nanos(timeout)));
+    if (sslContext != null || caFile != null || certFile != null) {
+      builder.sslContext(sslContext != null ? sslContext : Tls.context(caFile, certFile));
     }
-    return http;
+    return builder.build();
   }
 
   private static String first(String... values) {

@@ -26,10 +26,11 @@ final class Shift {
 
   final CompletableFuture<Void> ended = new CompletableFuture<>();
 
-  /** Completes when a node has accepted each queue. */
+  /** Completes when a node has accepted each queue, or else like {@link #ended}. */
   final CompletableFuture<Void> confirmed = new CompletableFuture<>();
 
-  private final Loop loop = new Loop(this::end);
+  final Loop loop = new Loop(this::end);
+
   private final List<Session> sessions = new ArrayList<>();
   private final List<Slots> slots = new ArrayList<>();
   private volatile double stopped = Clock.NEVER;
@@ -76,6 +77,7 @@ final class Shift {
           }
           tick();
         });
+    loop.start();
   }
 
   /** Ends the worker if only a proxy responds, or a node without a leader. */
@@ -212,8 +214,10 @@ final class Shift {
       loop.close();
       if (cause == null) {
         ended.complete(null);
+        confirmed.complete(null);
       } else {
         ended.completeExceptionally(cause);
+        confirmed.completeExceptionally(cause);
       }
     }
   }

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.Consumer;
 
 /**
  * The jobs that a worker holds for one queue, from their arrival until their messages are deleted
@@ -46,6 +47,7 @@ final class Slots {
   private final Share share; // or null
   private final Receipts receipts;
   private final Saves saves;
+  private final HttpRenewals httpRenewals;
   private final ExecutorService threads;
   private final Deque<Lease> waiting = new ArrayDeque<>();
   private final Deque<Lease> confirmed = new ArrayDeque<>(); // last attempts that can begin
@@ -70,6 +72,8 @@ final class Slots {
     options = assignment.options();
     receipts = new Receipts(session, handling.queue.name(), options.visibility);
     saves = new Saves(shift, receipts, options, this::loseJob);
+    Consumer<Lease> lost = lease -> lose(lease, "it was cancelled or another worker has it");
+    httpRenewals = new HttpRenewals(handling.queue, options.visibility, shift.loop, session, lost);
     threads =
         Executors.newCachedThreadPool(
             Objects.requireNonNullElseGet(
@@ -217,7 +221,7 @@ final class Slots {
 
   void startNext() {
     if (!isStarting && canStart()) {
-      threads.execute(this::runJobs);
+      threads.execute(shift.loop.guarded(this::runJobs));
       isStarting = true;
     }
   }
@@ -274,6 +278,7 @@ final class Slots {
         continue;
       }
       lease.began = now;
+      httpRenewals.add(lease);
       begun++;
       startNext();
       return lease;
@@ -314,6 +319,7 @@ final class Slots {
     }
     if (ending == null) {
       held--;
+      httpRenewals.remove(lease);
       session.wake();
     } else {
       receipts.settle(lease.job, ending, error -> settled(lease, ending, error));
@@ -332,18 +338,20 @@ final class Slots {
   }
 
   private void settled(Lease lease, Ending ending, FastQueueException error) {
-    if (error != null
-        && (!ending.sends().isEmpty() || error.is("disk_low"))
-        && Rejection.needsRoom(error)) {
+    if (error != null && new Rejection(ending, error).canPass()) {
       var delete =
-          new WaitingDelete(lease.job, ending, receipts, last -> settled(lease, ending, last));
+          new WaitingDelete(lease.job, ending, receipts, last -> conclude(lease, ending, last));
       synchronized (GATE) {
         deleting.put(lease, delete);
         free(lease); // another queue of the worker may be the full one
-        delete.repeat();
+        delete.start(error);
       }
-      return;
+    } else {
+      conclude(lease, ending, error);
     }
+  }
+
+  private void conclude(Lease lease, Ending ending, FastQueueException error) {
     Ending instead = null;
     if (error != null
         && (!ending.sends().isEmpty() || ending.waitName() != null)
@@ -368,6 +376,7 @@ final class Slots {
         settle(lease, instead);
       } else {
         held--;
+        httpRenewals.remove(lease);
         hasRoom |= free(lease);
       }
       if (hasRoom) {
@@ -404,6 +413,7 @@ final class Slots {
       GATE.check(now);
       settleFailed(now);
       checkDeletes(now);
+      httpRenewals.check(now);
       for (Lease lease : List.copyOf(running)) {
         if (!lease.isOver) {
           check(lease, now);
@@ -438,7 +448,9 @@ final class Slots {
               if (isDrained && delete.isPaused) {
                 note(
                     lease,
-                    "will run again, because the worker stops, and there is no room for the jobs that it sends");
+                    "will run again, because the worker stops, and there is no "
+                        + delete.lacks
+                        + " for the jobs that it sends");
                 deleting.remove(lease);
                 settle(lease, Ending.UNUSED);
               } else {
@@ -524,8 +536,8 @@ final class Slots {
 
   private void renewed(Lease lease, double asked, String progress, FastQueueException error) {
     if (error == null) {
-      lease.leased = asked;
-      lease.renewAt = asked + options.visibility / 2.0;
+      lease.leased = Math.max(lease.leased, asked);
+      lease.renewAt = lease.leased + options.visibility / 2.0;
       lease.shown = progress;
       if (!lease.hasBegun()) {
         lease.since = Clock.now();

@@ -2,11 +2,13 @@ package com.github.fastqueue;
 
 import java.io.IOException;
 import java.net.URI;
+import java.net.http.HttpClient;
 import java.net.http.WebSocket;
 import java.net.http.WebSocketHandshakeException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -14,6 +16,8 @@ import java.util.function.Consumer;
 
 /** One WebSocket. The JDK calls it in its own threads, but never twice at a time. */
 final class Socket implements WebSocket.Listener {
+  private static final int SLOW_HANDSHAKE_SECONDS = 2;
+
   final String url;
   final String authorization;
 
@@ -40,19 +44,14 @@ final class Socket implements WebSocket.Listener {
   @SuppressWarnings("FutureReturnValueIgnored") // the callbacks complete the two fields
   void open(Settings settings, String session) {
     long timeout = Clock.nanos(settings.timeout);
-    settings
-        .http()
-        .newWebSocketBuilder()
-        .subprotocols("fastqueue.v1")
-        .header("Authorization", authorization)
-        .connectTimeout(Duration.ofNanos(timeout))
-        .buildAsync(
-            URI.create("ws" + url.substring("http".length()) + "/v1/stream?session=" + session),
-            this)
+    CompletableFuture<WebSocket> handshake = handshake(settings, session);
+    handshake
+        .copy()
+        .orTimeout(SLOW_HANDSHAKE_SECONDS, TimeUnit.SECONDS)
         .whenComplete(
             (unused, error) -> {
-              if (error != null) {
-                end(refusal(error));
+              if (!handshake.isDone()) {
+                settings.transport.probe(url);
               }
             });
     opened
@@ -64,6 +63,30 @@ final class Socket implements WebSocket.Listener {
                 end(Errors.ofConnection(url, new IOException("the node is silent"), false));
               }
             });
+  }
+
+  private CompletableFuture<WebSocket> handshake(Settings settings, String session) {
+    HttpClient http = settings.transport.client();
+    var address =
+        URI.create("ws" + url.substring("http".length()) + "/v1/stream?session=" + session);
+    CompletableFuture<WebSocket> result;
+    try {
+      result =
+          http.newWebSocketBuilder()
+              .subprotocols("fastqueue.v1")
+              .header("Authorization", authorization)
+              .connectTimeout(Duration.ofNanos(Clock.nanos(settings.timeout)))
+              .buildAsync(address, this);
+    } catch (RejectedExecutionException e) {
+      result = CompletableFuture.failedFuture(e);
+    }
+    return result.whenComplete(
+        (unused, error) -> {
+          if (error != null) {
+            settings.transport.discardIfDead(http, error);
+            end(refusal(error));
+          }
+        });
   }
 
   /** The JDK allows one send at a time. */

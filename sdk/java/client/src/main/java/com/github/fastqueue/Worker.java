@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Consumer;
 
@@ -124,7 +125,7 @@ public final class Worker implements AutoCloseable {
     begin();
     shift.expectConfirmation();
     try {
-      await(CompletableFuture.anyOf(shift.confirmed, shift.ended));
+      await(shift.confirmed);
       checkQueues();
     } catch (InterruptedException e) {
       throw Errors.interrupted(e);
@@ -145,7 +146,11 @@ public final class Worker implements AutoCloseable {
   public void close() {
     stop();
     if (hasStarted) {
-      shift.ended.exceptionally(error -> null).join();
+      try {
+        shift.ended.join();
+      } catch (CompletionException ignored) {
+        // The caller can get the error from ended().
+      }
     }
   }
 

@@ -42,9 +42,18 @@ final class Writes {
   private final Queue<Write> queued = new ConcurrentLinkedQueue<>();
   private final List<Write> paused = new ArrayList<>();
   private long nextNumber = 1;
+  private double keptUntil = Clock.LONG_AGO;
 
   void add(Write write) {
     queued.add(write);
+  }
+
+  void keepUntil(double time) {
+    keptUntil = Math.max(keptUntil, time);
+  }
+
+  private double deadline(Write write) {
+    return Math.max(write.deadline, keptUntil);
   }
 
   boolean hasQueued() {
@@ -73,7 +82,7 @@ final class Writes {
     paused.removeIf(write -> write.pausedUntil <= now && queued.add(write));
     var late = new ArrayList<Write>();
     Predicate<Write> isLate =
-        write -> (refusal != null || write.deadline <= now) && late.add(write);
+        write -> (refusal != null || deadline(write) <= now) && late.add(write);
     open.values().removeIf(isLate);
     queued.removeIf(isLate);
     late.forEach(
@@ -98,7 +107,7 @@ final class Writes {
         || error.is("session_expired")) {
       write.isInDoubt = false;
       write.pausedUntil =
-          Math.min(Clock.now() + Errors.pause(error, ++write.failures), write.deadline);
+          Math.min(Clock.now() + Errors.pause(error, ++write.failures), deadline(write));
       paused.add(write);
     } else if (write.isOrphan) {
       boolean hasLeft = error.is("message_not_found") && !write.action.equals("RenewLease");

@@ -6,10 +6,13 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Delays everything on its way to a node. */
 final class SlowProxy implements AutoCloseable {
   private final ServerSocket server = new ServerSocket(0, 0, InetAddress.getLoopbackAddress());
+  private final List<Socket> clients = new CopyOnWriteArrayList<>();
 
   SlowProxy(TestNode node, Duration delay) throws IOException {
     URI target = URI.create(node.url());
@@ -19,6 +22,7 @@ final class SlowProxy implements AutoCloseable {
           try {
             while (true) {
               Socket client = server.accept();
+              clients.add(client);
               var toNode = new Socket(target.getHost(), target.getPort());
               Threads.start("up", () -> copy(client, toNode, delay));
               Threads.start("down", () -> copy(toNode, client, Duration.ZERO));
@@ -31,6 +35,13 @@ final class SlowProxy implements AutoCloseable {
 
   String url() {
     return "http://127.0.0.1:" + server.getLocalPort();
+  }
+
+  /** Ends the open connections, and goes on accepting new ones. */
+  void dropConnections() throws IOException {
+    for (Socket client : clients) {
+      client.close();
+    }
   }
 
   @Override
