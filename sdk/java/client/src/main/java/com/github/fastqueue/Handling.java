@@ -10,6 +10,7 @@ final class Handling<I, O> {
   private final Handler<I, O> handler;
   private final List<Middleware> outer; // the worker can still add some until it starts
   private final List<Middleware> inner;
+  private volatile boolean hasWarnedOfOpenWork;
 
   Handling(
       JobQueue<I, O> queue, Handler<I, O> handler, List<Middleware> outer, List<Middleware> inner) {
@@ -47,6 +48,13 @@ final class Handling<I, O> {
       job.cancellation.leave();
       JobSet.forgetFilling();
       boolean unused = Thread.interrupted(); // it must not reach the log or the next job
+    }
+    if (!hasWarnedOfOpenWork && Unfinished.hasOpenWork(value)) {
+      hasWarnedOfOpenWork = true;
+      Log.warn(
+          job
+              + " counts as done, but its handler or middleware has returned work that may not"
+              + " be done, such as a list of futures. Wait for each with join() or block().");
     }
     return job.close() ? job.usedFlow().ending() : Ending.afterReturn(job, value, queue.results);
   }

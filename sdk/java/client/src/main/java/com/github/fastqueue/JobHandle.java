@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * A job, as its producer sees it.
@@ -63,14 +64,22 @@ public final class JobHandle<O> {
    * @throws FastQueueException.WaitTimeout after the timeout; the job goes on
    */
   public O result(Duration timeout) {
-    Fields peeked =
-        api.await(
-            "Job " + (id.isEmpty() ? key : id),
-            timeout,
-            (wait, deadline) -> {
-              Fields job = peek(wait, deadline);
-              return JobStatus.of(job).hasEnded() ? job : null;
-            });
+    var isKept = new AtomicBoolean(true);
+    Api.Look look =
+        (wait, deadline) -> {
+          Fields job = peek(wait, deadline);
+          isKept.set(job.number("KeepSeconds") > 0);
+          return JobStatus.of(job).hasEnded() ? job : null;
+        };
+    Fields peeked;
+    try {
+      peeked = api.await("Job " + (id.isEmpty() ? key : id), timeout, look);
+    } catch (FastQueueException.WaitTimeout e) {
+      // A node rejects the wait for such a job only if it is for a second or more.
+      throw isKept.get()
+          ? e
+          : e.advise("The job is not kept, so it will have no result. Send it with keep.");
+    }
     JobStatus status = JobStatus.of(peeked);
     if (status.state() != JobStatus.State.DONE) {
       throw new FastQueueException.JobFailed(status);

@@ -100,7 +100,15 @@ public final class JobQueue<I, O> {
 
   /** Sends jobs with the same options. To give each one a key, use {@link #sendMessages}. */
   public List<JobHandle<O>> sendMany(Collection<? extends I> items, Consumer<SendOptions> options) {
-    return sendMessages(Message.<I>all(items, options));
+    List<Outgoing> messages =
+        Message.<I>all(items, options).stream().map(m -> outgoing(m.data(), m.options())).toList();
+    if (messages.size() > 1 && messages.get(0).sharesKeyWith(messages.get(1))) {
+      client.settings.warnings.warn(
+          "sendMany gives all jobs the same key, so the queue "
+              + name
+              + " keeps only one of them. Use sendMessages to give each job its own key.");
+    }
+    return new Sender<>(this).many(messages);
   }
 
   /** Like {@link #sendMany(Collection)}, for jobs with options of their own. */

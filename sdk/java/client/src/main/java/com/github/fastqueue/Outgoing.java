@@ -70,6 +70,11 @@ final class Outgoing {
     return options.fields.get(name);
   }
 
+  boolean sharesKeyWith(Outgoing other) {
+    Object key = option("MessageDeduplicationId");
+    return key != null && key.equals(other.option("MessageDeduplicationId"));
+  }
+
   /** Returns a new map with the fields of the API. */
   Map<String, Object> fields() {
     var fields = new LinkedHashMap<String, Object>(options.fields);

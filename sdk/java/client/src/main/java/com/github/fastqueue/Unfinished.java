@@ -1,7 +1,9 @@
 package com.github.fastqueue;
 
 import java.util.Arrays;
+import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Future;
 
 /**
  * Recognizes values that stand for open or failed work, which a handler or step must not return.
@@ -21,6 +23,7 @@ final class Unfinished extends ClassValue<Boolean> {
           "kotlinx.coroutines.Job",
           "kotlinx.coroutines.flow.Flow",
           "org.reactivestreams.Publisher");
+  private static final int SEARCHED_LEVELS = 3;
   private static final Unfinished CLASSES = new Unfinished();
 
   private Unfinished() {}
@@ -37,6 +40,30 @@ final class Unfinished extends ClassValue<Boolean> {
         ? " has returned a future, publisher, stream or lambda, whose work may not be done."
             + " Wait for it with join() or block(), or run it."
         : null;
+  }
+
+  /** Reports whether a value is open work, or has some in a collection, map, array or Optional. */
+  static boolean hasOpenWork(Object value) {
+    try {
+      return hasOpenWork(value, SEARCHED_LEVELS);
+    } catch (RuntimeException e) {
+      return false; // such as a list that another thread changes
+    }
+  }
+
+  private static boolean hasOpenWork(Object value, int levels) {
+    if (value instanceof Future<?> future) {
+      return !future.isDone();
+    }
+    if (value == null || CLASSES.get(value.getClass())) {
+      return value != null;
+    }
+    for (Object item : levels == 0 ? List.of() : Containers.items(value)) {
+      if (hasOpenWork(item, levels - 1)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   @Override

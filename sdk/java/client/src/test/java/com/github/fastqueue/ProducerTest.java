@@ -175,4 +175,21 @@ class ProducerTest {
     assertEquals("ab", job.result(PATIENCE));
     job.signal("vote", "b", "second"); // also after the end of the job
   }
+
+  @Test
+  void shortWaitSaysThatAJobIsNotKept() {
+    assertFails(WaitTimeout.class, () -> jobs.send("a").result(Duration.ofMillis(50)), "not kept");
+  }
+
+  @Test
+  void oneKeyForManyJobsGetsAWarning() {
+    try (var warnings = new Warnings()) {
+      jobs.sendMany(List.of("a"), o -> o.key("one"));
+      jobs.sendMany(List.of("a", "b"));
+      assertEquals(List.of(), warnings.with("sendMessages"));
+      assertTrue(jobs.sendMany(List.of("a", "b"), o -> o.key("two")).get(1).duplicate());
+      jobs.sendMany(List.of("a", "b"), o -> o.key("three"));
+      assertEquals(1, warnings.with("sendMessages").size());
+    }
+  }
 }

@@ -15,6 +15,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -72,6 +74,23 @@ class WorkerTest {
     var job = jobs.send("a", Support::keep);
     drain(jobs, (text, running) -> new CompletableFuture<String>());
     assertContains(deathOf(job), "invalid_result:", "join()");
+  }
+
+  @Test
+  void futureInAContainerOrFromMiddlewareGetsAWarning(FastQueue client) {
+    var jobs = client.queue("jobs", String.class).create();
+    var open = new CompletableFuture<String>();
+    try (var warnings = new Warnings()) {
+      var finished = List.of(CompletableFuture.completedFuture("a"));
+      for (Object value : List.of(List.of(open), Map.of("a", Optional.of(open)), finished)) {
+        jobs.sendMany(List.of("a", "b"));
+        drain(jobs, (text, running) -> value);
+      }
+      jobs.send("a");
+      jobs.work((text, running) -> text, o -> o.untilEmpty().middleware((running, next) -> open));
+      assertEquals(3, warnings.with("join()").size());
+      assertEquals(0L, jobs.details().get("message_count"));
+    }
   }
 
   @Test
