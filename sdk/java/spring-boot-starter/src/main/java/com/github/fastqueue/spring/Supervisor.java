@@ -3,11 +3,12 @@ package com.github.fastqueue.spring;
 import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.Worker;
 import java.lang.System.Logger.Level;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 
 /**
  * Keeps the worker of one listener running, in a thread that an interrupt stops.
@@ -17,14 +18,15 @@ import java.util.concurrent.ExecutionException;
  */
 final class Supervisor {
   private static final System.Logger LOG = System.getLogger("fastqueue");
-  private static final Duration RESTART_DELAY = Duration.ofSeconds(5);
+  private static final long RESTART_DELAY_MILLIS = 5000;
 
   private final Listener listener;
   private final Thread thread;
   private final CompletableFuture<Void> started = new CompletableFuture<>();
   private final CompletableFuture<Void> stopped = new CompletableFuture<>();
   private volatile Worker worker; // null unless a node has accepted it
-  private volatile String failure = "not connected";
+  private volatile Throwable failure;
+  private boolean hasStarted;
 
   private Supervisor(Listener listener) {
     this.listener = listener;
@@ -69,17 +71,28 @@ final class Supervisor {
   Optional<String> trouble() {
     Worker current = worker;
     if (current == null) {
-      return Optional.of(failure);
+      return Optional.of(failure == null ? "not connected" : String.valueOf(failure.getMessage()));
     }
     return current.isConnected() ? Optional.empty() : Optional.of("not connected");
   }
 
   private void run() {
     try {
-      while (true) {
-        runWorker();
-        Thread.sleep(RESTART_DELAY.toMillis());
-        restoreQueue();
+      for (boolean isRestart = false; ; isRestart = true) {
+        try {
+          if (isRestart) {
+            Thread.sleep(RESTART_DELAY_MILLIS);
+            restoreQueue();
+          }
+          runWorker();
+        } catch (Error e) {
+          if (!hasStarted) {
+            throw e;
+          }
+          // The heap can still be full, so this needs no memory.
+          failure = e;
+          worker = null;
+        }
       }
     } catch (InterruptedException expected) {
       // The application stops.
@@ -108,7 +121,8 @@ final class Supervisor {
       worker = next.start();
       LOG.log(Level.INFO, listener + " listens to the queue " + queue());
       started.complete(null);
-      next.ended().get();
+      hasStarted = true;
+      awaitEnd(next);
     } catch (ExecutionException e) {
       fail(e.getCause());
     } catch (RuntimeException e) {
@@ -116,8 +130,21 @@ final class Supervisor {
     }
   }
 
+  /** Also polls, because a full heap can swallow the completion of a future. */
+  private static void awaitEnd(Worker worker) throws InterruptedException, ExecutionException {
+    CompletableFuture<Void> ended = worker.ended();
+    while (worker.isRunning()) {
+      try {
+        ended.get(RESTART_DELAY_MILLIS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException expected) {
+        // The loop asks the worker itself.
+      }
+    }
+    worker.ended().get();
+  }
+
   private void fail(Throwable cause) {
-    failure = String.valueOf(cause.getMessage());
+    failure = cause;
     worker = null;
     started.completeExceptionally(cause);
   }
