@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.ThreadFactory;
 import java.util.function.Consumer;
 import javax.sql.DataSource;
-import org.springframework.beans.factory.BeanFactoryUtils;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -29,7 +29,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.boot.ssl.SslBundles;
-import org.springframework.context.Lifecycle;
+import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
@@ -115,18 +115,14 @@ public final class FastQueueAutoConfiguration {
       Codec codec,
       FastQueueProperties properties,
       Environment environment,
-      ConfigurableListableBeanFactory beans) {
+      ConfigurableApplicationContext context) {
+    ConfigurableListableBeanFactory beans = context.getBeanFactory();
     ThreadFactory threads = threads(environment, beans.getBeanClassLoader());
     return new Listeners(
+        new LifecycleOrder(context, LISTENERS),
         () -> {
           if (!properties.listeners().enabled()) {
             return List.of(); // the condition knows only "false", and not "off" or "0"
-          }
-          // Within the last phase, only a dependency lets the listeners start last and stop first.
-          for (String name : beans.getBeanNamesForType(Lifecycle.class, false, false)) {
-            if (!name.equals(LISTENERS)) {
-              beans.registerDependentBean(BeanFactoryUtils.transformedBeanName(name), LISTENERS);
-            }
           }
           // Such a bean can create a queue with its settings, so it must not stay lazy.
           List<JobQueue<?, ?>> queues = new ArrayList<>();
@@ -192,7 +188,7 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean
     @ConditionalOnBean(JsonMapper.class)
     Codec fastQueueJackson3Codec(JsonMapper jsonMapper) {
-      return new Jackson3Codec(jsonMapper);
+      return Codec.checked(new Jackson3Codec(jsonMapper));
     }
   }
 
@@ -204,7 +200,7 @@ public final class FastQueueAutoConfiguration {
     @ConditionalOnMissingBean(value = Codec.class, type = "tools.jackson.databind.json.JsonMapper")
     @ConditionalOnBean(ObjectMapper.class)
     Codec fastQueueJackson2Codec(ObjectMapper objectMapper) {
-      return new Jackson2Codec(objectMapper);
+      return Codec.checked(new Jackson2Codec(objectMapper));
     }
   }
 
@@ -217,6 +213,11 @@ public final class FastQueueAutoConfiguration {
     static TransactionWatch fastQueueTransactionWatch() {
       return new TransactionWatch();
     }
+
+    @Bean
+    static FastQueueTransactions fastQueueTransactions(BeanFactory beans) {
+      return new FastQueueTransactions(beans);
+    }
   }
 
   @Configuration(proxyBeanMethods = false)
@@ -225,8 +226,16 @@ public final class FastQueueAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean
     @ConditionalOnSingleCandidate(DataSource.class)
-    FastQueueOutbox fastQueueOutbox(DataSource dataSource, FastQueueProperties properties) {
-      return new FastQueueOutbox(dataSource, properties.outbox().table());
+    FastQueueOutbox fastQueueOutbox(
+        DataSource dataSource, FastQueueProperties properties, RelayWatch watch) {
+      var outbox = new FastQueueOutbox(dataSource, properties.outbox().table());
+      outbox.observe(watch::inserted);
+      return outbox;
+    }
+
+    @Bean
+    RelayWatch fastQueueRelayWatch(ObjectProvider<TestNode> testNodes) {
+      return new RelayWatch(testNodes.getIfAvailable() != null);
     }
   }
 

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import org.springframework.jdbc.core.ConnectionCallback;
@@ -29,11 +30,21 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  */
 public final class FastQueueOutbox {
   private static final Set<String> FIELDS_WITH_A_COLUMN =
-      Set.of("MessageBody", "MessageGroupId", "Priority", "DelaySeconds", "MessageAttributes");
+      Set.of(
+          "MessageBody",
+          "MessageGroupId",
+          "Priority",
+          "DelaySeconds",
+          "MessageAttributes",
+          "MessageDeduplicationId");
+  private static final Pattern UUID_TEXT =
+      Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}");
 
   private final DataSource managed; // the key under which a transaction keeps its connection
   private final JdbcTemplate jdbc;
+  private final OutboxTable table;
   private final String insert;
+  private volatile Consumer<OutboxTable.Row> observer = row -> {};
 
   /**
    * Creates an outbox. An application with one data source gets one as a bean.
@@ -50,11 +61,14 @@ public final class FastQueueOutbox {
             ? proxy.getTargetDataSource()
             : dataSource;
     jdbc = new JdbcTemplate(managed);
+    String quotedName =
+        Arrays.stream(table.split("\\."))
+            .map(part -> '"' + part.replace("\"", "\"\"") + '"')
+            .collect(Collectors.joining("."));
+    this.table = new OutboxTable(managed, quotedName);
     insert =
         "INSERT INTO "
-            + Arrays.stream(table.split("\\."))
-                .map(part -> '"' + part.replace("\"", "\"\"") + '"')
-                .collect(Collectors.joining("."))
+            + quotedName
             + " (id, queue, body, message_group, priority, delay_seconds, attributes)"
             + " VALUES (?, ?, ?, ?, ?, ?, jsonb_object(?, ?))";
   }
@@ -72,22 +86,34 @@ public final class FastQueueOutbox {
    * Inserts a job with options, and returns its future deduplication key.
    *
    * @param options can be {@code group}, {@code priority}, {@code attribute} and {@code delay},
-   *     which counts from the time when the relay sends the row
+   *     which counts from the time when the relay sends the row. A {@code key} must be a UUID in
+   *     lower case, and is the primary key of the row until then
    * @throws IllegalTransactionStateException if the data source is not in a transaction
    */
   public <I> String send(JobQueue<I, ?> queue, I data, Consumer<SendOptions> options) {
     Map<String, Object> fields = queue.entry(data, options);
-    if (!FIELDS_WITH_A_COLUMN.containsAll(fields.keySet())) {
+    String key = (String) fields.get("MessageDeduplicationId");
+    boolean keyFits = key == null || UUID_TEXT.matcher(key).matches();
+    if (!keyFits || !FIELDS_WITH_A_COLUMN.containsAll(fields.keySet())) {
       throw new IllegalArgumentException(
           "The outbox has no column for at, key, ifExists, keep or set. Use only group, priority,"
-              + " delay and attribute. To keep results, give the queue keepFinished.");
+              + " delay and attribute. To keep results, give the queue keepFinished."
+              + " A key works only if it is a UUID, such as one from UUID.nameUUIDFromBytes.");
     }
     requireTransaction(
         TransactionSynchronizationManager.getResource(managed) instanceof ConnectionHolder holder
             && Transactions.isOpen(holder)
             && (!holder.isSynchronizedWithTransaction() || new Probe(managed).hasTransaction()));
-    ConnectionCallback<UUID> row = connection -> insert(connection, queue.name(), fields);
-    return String.valueOf(jdbc.execute(row));
+    UUID id = key == null ? UUID.randomUUID() : UUID.fromString(key);
+    ConnectionCallback<Integer> row = connection -> insert(connection, id, queue.name(), fields);
+    jdbc.execute(row);
+    observer.accept(new OutboxTable.Row(table, id, queue.name(), fields));
+    return id.toString();
+  }
+
+  /** Replaces the observer of inserted rows. */
+  void observe(Consumer<OutboxTable.Row> observer) {
+    this.observer = observer;
   }
 
   /**
@@ -112,10 +138,9 @@ public final class FastQueueOutbox {
     }
   }
 
-  private UUID insert(Connection connection, String queue, Map<String, Object> fields)
+  private int insert(Connection connection, UUID id, String queue, Map<String, Object> fields)
       throws SQLException {
     requireTransaction(!connection.getAutoCommit());
-    UUID id = UUID.randomUUID();
     Map<?, ?> attributes = (Map<?, ?>) fields.getOrDefault("MessageAttributes", Map.of());
     try (PreparedStatement statement = connection.prepareStatement(insert)) {
       statement.setObject(1, id);
@@ -126,8 +151,7 @@ public final class FastQueueOutbox {
       statement.setObject(6, fields.get("DelaySeconds"), Types.INTEGER);
       statement.setArray(7, connection.createArrayOf("text", attributes.keySet().toArray()));
       statement.setArray(8, connection.createArrayOf("text", attributes.values().toArray()));
-      statement.executeUpdate();
+      return statement.executeUpdate();
     }
-    return id;
   }
 }

@@ -2,6 +2,7 @@ package com.github.fastqueue.spring;
 
 import java.util.Collections;
 import java.util.IdentityHashMap;
+import java.util.List;
 import java.util.Set;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -23,6 +24,14 @@ final class FollowUp implements TransactionSynchronization {
         && TransactionSynchronizationManager.isSynchronizationActive()) {
       TransactionSynchronizationManager.registerSynchronization(new FollowUp(drop));
     }
+  }
+
+  /** Returns the actions that drop the follow-up jobs of the current transaction. */
+  static List<Runnable> drops() {
+    return TransactionSynchronizationManager.getSynchronizations().stream()
+        .filter(FollowUp.class::isInstance)
+        .map(one -> ((FollowUp) one).drop)
+        .toList();
   }
 
   @Override

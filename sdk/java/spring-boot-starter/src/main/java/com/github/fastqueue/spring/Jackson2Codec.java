@@ -1,16 +1,20 @@
 package com.github.fastqueue.spring;
 
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationContext;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.JsonDeserializer;
+import com.fasterxml.jackson.databind.JsonSerializable;
 import com.fasterxml.jackson.databind.KeyDeserializer;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.cfg.MapperConfig;
 import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
 import com.fasterxml.jackson.databind.jsontype.PolymorphicTypeValidator;
+import com.fasterxml.jackson.databind.jsontype.TypeSerializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.github.fastqueue.Codec;
 import java.io.IOException;
@@ -33,10 +37,17 @@ final class Jackson2Codec implements Codec {
             .setPolymorphicTypeValidator(new NoSubtype())
             .registerModule(noClasses)
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+    if (!mapper.getDeserializationConfig().hasExplicitTimeZone()) {
+      // Otherwise each time would arrive in UTC, where it can have another date.
+      mapper.disable(DeserializationFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE);
+    }
   }
 
   @Override
   public String encode(Object value, Type type) throws JsonProcessingException {
+    if (type == Object.class) {
+      return mapper.writeValueAsString(UntypedItems.wrap(value, Item::new));
+    }
     // A declared List<Shape> gives its items their type IDs, but a superclass would hide fields.
     JavaType declared = mapper.constructType(type);
     boolean fits =
@@ -77,6 +88,20 @@ final class Jackson2Codec implements Codec {
 
     Copy(ObjectMapper original) {
       super(original);
+    }
+  }
+
+  /** Writes an item by its own class, which includes its type name. */
+  private record Item(Object value) implements JsonSerializable {
+    @Override
+    public void serialize(JsonGenerator out, SerializerProvider context) throws IOException {
+      context.defaultSerializeValue(value, out);
+    }
+
+    @Override
+    public void serializeWithType(
+        JsonGenerator out, SerializerProvider context, TypeSerializer unused) throws IOException {
+      serialize(out, context);
     }
   }
 

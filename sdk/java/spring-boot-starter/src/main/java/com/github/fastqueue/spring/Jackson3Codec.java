@@ -2,18 +2,23 @@ package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Codec;
 import java.lang.reflect.Type;
+import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.databind.DatabindContext;
 import tools.jackson.databind.DeserializationContext;
 import tools.jackson.databind.DeserializationFeature;
+import tools.jackson.databind.JacksonSerializable;
 import tools.jackson.databind.JavaType;
 import tools.jackson.databind.KeyDeserializer;
 import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.SerializationContext;
 import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.ValueDeserializer;
+import tools.jackson.databind.cfg.DateTimeFeature;
 import tools.jackson.databind.deser.DeserializationProblemHandler;
 import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.jsontype.PolymorphicTypeValidator;
+import tools.jackson.databind.jsontype.TypeSerializer;
 import tools.jackson.databind.module.SimpleModule;
 
 /** Uses a copy of the application's mapper that loads no class whose name is in a payload. */
@@ -27,7 +32,7 @@ final class Jackson3Codec implements Codec {
     noClasses.addDeserializer(Class.class, new NoValue<>());
     noClasses.addDeserializer(JavaType.class, new NoValue<>());
     noClasses.addKeyDeserializer(Class.class, new NoKey());
-    mapper =
+    JsonMapper.Builder builder =
         original
             .rebuild()
             .deactivateDefaultTyping()
@@ -36,12 +41,19 @@ final class Jackson3Codec implements Codec {
             .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
             // As in Jackson 2. Otherwise a job would be done without the data that was sent.
             .enable(SerializationFeature.FAIL_ON_EMPTY_BEANS)
-            .enable(MapperFeature.ALLOW_FINAL_FIELDS_AS_MUTATORS)
-            .build();
+            .enable(MapperFeature.ALLOW_FINAL_FIELDS_AS_MUTATORS);
+    if (!original.deserializationConfig().hasExplicitTimeZone()) {
+      // Otherwise each time would arrive in UTC, where it can have another date.
+      builder.disable(DateTimeFeature.ADJUST_DATES_TO_CONTEXT_TIME_ZONE);
+    }
+    mapper = builder.build();
   }
 
   @Override
   public String encode(Object value, Type type) {
+    if (type == Object.class) {
+      return mapper.writeValueAsString(UntypedItems.wrap(value, Item::new));
+    }
     // A declared List<Shape> gives its items their type IDs, but a superclass would hide fields.
     JavaType declared = mapper.constructType(type);
     boolean fits =
@@ -74,6 +86,20 @@ final class Jackson3Codec implements Codec {
     Object value = mapper.readerFor(declared).withHandler(handler).readValue(json);
     unknown.check(() -> mapper.readValue(json, Object.class));
     return value;
+  }
+
+  /** Writes an item by its own class, which includes its type name. */
+  private record Item(Object value) implements JacksonSerializable {
+    @Override
+    public void serialize(JsonGenerator out, SerializationContext context) {
+      context.writeValue(out, value);
+    }
+
+    @Override
+    public void serializeWithType(
+        JsonGenerator out, SerializationContext context, TypeSerializer unused) {
+      serialize(out, context);
+    }
   }
 
   /** Jackson loads a class unless its name is denied, and its own validators only abstain. */

@@ -1,6 +1,7 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.Job;
+import java.lang.System.Logger.Level;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Callable;
@@ -11,10 +12,12 @@ final class JobScope implements AutoCloseable {
   /** Names no type of spring-tx, which an application can lack. */
   private record Transaction(BooleanSupplier hasEnded, Runnable rollBack) {}
 
+  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final ThreadLocal<JobScope> CURRENT = new ThreadLocal<>();
 
-  final String listener; // also the name of its own transaction
+  final String listener; // also the name of its own transaction; null in a plain Worker
   final Job job;
+  boolean hasCommittedAfterInterrupt;
 
   private final JobScope outer = CURRENT.get();
   private final Deque<Transaction> transactions = new ArrayDeque<>(); // the innermost is first
@@ -27,7 +30,11 @@ final class JobScope implements AutoCloseable {
   static Object around(String listener, Job job, Callable<Object> next) throws Exception {
     try (var scope = new JobScope(listener, job)) {
       CURRENT.set(scope);
-      return next.call();
+      try {
+        return next.call();
+      } finally {
+        scope.warnOfLateCommit();
+      }
     }
   }
 
@@ -51,6 +58,17 @@ final class JobScope implements AutoCloseable {
       throw new IllegalStateException(
           "The job has neither committed nor rolled back a transaction, so its writes are undone."
               + " Use @Transactional or TransactionTemplate.");
+    }
+  }
+
+  /** An interrupt that is still set shows that the code may not have noticed it. */
+  private void warnOfLateCommit() {
+    if (hasCommittedAfterInterrupt && Thread.currentThread().isInterrupted()) {
+      LOG.log(
+          Level.WARNING,
+          job
+              + " has committed a transaction after its interrupt, and a retry would repeat these"
+              + " writes. Call job.check() before a transaction, unless it only cleans up.");
     }
   }
 

@@ -8,7 +8,6 @@ import com.github.fastqueue.FastQueueException;
 import com.github.fastqueue.GiveUp;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
-import com.github.fastqueue.Middleware;
 import com.github.fastqueue.SendOptions.IfExists;
 import com.github.fastqueue.WorkOptions;
 import com.github.fastqueue.Worker;
@@ -67,7 +66,7 @@ final class Listener {
       throw new IllegalArgumentException("@FastQueueSchedule also needs @FastQueueListener");
     }
     method = new ListenerMethod(bean, type, annotated);
-    validation = new Validation(shared.beans(), annotated);
+    validation = new Validation(shared.beans(), bean, annotated);
     if (HAS_TRANSACTIONS) {
       RollbackRules.install(shared.beans());
     }
@@ -155,9 +154,7 @@ final class Listener {
       options.middleware(Listener::restoreMdc);
     }
     if (HAS_TRANSACTIONS) {
-      Middleware scope = (job, next) -> JobScope.around(name, job, next);
-      options.middleware(scope).aroundStep(scope);
-      options.beforeStep(Transactions::checkOutside).afterFollowUp(FollowUp::joinTransaction);
+      FastQueueTransactions.follow(options, name);
     }
     shared.options().accept(options);
   }
@@ -176,10 +173,11 @@ final class Listener {
     if (payload == null && method.payloadType() != null) {
       throw new GiveUp("invalid_payload: it is null, but " + name + " needs a value");
     }
-    validation.check(payload);
+    Object[] arguments = method.arguments(payload, job);
+    validation.check(payload, arguments);
     threads.add(Thread.currentThread());
     try {
-      return method.invoke(payload, job);
+      return method.invoke(arguments);
     } finally {
       threads.remove(Thread.currentThread());
     }

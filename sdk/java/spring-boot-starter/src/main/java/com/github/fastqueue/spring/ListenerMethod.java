@@ -135,10 +135,14 @@ final class ListenerMethod {
     return resultType;
   }
 
-  /** Throws what the method throws, without a wrapper. */
-  Object invoke(Object payload, Job job) throws Exception {
+  Object[] arguments(Object payload, Job job) {
     Object[] arguments = new Object[parameters.size()];
     Arrays.setAll(arguments, i -> parameters.get(i) == Job.class ? job : payload);
+    return arguments;
+  }
+
+  /** Throws what the method throws, without a wrapper. */
+  Object invoke(Object[] arguments) throws Exception {
     try {
       return invocable.invoke(bean, arguments);
     } catch (InvocationTargetException e) {

@@ -14,17 +14,22 @@ import org.springframework.context.SmartLifecycle;
  * ended before Spring stops an executor or closes a data source.
  */
 final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
+  private final LifecycleOrder order;
   private final Supplier<List<Listener>> search;
   private volatile List<Listener> listeners = List.of();
   private volatile List<Supervisor> running = List.of();
 
-  Listeners(Supplier<List<Listener>> search) {
+  Listeners(LifecycleOrder order, Supplier<List<Listener>> search) {
+    this.order = order;
     this.search = search;
   }
 
   @Override
   public void afterSingletonsInstantiated() {
     listeners = search.get();
+    if (!listeners.isEmpty()) {
+      order.beforeStart();
+    }
   }
 
   @Override
@@ -41,6 +46,9 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
       stop();
       throw e;
     }
+    if (isRunning()) {
+      order.started();
+    }
   }
 
   @Override
@@ -48,6 +56,7 @@ final class Listeners implements SmartInitializingSingleton, SmartLifecycle {
     running.forEach(Supervisor::stop); // all drain at the same time
     running.forEach(Supervisor::awaitStop);
     running = List.of();
+    order.drained();
   }
 
   @Override

@@ -1,7 +1,10 @@
 package com.github.fastqueue.spring;
 
-import com.github.fastqueue.Job;
+import java.lang.System.Logger.Level;
 import java.util.ArrayList;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.transaction.TransactionExecution;
@@ -14,6 +17,7 @@ import org.springframework.util.ClassUtils;
 
 /** Follows the transactions of all managers that are beans, for the listeners and the outbox. */
 final class TransactionWatch implements BeanPostProcessor {
+  private static final System.Logger LOG = System.getLogger("fastqueue");
   private static final boolean HAS_POSTGRES =
       Stream.of(
               "org.postgresql.core.BaseConnection",
@@ -30,12 +34,15 @@ final class TransactionWatch implements BeanPostProcessor {
     return bean;
   }
 
-  private record Events(AbstractPlatformTransactionManager manager)
-      implements TransactionExecutionListener {
-    /**
-     * An interrupted job runs again, so its open transaction must not commit half of the work. One
-     * that begins after the interrupt can still clean up.
-     */
+  private static final class Events implements TransactionExecutionListener {
+    private final AbstractPlatformTransactionManager manager;
+    private final Map<TransactionExecution, JobTransaction> committing = new ConcurrentHashMap<>();
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+
+    Events(AbstractPlatformTransactionManager manager) {
+      this.manager = manager;
+    }
+
     @Override
     public void afterBegin(TransactionExecution transaction, Throwable failure) {
       if (failure != null) {
@@ -46,38 +53,57 @@ final class TransactionWatch implements BeanPostProcessor {
       }
       JobScope scope = JobScope.current();
       if (scope == null) {
+        warnInPlainWorker();
         return;
       }
       if (transaction instanceof TransactionStatus status && status.isNewTransaction()) {
         scope.addTransaction(status::isCompleted, () -> manager.rollback(status));
       }
-      Job job = scope.job;
-      if (!job.cancelled()) {
-        register(
-            transaction,
-            new TransactionSynchronization() {
-              @Override
-              public void beforeCommit(boolean isReadOnly) {
-                job.check();
-              }
-
-              /** An interrupt during the listener's own commit is too late to undo its work. */
-              @Override
-              public void afterCommit() {
-                if (job.cancelled() && scope.listener.equals(transaction.getTransactionName())) {
-                  boolean unused = Thread.interrupted();
-                }
-              }
-            });
-      }
+      register(transaction, new JobTransaction(scope, transaction));
     }
 
     /** Spring calls this after the last callback that can still write in the transaction. */
     @Override
     public void beforeCommit(TransactionExecution transaction) {
-      boolean writes = transaction.isNewTransaction() && !transaction.isReadOnly();
-      if (HAS_POSTGRES && writes && JobScope.current() != null) {
+      if (!transaction.isNewTransaction() || JobScope.current() == null) {
+        return;
+      }
+      if (HAS_POSTGRES && !transaction.isReadOnly()) {
         PostgresCommit.check(manager);
+      }
+      JobTransaction.of(transaction)
+          .ifPresent(
+              own -> {
+                own.afterLastCallback(manager);
+                committing.put(transaction, own);
+              });
+    }
+
+    @Override
+    public void afterCommit(TransactionExecution transaction, Throwable failure) {
+      JobTransaction own = committing.remove(transaction);
+      if (own != null && failure != null) {
+        own.commitFailed(failure);
+      }
+    }
+
+    @Override
+    public void afterRollback(TransactionExecution transaction, Throwable failure) {
+      afterCommit(transaction, failure);
+    }
+
+    /**
+     * A Worker names its threads after its queues, and those of listeners are "fastqueue-job-N".
+     */
+    private void warnInPlainWorker() {
+      String thread = Thread.currentThread().getName();
+      boolean isOfWorker = thread.startsWith("fastqueue-") && !thread.startsWith("fastqueue-job-");
+      if (isOfWorker && !hasWarned.getAndSet(true)) {
+        LOG.log(
+            Level.WARNING,
+            "A Worker uses transactions without the rules that listeners have, so a job can be"
+                + " done without its writes. Pass its options to applyTo of the bean"
+                + " FastQueueTransactions.");
       }
     }
 

@@ -1,12 +1,19 @@
 package com.github.fastqueue.spring;
 
 import com.github.fastqueue.GiveUp;
+import java.lang.System.Logger.Level;
 import java.lang.reflect.Method;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.util.ClassUtils;
 import org.springframework.validation.BeanPropertyBindingResult;
 import org.springframework.validation.FieldError;
 import org.springframework.validation.ObjectError;
@@ -17,10 +24,15 @@ import org.springframework.validation.annotation.ValidationAnnotationUtils;
  * Checks a payload whose parameter has {@code @Valid} or {@code @Validated}, as a controller does.
  */
 final class Validation {
+  private static final System.Logger LOG = System.getLogger("fastqueue");
+  private static final boolean HAS_BEAN_VALIDATION =
+      ClassUtils.isPresent("jakarta.validation.Validator", Validation.class.getClassLoader());
+
   private final Object[] groups; // null without such an annotation
   private final SmartValidator validator;
+  private final ParameterConstraints constraints; // null unless Bean Validation applies
 
-  Validation(BeanFactory beans, Method method) {
+  Validation(BeanFactory beans, Object bean, Method method) {
     groups =
         Stream.of(method.getParameters())
             .flatMap(parameter -> Stream.of(parameter.getAnnotations()))
@@ -34,26 +46,77 @@ final class Validation {
       throw new IllegalArgumentException(
           "its payload needs a validator. Add spring-boot-starter-validation");
     }
+    boolean isWanted = groups != null || declaresValid(method.getDeclaringClass(), method);
+    constraints =
+        isWanted && HAS_BEAN_VALIDATION
+            ? ParameterConstraints.of(beans, bean, method, groups)
+            : null;
+    if (isWanted && validator == null && constraints == null) {
+      LOG.log(
+          Level.WARNING,
+          "Nothing checks @Valid in " + method + ". Add spring-boot-starter-validation.");
+    }
+  }
+
+  /** Looks for {@code @Valid} in the types of the parameters, also in an overridden method. */
+  private static boolean declaresValid(Class<?> type, Method method) {
+    boolean hasIt =
+        Stream.of(type.getDeclaredMethods())
+            .filter(one -> one.getName().equals(method.getName()) && hasValid(one))
+            .anyMatch(
+                one ->
+                    AopUtils.getMostSpecificMethod(one, method.getDeclaringClass()).equals(method));
+    return hasIt
+        || Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()))
+            .anyMatch(parent -> declaresValid(parent, method));
+  }
+
+  /** The text of an annotated type includes the annotations of its arguments at any depth. */
+  private static boolean hasValid(Method method) {
+    String annotations =
+        Arrays.deepToString(method.getParameterAnnotations())
+            + Arrays.toString(method.getAnnotatedParameterTypes());
+    return annotations.contains("@jakarta.validation.Valid(");
   }
 
   /** Makes the job dead, because a retry would have the same payload. */
-  void check(Object payload) {
-    if (validator == null || payload == null) {
-      return;
+  void check(Object payload, Object[] arguments) {
+    if (validator != null) {
+      checkFields(payload);
     }
-    if (payload instanceof Collection<?> items) {
-      items.forEach(this::check);
-      return;
+    if (constraints != null) {
+      reject(constraints.violations(arguments));
     }
-    var errors = new BeanPropertyBindingResult(payload, "payload");
-    validator.validate(payload, errors, groups);
-    if (errors.hasErrors()) {
+  }
+
+  /** Spring's validator also serves {@code @Validated}, and can be the application's own. */
+  private void checkFields(Object value) {
+    if (value instanceof Collection<?> items) {
+      items.forEach(this::checkFields);
+    } else if (value != null) {
+      var errors = new BeanPropertyBindingResult(value, "payload");
+      validator.validate(value, errors, groups);
+      reject(errors.getAllErrors().stream().map(Validation::describe).toList());
+      itemsOf(value)
+          .filter(item -> item != null && validator.supports(item.getClass()))
+          .forEach(this::checkFields);
+    }
+  }
+
+  private static Stream<?> itemsOf(Object value) {
+    if (value instanceof Object[] items) {
+      return Stream.of(items);
+    }
+    if (value instanceof Map<?, ?> map) {
+      return map.values().stream();
+    }
+    return value instanceof Optional<?> optional ? optional.stream() : Stream.empty();
+  }
+
+  private static void reject(List<String> violations) {
+    if (!violations.isEmpty()) {
       throw new GiveUp(
-          "invalid_payload: "
-              + errors.getAllErrors().stream()
-                  .map(Validation::describe)
-                  .sorted()
-                  .collect(Collectors.joining("; ")));
+          "invalid_payload: " + violations.stream().sorted().collect(Collectors.joining("; ")));
     }
   }
 

@@ -12,8 +12,10 @@ import com.zaxxer.hikari.HikariDataSource;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -26,6 +28,7 @@ import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.DuplicateKeyException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
@@ -303,6 +306,61 @@ class OutboxTest extends Fixture {
     assertThat(reasonOfDeath(queue.send("false"))).contains("ON CONFLICT");
     assertThat(run("true")).isEqualTo("true");
     assertThat(column("SELECT path FROM images")).containsExactly("savepoint true");
+  }
+
+  @Test
+  void ownUuidIsTheKeyOfTheJob() throws Exception {
+    var context = start(Database.class);
+    var outbox = context.getBean(FastQueueOutbox.class);
+    String key = UUID.randomUUID().toString();
+    Supplier<String> send =
+        () -> transactions(context).execute(status -> outbox.send(queue, "order", o -> o.key(key)));
+    assertThat(send.get()).isEqualTo(key);
+    assertThatThrownBy(send::get).isInstanceOf(DuplicateKeyException.class);
+    fastqueue("relay", "--postgres", postgres.url(), "--once");
+    assertThat(queue.jobByKey(key).status().state()).isEqualTo(JobStatus.State.READY);
+  }
+
+  @AutoConfigureTestNode
+  static class WithNode {}
+
+  @AutoConfigureTestNode
+  @AutoConfigureTestRelay
+  static class WithRelay {}
+
+  @Test
+  void testRelaySendsOnlyTheCommittedRowsOfItsContext() {
+    jdbc.update("INSERT INTO fastqueue_outbox (queue, body) VALUES (?, 'foreign')", name);
+    var context = start(WithRelay.class, Database.class, Uploads.class, Resizer.class);
+    var client = context.getBean(FastQueue.class);
+    var images = client.queue(name, Image.class);
+    var uploads = context.getBean(Uploads.class);
+    assertThatThrownBy(() -> uploads.save(images, new Image("bad", -1)))
+        .hasMessage("negative width");
+    uploads.save(client.queue("missing", Image.class), new Image("rejected", 1));
+    uploads.save(images, new Image("good", 1));
+    eventually(
+        () -> {
+          assertThat(context.getBean(Resizer.class).seen).containsExactly("good ada a \"b\", {c}");
+          assertThat(column("SELECT body FROM fastqueue_outbox WHERE error IS NULL"))
+              .containsExactly("foreign");
+        });
+    assertThat(column("SELECT error FROM fastqueue_outbox WHERE queue = 'missing'"))
+        .singleElement()
+        .asString()
+        .startsWith("queue_not_found");
+  }
+
+  @Test
+  void rowThatNoRelaySendsStaysAndGetsAWarning() {
+    var context = start(WithNode.class, Database.class);
+    try (var warnings = new Warnings()) {
+      transactions(context)
+          .executeWithoutResult(
+              status -> context.getBean(FastQueueOutbox.class).send(queue, "waits"));
+      eventually(() -> assertThat(warnings.with("fastqueue relay")).hasSize(1));
+    }
+    assertThat(column("SELECT body FROM fastqueue_outbox")).containsExactly("waits");
   }
 
   private static TransactionTemplate transactions(ConfigurableApplicationContext context) {

@@ -1,0 +1,46 @@
+package com.github.fastqueue.spring;
+
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import javax.sql.DataSource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
+
+/** The table of an outbox, for work outside the application's transactions. */
+record OutboxTable(DataSource dataSource, String quotedName) {
+  /**
+   * An inserted row, whose transaction may not have ended. Its fields have the names of the API.
+   */
+  record Row(OutboxTable table, UUID id, String queue, Map<String, Object> fields) {}
+
+  /**
+   * Returns those of some rows that are committed and wait for a relay, in the order of inserts.
+   */
+  List<UUID> waiting(Collection<UUID> ids) {
+    String query =
+        "SELECT id FROM " + quotedName + " WHERE id = ANY (?) AND error IS NULL ORDER BY seq";
+    return new JdbcTemplate(dataSource)
+        .query(
+            query,
+            statement ->
+                statement.setArray(
+                    1, statement.getConnection().createArrayOf("uuid", ids.toArray())),
+            (row, number) -> row.getObject(1, UUID.class));
+  }
+
+  void delete(UUID id) {
+    commit("DELETE FROM " + quotedName + " WHERE id = ?", id);
+  }
+
+  void reject(UUID id, String error) {
+    commit("UPDATE " + quotedName + " SET error = ? WHERE id = ?", error, id);
+  }
+
+  private void commit(String statement, Object... arguments) {
+    new TransactionTemplate(new DataSourceTransactionManager(dataSource))
+        .executeWithoutResult(status -> new JdbcTemplate(dataSource).update(statement, arguments));
+  }
+}

@@ -1,0 +1,83 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Instant;
+import java.util.concurrent.Semaphore;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.context.Lifecycle;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
+
+/** The starter starts no bean of the application, and schedulers work until the jobs have ended. */
+class LifecycleTest extends Fixture {
+  static class LeaderOnly implements Lifecycle {
+    private volatile boolean isRunning;
+
+    @Override
+    public void start() {
+      isRunning = true;
+    }
+
+    @Override
+    public void stop() {
+      isRunning = false;
+    }
+
+    @Override
+    public boolean isRunning() {
+      return isRunning;
+    }
+  }
+
+  static class Manual extends StopTest.Buffer {
+    @Autowired LeaderOnly dependency;
+
+    @Override
+    public boolean isAutoStartup() {
+      return false;
+    }
+  }
+
+  @Test
+  void beansThatSpringDoesNotStartStayStopped() {
+    var context = start(LeaderOnly.class, Manual.class, PayloadTest.Photos.class);
+    assertThat(context.getBean(LeaderOnly.class).isRunning()).isFalse();
+    assertThat(context.getBean(Manual.class).isRunning()).isFalse();
+  }
+
+  static class Poller {
+    final Semaphore began = new Semaphore(0);
+    final Semaphore closing = new Semaphore(0);
+    @Autowired TaskScheduler scheduler;
+
+    @EventListener(ContextClosedEvent.class)
+    void close() {
+      closing.release();
+    }
+
+    @FastQueueListener(queue = "${q}")
+    void poll() throws Exception {
+      began.release();
+      closing.acquire();
+      Thread.sleep(200); // the event reaches the other beans
+      scheduler.schedule(() -> {}, Instant.now()).get();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {ThreadPoolTaskScheduler.class, SimpleAsyncTaskScheduler.class})
+  void schedulerTakesTasksDuringTheDrain(Class<?> scheduler) throws Exception {
+    var context = start(scheduler, Poller.class);
+    var job = queue.send("1");
+    context.getBean(Poller.class).began.acquire();
+    context.close();
+    assertThat(job.result(PATIENCE)).isEmpty();
+  }
+}

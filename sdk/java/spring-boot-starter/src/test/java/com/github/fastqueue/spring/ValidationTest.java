@@ -1,0 +1,109 @@
+package com.github.fastqueue.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.github.fastqueue.FastQueue;
+import com.github.fastqueue.Job;
+import jakarta.validation.Valid;
+import jakarta.validation.constraints.Positive;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.springframework.validation.annotation.Validated;
+import org.springframework.validation.beanvalidation.LocalValidatorFactoryBean;
+
+/** A payload that breaks any form of {@code @Valid} is dead. */
+@Tag("slow")
+class ValidationTest extends Fixture {
+  record Item(@Positive int count) {}
+
+  interface Contract {
+    void inherited(@Valid Item item);
+  }
+
+  static class Forms implements Contract {
+    @FastQueueListener(queue = "${q}-list")
+    public void list(Job job, List<@Valid Item> items) {}
+
+    @FastQueueListener(queue = "${q}-array")
+    public void array(@Valid Item[] items) {}
+
+    @FastQueueListener(queue = "${q}-map")
+    public void map(@Valid Map<String, Item> items) {}
+
+    @FastQueueListener(queue = "${q}-nested")
+    public void nested(Map<String, List<@Valid Item>> items) {}
+
+    @FastQueueListener(queue = "${q}-validated")
+    public void validated(@Validated Item[] items) {}
+
+    @FastQueueListener(queue = "${q}-scalar")
+    public void scalar(@Valid @Positive int count) {}
+
+    @Override
+    @FastQueueListener(queue = "${q}-inherited")
+    public void inherited(Item item) {}
+  }
+
+  @Test
+  void eachFormIsChecked() {
+    String item = "{\"count\":N}";
+    var bodies =
+        Map.of(
+            "list",
+            "[ITEM]",
+            "array",
+            "[ITEM]",
+            "map",
+            "{\"a\":ITEM}",
+            "nested",
+            "{\"a\":[ITEM]}",
+            "validated",
+            "[ITEM]",
+            "scalar",
+            "N",
+            "inherited",
+            "ITEM");
+    bodies.keySet().forEach(form -> create(name + "-" + form, 1));
+    var client = start(LocalValidatorFactoryBean.class, Forms.class).getBean(FastQueue.class);
+    bodies.forEach(
+        (form, pattern) -> {
+          var jobs = client.textQueue(name + "-" + form);
+          String body = pattern.replace("ITEM", item);
+          assertThat(jobs.send(body.replace("N", "1")).result(PATIENCE)).isEmpty();
+          assertThat(reasonOfDeath(jobs.send(body.replace("N", "-1"))))
+              .startsWith("invalid_payload: ")
+              .contains("count ");
+        });
+  }
+
+  /** Bean Validation forbids an overriding method to add constraints. */
+  static class Overriding implements Consumer<Item> {
+    @Override
+    @FastQueueListener(queue = "${q}")
+    public void accept(@Valid Item item) {}
+  }
+
+  @Test
+  void overridingMethodChecksItsPayload() {
+    start(LocalValidatorFactoryBean.class, Overriding.class);
+    assertThat(run("{\"count\":1}")).isEmpty();
+    assertThat(reasonOfDeath(queue.send("{\"count\":0}"))).startsWith("invalid_payload: count ");
+  }
+
+  static class Items {
+    @FastQueueListener(queue = "${q}")
+    void take(List<@Valid Item> items) {}
+  }
+
+  @Test
+  void itemsWithoutAValidatorGetAWarning() {
+    try (var warnings = new Warnings()) {
+      start(Items.class);
+      assertThat(warnings.with("spring-boot-starter-validation")).hasSize(1);
+      assertThat(run("[{\"count\":0}]")).isEmpty();
+    }
+  }
+}
