@@ -31,6 +31,53 @@ record UploadTwice(Uploads uploads) implements org.springframework.boot.CommandL
   }
 }`
 
+// readersTests adds what readers of the guide write next: a slice test without FastQueue, a unit
+// test that needs the application's mapper, and a test of the outbox.
+const readersTests = `// src/test/java/shop/SliceTest.java
+package shop;
+
+import static org.junit.jupiter.api.Assertions.*;
+
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.github.fastqueue.*;
+import com.github.fastqueue.spring.FastQueueOutbox;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.support.TransactionTemplate;
+import shop.Images.*;
+
+@org.springframework.boot.test.autoconfigure.json.JsonTest
+class SliceTest {
+  @Test
+  void starts() {}
+}
+
+class MapperTest extends ImagesUnitTest {
+  record Order(@JsonProperty("order_id") int id) {}
+
+  @Test
+  void readsAnnotations(@Autowired FastQueue client) {
+    var entry = client.queue("orders", Order.class).entry(new Order(7), o -> {});
+    assertEquals("{\"order_id\":7}", entry.get("MessageBody"));
+  }
+}
+
+class OutboxTest extends ImagesTest {
+  @Autowired JobQueue<Image, Thumbnail> resize;
+  @Autowired FastQueueOutbox outbox;
+
+  @Test
+  void arrives(@Autowired TransactionTemplate transaction, @Autowired JdbcTemplate jdbc) {
+    String key = transaction.execute(status -> outbox.send(resize, new Image("c.png", 1)));
+    org.awaitility.Awaitility.await().atMost(Duration.ofMinutes(1))
+        .until(() -> jdbc.queryForList("SELECT id FROM fastqueue_outbox").isEmpty());
+    var job = resize.jobByKey(key, null, true);
+    assertEquals(new Thumbnail("small-c.png"), job.result(Duration.ofMinutes(1)));
+  }
+}`
+
 // TestSystemSpringGuide installs the jars of a release, and runs the first job of the README and the project of docs/spring.md
 // outside the checkout.
 func TestSystemSpringGuide(t *testing.T) {
@@ -113,11 +160,13 @@ func runSpringGuide(t *testing.T, maven, pom, database string) {
 	pom = strings.Replace(pom, "</dependencies>", fmt.Sprintf(dependency, "postgresql", "postgresql")+
 		fmt.Sprintf(dependency, "springframework.boot", "spring-boot-starter-"+database)+
 		fmt.Sprintf(dependency, "springframework.boot", "spring-boot-starter-test")+"</dependencies>", 1)
-	dir := mavenProject(t, pom, append(codeOf(t, "docs/spring.md", "java"), "// src/main/java/shop/UploadTwice.java\n"+uploadTwice)...)
+	sources := append(codeOf(t, "docs/spring.md", "java"), readersTests,
+		"// src/main/java/shop/UploadTwice.java\n"+uploadTwice)
+	dir := mavenProject(t, pom, sources...)
 	shop := in(dir)
 	out := shop.run("mvn --batch-mode package spring-boot:repackage")
-	if !strings.Contains(out, "Tests run: 2, Failures: 0, Errors: 0, Skipped: 0\n") {
-		t.Errorf("Maven has not run both tests of the guide:\n%s", harness.Tail(out, 4000))
+	if !strings.Contains(out, "Tests run: 7, Failures: 0, Errors: 0, Skipped: 0\n") {
+		t.Errorf("Maven has not run all tests of the guide:\n%s", harness.Tail(out, 4000))
 	}
 	if queues := shop.run("fastqueue queue list"); strings.Contains(queues, "resize") {
 		t.Errorf("the tests of the guide have used the application's cluster:\n%s", queues)
