@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -22,21 +25,37 @@ type Backup struct {
 	Size int64 // bytes
 }
 
+// backupWriter writes the backups of a node, on request and on a schedule.
+type backupWriter struct {
+	config         *Config
+	log            hclog.Logger
+	clusterID      func() string
+	notFollowing   func() []string
+	confirmedIndex func(context.Context) (uint64, error)
+
+	running sync.Mutex   // held by the only backup
+	last    atomic.Int64 // planned time of the newest scheduled backup, in milliseconds since 1970
+}
+
 // Backup returns a backup of this node's state when the node has applied the entry at index.
 func (n *Node) Backup(ctx context.Context, index uint64) (Backup, error) {
 	f := n.FSM()
 	if f == nil {
 		return Backup{}, n.explain(replica.NotLeader(n.startupReason()))
 	}
-	if !n.backup.TryLock() {
+	return n.backups.begin(ctx, f, index)
+}
+
+func (w *backupWriter) begin(ctx context.Context, f *fsm.FSM, index uint64) (Backup, error) {
+	if !w.running.TryLock() {
 		return Backup{}, &fsm.Error{Code: CodeBackupRunning, RetryAfter: time.Minute}
 	}
-	b, err := n.beginBackup(ctx, f, index)
+	b, err := w.snapshotAt(ctx, f, index)
 	if err != nil {
-		n.backup.Unlock()
+		w.running.Unlock()
 		return Backup{}, err
 	}
-	return Backup{ReadCloser: &runningBackup{b, sync.OnceFunc(n.backup.Unlock)}, Size: b.Size()}, nil
+	return Backup{ReadCloser: &runningBackup{b, sync.OnceFunc(w.running.Unlock)}, Size: b.Size()}, nil
 }
 
 // runningBackup lets the next backup begin when it is closed.
@@ -50,7 +69,7 @@ func (b *runningBackup) Close() error {
 	return b.Backup.Close()
 }
 
-func (n *Node) beginBackup(ctx context.Context, f *fsm.FSM, index uint64) (store.Backup, error) {
+func (w *backupWriter) snapshotAt(ctx context.Context, f *fsm.FSM, index uint64) (store.Backup, error) {
 	for f.Applied() < index {
 		select {
 		case <-time.After(catchUpPause):
@@ -58,5 +77,5 @@ func (n *Node) beginBackup(ctx context.Context, f *fsm.FSM, index uint64) (store
 			return store.Backup{}, &fsm.Error{Code: CodeTimeout, Cause: errors.New("this node has not caught up with the leader")}
 		}
 	}
-	return f.Backup(n.config.Version, n.config.Wall().UnixMilli())
+	return f.Backup(w.config.Version, w.config.Wall().UnixMilli())
 }

@@ -11,7 +11,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/fastqueue/fastqueue/cluster/archive"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/cluster/replica"
+	"github.com/fastqueue/fastqueue/fsm"
 )
 
 // BackupSchedule says where and when a node stores backups. All nodes can have the same schedule: in
@@ -36,24 +37,23 @@ const (
 )
 
 // keepSchedule stores a backup for each planned time until ctx ends.
-func (n *Node) keepSchedule(ctx context.Context) {
-	defer n.ended.Done()
-	s := n.config.Backups
+func (w *backupWriter) keepSchedule(ctx context.Context, r *replica.Replica) {
+	s := w.config.Backups
 	leaderDelay := min(leaderBackupDelay, s.Every/10)
 	delay := rand.N(leaderDelay/2 + 1)
 	ticker := time.NewTicker(min(scheduleInterval, s.Every/100+time.Millisecond))
 	defer ticker.Stop()
 	var reported time.Time // planned time of the last backup whose failure is in the log
 	for {
-		planned := n.config.Wall().Truncate(s.Every)
+		planned := w.config.Wall().Truncate(s.Every)
 		wait := delay
-		if n.replica.Load().Leads() {
+		if r.Leads() {
 			wait = leaderDelay
 		}
-		if n.lastBackup.Load() < planned.UnixMilli() && n.config.Wall().Sub(planned) >= wait && len(n.notFollowing()) == 0 {
-			err := n.storeBackup(ctx, planned)
+		if w.last.Load() < planned.UnixMilli() && w.config.Wall().Sub(planned) >= wait && len(w.notFollowing()) == 0 {
+			err := w.storeBackup(ctx, r.FSM(), planned)
 			if err != nil && ctx.Err() == nil && !reported.Equal(planned) {
-				n.log.Error("no scheduled backup; trying again every minute", "planned", planned.UTC(), "error", err)
+				w.log.Error("no scheduled backup; trying again every minute", "planned", planned.UTC(), "error", err)
 				reported = planned
 			}
 		}
@@ -67,11 +67,11 @@ func (n *Node) keepSchedule(ctx context.Context) {
 
 // storeBackup stores the backup for a planned time, unless another node has done it, and deletes old
 // ones.
-func (n *Node) storeBackup(ctx context.Context, planned time.Time) error {
-	s := n.config.Backups
+func (w *backupWriter) storeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) error {
+	s := w.config.Backups
 	// Nothing can interrupt a call to a file system that hangs.
 	slow := time.AfterFunc(min(s.Every, slowBackup), func() {
-		n.log.Warn("a scheduled backup is still running, and the next one waits for it; check --backup-to", "planned", planned.UTC())
+		w.log.Warn("a scheduled backup is still running, and the next one waits for it; check --backup-to", "planned", planned.UTC())
 	})
 	defer slow.Stop()
 	stored, err := archive.List(ctx, s.To)
@@ -79,16 +79,16 @@ func (n *Node) storeBackup(ctx context.Context, planned time.Time) error {
 		return err
 	}
 	// Backups from a clock that was ahead do not count, or they would displace the current ones.
-	stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return b.ClusterID != n.clusterID() || b.Planned.After(planned) })
+	stored = slices.DeleteFunc(stored, func(b archive.Backup) bool { return b.ClusterID != w.clusterID() || b.Planned.After(planned) })
 	if len(stored) == 0 || !stored[len(stored)-1].Planned.Equal(planned) {
-		b, err := n.writeBackup(ctx, planned)
+		b, err := w.writeBackup(ctx, f, planned)
 		if err != nil {
 			return err
 		}
-		n.log.Info("stored a backup", "planned", planned.UTC(), "size", formatBytes(uint64(b.Size)), "name", b.Name)
+		w.log.Info("stored a backup", "planned", planned.UTC(), "size", formatBytes(uint64(b.Size)), "name", b.Name)
 		stored = append(stored, b)
 	}
-	n.lastBackup.Store(planned.UnixMilli())
+	w.last.Store(planned.UnixMilli())
 	for _, old := range withoutDaily(surplus(stored, s.Keep), stored, s.Daily) {
 		if err := s.To.Remove(ctx, old.Name); err != nil {
 			return fmt.Errorf("delete old backup: %w", err)
@@ -121,9 +121,9 @@ func withoutDaily(old, stored []archive.Backup, days int) []archive.Backup {
 	return slices.DeleteFunc(slices.Clone(old), func(b archive.Backup) bool { return slices.ContainsFunc(kept, b.Planned.Equal) })
 }
 
-func (n *Node) writeBackup(ctx context.Context, planned time.Time) (b archive.Backup, err error) {
-	s := n.config.Backups
-	current, err := n.currentBackup(ctx)
+func (w *backupWriter) writeBackup(ctx context.Context, f *fsm.FSM, planned time.Time) (b archive.Backup, err error) {
+	s := w.config.Backups
+	current, err := w.currentBackup(ctx, f)
 	if err != nil {
 		return b, err
 	}
@@ -132,45 +132,36 @@ func (n *Node) writeBackup(ctx context.Context, planned time.Time) (b archive.Ba
 	if err != nil {
 		return b, err
 	}
-	if err := n.checkArchiveSpace(size); err != nil {
+	if err := w.checkArchiveSpace(size); err != nil {
 		return b, err
 	}
-	b = archive.NewBackup(n.clusterID(), planned, len(s.Recipients) > 0, size)
+	b = archive.NewBackup(w.clusterID(), planned, len(s.Recipients) > 0, size)
 	return b, s.To.Write(ctx, b, content)
 }
 
 // currentBackup returns a backup with every write that was confirmed before the call. This node can lag far behind them.
-func (n *Node) currentBackup(ctx context.Context) (Backup, error) {
+func (w *backupWriter) currentBackup(ctx context.Context, f *fsm.FSM) (Backup, error) {
 	ctx, cancel := context.WithTimeout(ctx, scheduleInterval)
 	defer cancel()
-	r := n.replica.Load()
-	term, leader := r.Term(), r.Leader()
-	// After any read, the leader has applied all confirmed writes.
-	if _, err := n.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetKeys{GetKeys: &fsmpb.GetKeys{}}}); err != nil {
+	index, err := w.confirmedIndex(ctx)
+	if err != nil {
 		return Backup{}, err
 	}
-	status := n.status(r)
-	if leader != n.directory.ID {
-		status = n.poll(ctx, leader)
-	}
-	if status.GetLeaderId() != leader || status.GetTerm() != term {
-		return Backup{}, errors.New("the leader has changed or does not respond")
-	}
-	return n.Backup(ctx, status.GetAppliedIndex())
+	return w.begin(ctx, f, index)
 }
 
 // checkArchiveSpace returns an error if a backup could fill the disk of a local archive, which can
 // also be the disk of the node.
-func (n *Node) checkArchiveSpace(size int64) error {
-	dir, ok := n.config.Backups.To.(archive.Directory)
+func (w *backupWriter) checkArchiveSpace(size int64) error {
+	dir, ok := w.config.Backups.To.(archive.Directory)
 	if !ok {
 		return nil
 	}
-	free, total, err := n.config.Disk(string(dir))
+	free, total, err := w.config.Disk(string(dir))
 	if err != nil {
 		return err
 	}
-	if need := uint64(size) + n.config.DiskReserve.of(total); free < need {
+	if need := uint64(size) + w.config.DiskReserve.of(total); free < need {
 		return fmt.Errorf("%s has %s free, and the backup needs %s with the reserve: free some space, or lower --backup-keep", dir, formatBytes(free), formatBytes(need))
 	}
 	return nil

@@ -168,7 +168,7 @@ func TestPartsThatAreNotPutOffKeepTheirResults(t *testing.T) {
 				time.Sleep(time.Until(deadline))
 			}})
 		}
-		n.proposeParts(admin, lane{sends: true, numbered: true}, parts)
+		n.merger.proposeParts(admin, lane{sends: true, numbered: true}, parts)
 		if results[0].err != nil || results[1].err != nil || len(results[1].results) != publishedPerEntry-1 {
 			t.Errorf("the parts that were applied have the results %+v", results[:2])
 		}

@@ -17,7 +17,7 @@ import (
 func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request, respond func(*clusterpb.Response)) {
 	if query := req.GetListWorkers(); query != nil { // also while starting, because "not the leader" means an older version
 		go func() {
-			respond(&clusterpb.Response{Result: &clusterpb.Response_ListWorkers{ListWorkers: n.ownWorkers(query)}})
+			respond(&clusterpb.Response{Result: &clusterpb.Response_ListWorkers{ListWorkers: n.workers.ownWorkers(query)}})
 		}()
 		return
 	}

@@ -47,6 +47,9 @@ type laneParts struct {
 // merger has the parts that wait for a command. A lane has one command under way, so it keeps the order of its operations, and
 // needs no timer: the next command takes all that has gathered in the meantime.
 type merger struct {
+	propose func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error)
+	explain func(*fsm.Error) *fsm.Error
+
 	mu    sync.Mutex
 	lanes map[lane]*laneParts // only those with a command under way
 	// passing has a key for each client whose send passes its lane (merge_pass.go). The value has its later parts.
@@ -73,28 +76,27 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, patient bool, 
 		l.subject = string(encoded)
 	}
 	p := part{operations, operations.SizeVT(), deadline, done, TooNew(n.Level(), operations.Operations...)}
-	m := &n.merger
+	n.merger.add(by, l, p)
+}
+
+func (m *merger) add(by *fsmpb.Principal, l lane, p part) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !n.pass(by, l, p) {
-		n.joinLane(by, l, p)
+	if !m.pass(by, l, p) {
+		m.joinLane(by, l, p)
 	}
 }
 
 // joinLane adds parts to a lane, and starts it if necessary. The caller holds the mutex of the merger.
-func (n *Node) joinLane(by *fsmpb.Principal, l lane, parts ...part) {
-	m := &n.merger
+func (m *merger) joinLane(by *fsmpb.Principal, l lane, parts ...part) {
 	if busy := m.lanes[l]; busy != nil {
 		busy.waiting = append(busy.waiting, parts...)
 		return
 	}
-	if m.lanes == nil {
-		m.lanes = map[lane]*laneParts{}
-	}
 	m.lanes[l] = &laneParts{waiting: slices.Clone(parts)}
 	go func() {
 		for parts := m.take(l); parts != nil; parts = m.take(l) {
-			n.proposeParts(by, l, parts)
+			m.proposeParts(by, l, parts)
 		}
 	}()
 }
@@ -146,9 +148,9 @@ func (m *merger) take(l lane) []part {
 
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
 // another command before the lane goes on, so they keep their order.
-func (n *Node) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
+func (m *merger) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
 	for parts = failExpired(parts); len(parts) > 0; parts = failExpired(parts) {
-		parts = n.proposeCommand(by, l, parts)
+		parts = m.proposeCommand(by, l, parts)
 	}
 }
 
@@ -167,7 +169,7 @@ func failExpired(parts []part) []part {
 }
 
 // proposeCommand proposes parts once, and returns those that need another command.
-func (n *Node) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again []part) {
+func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again []part) {
 	merged := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}
 	starts := make([]int, len(parts)+1) // where the results of each part begin
 	for i, p := range parts {
@@ -178,11 +180,11 @@ func (n *Node) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again 
 		c.Op = &fsmpb.Command_MergedSends{MergedSends: merged}
 	}
 	command, err := encodeCommand(c)
-	deadlines := watchDeadlines(parts, n.explain)
+	deadlines := watchDeadlines(parts, m.explain)
 	var results []*fsmpb.OperationResult
 	if err == nil {
 		last := slices.MaxFunc(parts, byDeadline).deadline
-		results, err = n.proposeMerged(command, l, last, deadlines.guard(n.proposeOnce))
+		results, err = m.propose(command, l, last, deadlines)
 	}
 	timedOut, doubt := deadlines.stop()
 	if err == nil && len(results) != starts[len(parts)] {
@@ -209,12 +211,13 @@ func (n *Node) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again 
 
 // proposeMerged returns the results of a merged command. The sessions of the clients make retries safe, or that of the node if the
 // command is numbered.
-func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, try attempt) ([]*fsmpb.OperationResult, *fsm.Error) {
+func (n *Node) proposeMerged(command []byte, l lane, deadline time.Time, parts *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	if l.patient {
 		ctx = patiently(ctx)
 	}
+	try := parts.guard(n.proposeOnce)
 	var result *fsmpb.Result
 	var err *fsm.Error
 	if l.numbered {

@@ -20,11 +20,11 @@ type laneClient struct {
 // pass gives a single send a command of its own, so that it does not wait for the commit of another client's send. The later parts
 // of its client wait for its result, because a retry would change their order. It reports whether it has taken the part. The caller
 // holds the mutex of the merger.
-func (n *Node) pass(by *fsmpb.Principal, l lane, p part) bool {
+func (m *merger) pass(by *fsmpb.Principal, l lane, p part) bool {
 	if !l.sends || l.numbered {
 		return false
 	}
-	m, client := &n.merger, laneClient{l, p.Session}
+	client := laneClient{l, p.Session}
 	if later, ok := m.passing[client]; ok {
 		m.passing[client] = append(later, p)
 		return true
@@ -32,21 +32,18 @@ func (n *Node) pass(by *fsmpb.Principal, l lane, p part) bool {
 	if len(p.Operations) > 1 || len(m.passing) == maxPassing || !m.lanes[l].canBePassed(p.Session) {
 		return false
 	}
-	if m.passing == nil {
-		m.passing = map[laneClient][]part{}
-	}
 	m.passing[client] = nil
 	done := p.done
 	p.done = func(results []*fsmpb.OperationResult, doubt bool, err *fsm.Error) {
 		m.mu.Lock()
 		if later := m.passing[client]; len(later) > 0 {
-			n.joinLane(by, l, later...)
+			m.joinLane(by, l, later...)
 		}
 		delete(m.passing, client)
 		m.mu.Unlock()
 		done(results, doubt, err)
 	}
-	go n.proposeParts(by, l, []part{p})
+	go m.proposeParts(by, l, []part{p})
 	return true
 }
 

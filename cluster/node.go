@@ -53,12 +53,11 @@ type Node struct {
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger
+	backups       backupWriter
+	workers       workerLister
 	polls         ownPolls
 	late          atomic.Pointer[lateness] // nil: receives arrive in time
-	localWorkers  atomic.Pointer[func(queue string) []*Worker]
 	failures      LogLimit
-	backup        sync.Mutex   // held by the only backup
-	lastBackup    atomic.Int64 // planned time of the newest scheduled backup, in milliseconds since 1970
 
 	mu        sync.Mutex
 	directory directory
@@ -85,8 +84,23 @@ func New(c Config) *Node {
 	n.disk.Store(&diskSpace{})
 	n.draining, n.drain = context.WithCancel(context.Background())
 	n.sessions = n.newSessions()
+	n.merger = merger{
+		propose: n.proposeMerged, explain: n.explain,
+		lanes: map[lane]*laneParts{}, passing: map[laneClient][]part{},
+	}
+	n.backups = backupWriter{
+		config: &n.config, log: n.log,
+		clusterID: n.clusterID, notFollowing: n.notFollowing, confirmedIndex: n.confirmedIndex,
+	}
+	n.workers = workerLister{
+		id: n.ID, name: n.Name, replica: n.replica.Load, isStandby: n.isStandby, call: n.callIfAlive,
+	}
 	if registry := c.Metrics.registry; registry != nil {
-		registry.MustRegister(newNodeCollector(n), newQueueCollector(n, nil))
+		registry.MustRegister(&nodeCollector{
+			descriptions: nodeDescs, config: &n.config, replica: n.replica.Load,
+			id: n.ID, view: n.Cluster, notReady: n.Ready, foreignPeers: n.foreignPeers,
+			lastDisk: n.disk.Load, readDisk: n.readDisk, lastBackupMs: n.backups.last.Load,
+		}, n.QueueMetrics(nil))
 	}
 	return n
 }
@@ -168,8 +182,7 @@ func (n *Node) Start() error {
 	go n.keepAddresses(ctx)
 	go n.reconcileMembers(ctx)
 	if n.config.Backups.To != nil {
-		n.ended.Add(1)
-		go n.keepSchedule(ctx)
+		n.ended.Go(func() { n.backups.keepSchedule(ctx, r) })
 	}
 	if first != nil {
 		n.ended.Add(1)
@@ -189,7 +202,7 @@ func (n *Node) replicaConfig() replica.Config {
 			}
 		},
 		Fatal:      n.exitAfter,
-		HasWorkers: n.hasWorkers,
+		HasWorkers: n.workers.hasWorkers,
 		DisksFull:  func() bool { return n.diskStage() != pressure.Normal },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 	}

@@ -181,6 +181,15 @@ func (n *Node) aliveStatus(id string) (memberStatus, bool) {
 	return s, ok && time.Since(s.at) < aliveTimeout
 }
 
+// callIfAlive returns the response of another member, or nil if that member is down.
+func (n *Node) callIfAlive(ctx context.Context, id string, req *clusterpb.Request) *clusterpb.Response {
+	if _, alive := n.aliveStatus(id); !alive {
+		return nil
+	}
+	resp, _ := n.port.Call(ctx, id, req) // every error means down
+	return resp
+}
+
 // compareHashes compares the state hashes of this node with those of the other members.
 func (n *Node) compareHashes(r *replica.Replica) {
 	for _, own := range r.FSM().Hashes() {

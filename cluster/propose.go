@@ -167,6 +167,24 @@ func (n *Node) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, er
 	}
 }
 
+// confirmedIndex returns a log index that covers every write confirmed before the call.
+func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
+	r := n.replica.Load()
+	term, leader := r.Term(), r.Leader()
+	// After any read, the leader has applied all confirmed writes.
+	if _, err := n.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetKeys{GetKeys: &fsmpb.GetKeys{}}}); err != nil {
+		return 0, err
+	}
+	status := n.status(r)
+	if leader != n.directory.ID {
+		status = n.poll(ctx, leader)
+	}
+	if status.GetLeaderId() != leader || status.GetTerm() != term {
+		return 0, errors.New("the leader has changed or does not respond")
+	}
+	return status.GetAppliedIndex(), nil
+}
+
 // Keys returns this node's copy of the signing and receipt keys, or an error if the node has none
 // yet.
 func (n *Node) Keys(context.Context) (*fsmpb.Keys, error) {

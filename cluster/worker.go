@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
@@ -42,35 +43,45 @@ type MissingNode struct {
 	Reason string `json:"reason"`
 }
 
+// workerLister lists the workers of this node, and asks the other members for theirs.
+type workerLister struct {
+	id, name  func() string // of this node
+	replica   func() *replica.Replica
+	isStandby func(replica.Member) bool
+	call      func(ctx context.Context, id string, req *clusterpb.Request) *clusterpb.Response
+
+	local atomic.Pointer[func(queue string) []*Worker]
+}
+
 // ServeWorkers sets the function that returns the workers of a queue at this node, or all of them for an empty name.
-func (n *Node) ServeWorkers(local func(queue string) []*Worker) { n.localWorkers.Store(&local) }
+func (n *Node) ServeWorkers(local func(queue string) []*Worker) { n.workers.local.Store(&local) }
 
 // Workers asks all members for the workers of a queue with an ID after the given one. It needs no leader, and checks no right.
 func (n *Node) Workers(ctx context.Context, queue, after string, limit uint32) WorkerList {
-	return n.gatherWorkers(ctx, &clusterpb.ListWorkers{Queue: queue, After: after, Limit: limit})
+	return n.workers.gatherWorkers(ctx, &clusterpb.ListWorkers{Queue: queue, After: after, Limit: limit})
 }
 
 // hasWorkers implements replica.Config.HasWorkers.
-func (n *Node) hasWorkers(ctx context.Context, queue string) (found, complete bool) {
-	list := n.Workers(ctx, queue, "", 1)
+func (l *workerLister) hasWorkers(ctx context.Context, queue string) (found, complete bool) {
+	list := l.gatherWorkers(ctx, &clusterpb.ListWorkers{Queue: queue, Limit: 1})
 	return len(list.Workers) > 0, len(list.Missing) == 0
 }
 
-func (n *Node) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) WorkerList {
+func (l *workerLister) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) WorkerList {
 	ctx, cancel := context.WithTimeout(ctx, workersTimeout)
 	defer cancel()
 	var members []replica.Member
-	if r := n.replica.Load(); r != nil {
-		members = slices.DeleteFunc(r.Members(), n.isStandby)
+	if r := l.replica(); r != nil {
+		members = slices.DeleteFunc(r.Members(), l.isStandby)
 	}
 	results, reasons := make([]*clusterpb.ListWorkersResult, len(members)), make([]string, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {
-		if m.ID != n.directory.ID {
-			asking.Go(func() { results[i], reasons[i] = n.askForWorkers(ctx, m.ID, query) })
+		if m.ID != l.id() {
+			asking.Go(func() { results[i], reasons[i] = l.askForWorkers(ctx, m.ID, query) })
 		}
 	}
-	all := n.ownWorkers(query)
+	all := l.ownWorkers(query)
 	asking.Wait()
 	var missing []MissingNode
 	for i, m := range members {
@@ -85,11 +96,8 @@ func (n *Node) gatherWorkers(ctx context.Context, query *clusterpb.ListWorkers) 
 }
 
 // askForWorkers returns the workers of another member, or why it cannot.
-func (n *Node) askForWorkers(ctx context.Context, id string, query *clusterpb.ListWorkers) (*clusterpb.ListWorkersResult, string) {
-	if _, alive := n.aliveStatus(id); !alive {
-		return nil, NodeDown
-	}
-	resp, _ := n.port.Call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}}) // every error means down
+func (l *workerLister) askForWorkers(ctx context.Context, id string, query *clusterpb.ListWorkers) (*clusterpb.ListWorkersResult, string) {
+	resp := l.call(ctx, id, &clusterpb.Request{Op: &clusterpb.Request_ListWorkers{ListWorkers: query}})
 	switch code := resp.GetFailure().GetCode(); {
 	case resp.GetListWorkers() != nil && query.Queue == "" && !resp.GetListWorkers().GetAllQueues():
 		return nil, NodeOlder
@@ -101,15 +109,15 @@ func (n *Node) askForWorkers(ctx context.Context, id string, query *clusterpb.Li
 	return nil, NodeDown
 }
 
-func (n *Node) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
+func (l *workerLister) ownWorkers(query *clusterpb.ListWorkers) *clusterpb.ListWorkersResult {
 	var all []*Worker
-	if local := n.localWorkers.Load(); local != nil {
+	if local := l.local.Load(); local != nil {
 		all = (*local)(query.GetQueue())
 	}
 	if query.GetQueue() == "" {
 		all = slices.DeleteFunc(all, func(w *Worker) bool { return !fsm.Allows(query.Can, fsmpb.Verb_LOOK, w.Queue) })
 	}
-	page, name := pageOfWorkers(all, query), n.Name()
+	page, name := pageOfWorkers(all, query), l.name()
 	page.AllQueues = query.GetQueue() == ""
 	for _, w := range page.Workers {
 		w.Node = name

@@ -39,7 +39,7 @@ func (n *Node) Processes(ctx context.Context, can []*fsmpb.Right, after string, 
 	if after != "" {
 		after += "0" // follows the slash, and so all subscriptions of that process
 	}
-	page := n.gatherWorkers(ctx, &clusterpb.ListWorkers{After: after, Limit: MaxWorkers, Can: can})
+	page := n.workers.gatherWorkers(ctx, &clusterpb.ListWorkers{After: after, Limit: MaxWorkers, Can: can})
 	out := ProcessList{More: page.More, Missing: page.Missing}
 	for rest := page.Workers; len(rest) > 0; {
 		id := processID(rest[0])
