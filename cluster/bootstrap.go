@@ -116,7 +116,6 @@ func (n *Node) pendingBootstrap() (*fsmpb.InitCluster, error) {
 
 // finishBootstrap applies the initial command and deletes its file.
 func (n *Node) finishBootstrap(ctx context.Context, first *fsmpb.InitCluster) {
-	defer n.ended.Done()
 	for n.FSM().Keys() == nil {
 		_, err := n.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_InitCluster{InitCluster: first}})
 		if ctx.Err() != nil {

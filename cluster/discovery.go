@@ -19,7 +19,6 @@ import (
 // That can be a member with a new address, a member that joined while this node was off, or a node
 // of another cluster.
 func (n *Node) discoverPeers(ctx context.Context) {
-	defer n.ended.Done()
 	ticker := time.NewTicker(aliveTimeout)
 	defer ticker.Stop()
 	for len(n.config.Peers) > 0 {

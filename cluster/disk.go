@@ -110,7 +110,6 @@ func (n *Node) WaitForDiskSpace(ctx context.Context) error {
 
 // watchDisk checks the disk every second. If it is low, it transfers the leadership.
 func (n *Node) watchDisk(ctx context.Context) {
-	defer n.ended.Done()
 	ticker := time.NewTicker(diskInterval)
 	defer ticker.Stop()
 	var handedOver time.Time

@@ -99,7 +99,6 @@ func nameOf(id string) string {
 // reconcileMembers runs while this node leads. It makes joining nodes that have caught up voters,
 // removes the former incarnations of returned nodes, and records the addresses of members.
 func (n *Node) reconcileMembers(ctx context.Context) {
-	defer n.ended.Done()
 	ticker := time.NewTicker(reconcileInterval)
 	defer ticker.Stop()
 	for {

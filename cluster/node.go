@@ -172,21 +172,19 @@ func (n *Node) Start() error {
 	n.replica.Store(r)
 	n.port.SetCluster(n.clusterID())
 	n.setStartupReason("")
-	n.ended.Add(8)
-	go n.trimFinished(ctx)
-	go n.watchDisk(ctx)
-	go n.reclaimSpace(ctx)
-	go n.catchUp(ctx)
-	go n.discoverPeers(ctx)
-	go n.pollMembers(ctx)
-	go n.keepAddresses(ctx)
-	go n.reconcileMembers(ctx)
+	n.ended.Go(func() { n.trimFinished(ctx) })
+	n.ended.Go(func() { n.watchDisk(ctx) })
+	n.ended.Go(func() { n.reclaimSpace(ctx) })
+	n.ended.Go(func() { n.catchUp(ctx) })
+	n.ended.Go(func() { n.discoverPeers(ctx) })
+	n.ended.Go(func() { n.pollMembers(ctx) })
+	n.ended.Go(func() { n.keepAddresses(ctx) })
+	n.ended.Go(func() { n.reconcileMembers(ctx) })
 	if n.config.Backups.To != nil {
 		n.ended.Go(func() { n.backups.keepSchedule(ctx, r) })
 	}
 	if first != nil {
-		n.ended.Add(1)
-		go n.finishBootstrap(ctx, first)
+		n.ended.Go(func() { n.finishBootstrap(ctx, first) })
 	}
 	return nil
 }

@@ -56,7 +56,6 @@ func (n *Node) status(r *replica.Replica) *clusterpb.StatusResult {
 // address. The first round starts immediately, because all addresses may have changed during a
 // restart.
 func (n *Node) pollMembers(ctx context.Context) {
-	defer n.ended.Done()
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	var warned time.Time
@@ -159,7 +158,6 @@ func (n *Node) addressesChanged() {
 
 // keepAddresses writes members.json after each change until ctx ends.
 func (n *Node) keepAddresses(ctx context.Context) {
-	defer n.ended.Done()
 	for {
 		select {
 		case <-n.unsaved:

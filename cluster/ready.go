@@ -59,7 +59,6 @@ func (n *Node) notFollowing() []string {
 // catchUp records when the node has caught up after its start. A node that lags later stays ready: it forwards requests to
 // the leader, and a load balancer would only move its load to the other nodes.
 func (n *Node) catchUp(ctx context.Context) {
-	defer n.ended.Done()
 	r := n.replica.Load()
 	ticker := time.NewTicker(readyPause)
 	defer ticker.Stop()

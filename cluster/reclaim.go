@@ -18,7 +18,6 @@ const (
 // reclaimSpace frees the disk space of deleted messages. While the disk is low, it also frees the log that no member needs.
 // Each node does this by itself, because it changes no record.
 func (n *Node) reclaimSpace(ctx context.Context) {
-	defer n.ended.Done()
 	r := n.replica.Load()
 	for {
 		needed := n.firstNeededEntry(r) // before the pause, so that a member that lags a little needs no snapshot

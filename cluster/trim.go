@@ -24,7 +24,6 @@ const (
 
 // trimFinished removes the oldest finished jobs while this node leads and disks are low.
 func (n *Node) trimFinished(ctx context.Context) {
-	defer n.ended.Done()
 	r := n.replica.Load()
 	ticker := time.NewTicker(diskInterval)
 	defer ticker.Stop()
