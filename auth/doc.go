@@ -8,6 +8,8 @@
 // each client address, and hasher.go limits the CPU time for them. local.go tells requests of this machine from others.
 // issuer.go checks the tokens of trusted issuers, with the keys from issuer_keys.go and the rules of issuer_rule.go.
 // issuer_log.go tells admins why such a token or a login has failed.
+// issuer_login.go logs people in with OpenID Connect. Only a cookie remembers a login in progress,
+// so any node can finish it.
 //
 // The package knows nothing about queues and JSON, and of FastQueue it imports only fsm.
 package auth

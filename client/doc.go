@@ -64,3 +64,8 @@
 //
 // A Client is safe for concurrent use and keeps its connections open.
 package client
+
+// For contributors: stream*.go has the stream, and work*.go the worker. ensure.go creates queues
+// and sets that may exist, too_old.go rejects options above the cluster's level, and caller.go
+// makes a retry come from the same caller. Package clienttest runs a job through internal/dryrun.
+// sdk/README.md maps the worker's files to those of the other libraries.

@@ -30,7 +30,24 @@
 // and ID. Members ask each other for their status every second (peers.go),
 // which also distributes their addresses.
 //
+// # Files
+//
+//   - Writes: clients write only through Propose, Receive and Merge. merge*.go batches operations,
+//     patient.go defers acknowledgements, lease.go requeues late deliveries, and copies.go proposes
+//     the copies for topics that exceeded the budget of a log entry.
+//   - Members: bootstrap.go, join.go, members.go, remove_member.go, discovery.go (new addresses)
+//     and level.go (upgrades).
+//   - Health: view.go, ready.go, metrics*.go and worker*.go (the workers of all members).
+//   - Disk: reclaim.go and trim.go free space, and disk_pressure.go rejects writes when that fails.
+//   - Backups: backup*.go writes them. restore.go writes the data directory of a new cluster, and
+//     restore_rehearsal.go tries its timers on a copy.
+//
+// Package archive stores backups, cron computes planned times, and clusterpb has the protobuf
+// messages between nodes.
+//
 // # Ownership
 //
 // The mutex of a Node protects its mutable fields. The replica is set once, when the node becomes a member.
+// merger, backupWriter and workerLister own their state. Like the collectors of metrics, they reach
+// the node only through the functions that it passes to them.
 package cluster

@@ -73,6 +73,26 @@
 // client_session.go), and can use idempotency keys (idempotency.go). The state stores the results of these
 // commands. A retry gets the stored result and is not applied again.
 //
+// # Other files
+//
+//   - Commands: apply.go has a line for each, budget.go limits the work of a log entry, and
+//     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
+//   - Messages: message_send.go, message.go (lease, extend, delete), message_return.go,
+//     follow_up.go, position.go (keys in the store), time.go (expiry) and find.go (search).
+//   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
+//     schedule.go and topic_listener.go (subscribers that do not block).
+//   - Results and sets: peek_one.go reads one job, and set_name.go separates sets with one name.
+//   - Steps: step_state.go counts records, step_delete.go deletes long lists, step_retry.go
+//     invalidates a failure, and step_successor.go passes signals to a follow-up job.
+//   - Trusted issuers: issuer.go grants permissions to their tokens.
+//   - Restores: backup.go makes a new cluster of a backup, and pause.go stops its deliveries,
+//     schedules and timers until an admin resumes it.
+//   - Checks: verify*.go checks the whole state for tests and "restore --check". A new table
+//     needs a check there.
+//
+// Package fsmpb has the protobuf messages of commands and records, history keeps samples on which
+// no result depends, and watchdog notices calls that hang.
+//
 // # Ownership
 //
 // Only Raft's FSM goroutine calls Apply, ApplyBatch, Snapshot and Restore, and only it uses the type

@@ -6,4 +6,10 @@
 //
 // The tests are in subpackages, which share the package harness. A test calls t.Parallel and waits
 // for conditions, or has a comment that begins with "Runs alone, because".
+//
+//   - Parts of the product: cli, cluster, deploy, relay, and manual for the guides.
+//   - Clients: contract (workers), producers, libraries (as installed) and sdk (the AWS SDKs).
+//   - Earlier releases: compatibility and migration.
+//   - Measurements: bench, and scale for very large clusters.
+//   - Support: fixture, kubernetes and release.
 package systemtest

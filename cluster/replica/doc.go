@@ -6,7 +6,11 @@
 // with the term:
 //
 //	coalesce.go       commands of many clients become few log entries
-//	long_polls.go     receives that wait for messages
+//	long_polls.go     receives that wait for messages, with receive.go
+//	waits.go          callers that wait for a job or a set
+//	schedules.go      messages at planned times
+//	tasks.go          bulk operations
+//	idle_queues.go    temporary queues without a consumer
 //	read_index.go     proof that this node still leads, shared by reads
 //	clock.go          the timestamps of log entries
 //	configuration.go  changes of the members

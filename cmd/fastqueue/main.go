@@ -1,4 +1,3 @@
-// Command fastqueue runs the nodes of a replicated job queue, and talks to them.
 package main
 
 import (

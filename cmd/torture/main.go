@@ -1,5 +1,9 @@
 // Command torture tests FastQueue with injected faults. It runs clusters of real processes under
 // load and checks what the clients saw against the guarantees in docs/reliability.md.
+//
+// Package trial runs a round: nodes starts a cluster, load runs clients, fault injects faults, and
+// history checks the guarantees. Faults use clock, damage, faultfs, netns and proxy. Package seeded
+// builds the binary with known bugs.
 package main
 
 import (

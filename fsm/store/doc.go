@@ -9,6 +9,7 @@
 //
 // New writes stay in a write buffer before Pebble gets them. A message that is sent, received and deleted soon never
 // reaches Pebble. Readers, snapshots and checkpoints first move the buffer to Pebble, where successive messages share blocks (block.go).
+// A block has up to 64 messages, and no other package knows about blocks.
 //
 // Deleted records stay on disk until Pebble merges their files. [Store.Reclaim] starts that if few writes arrive.
 //
@@ -23,6 +24,9 @@
 //	<dir>/tmp-.../      a snapshot that is being received or sent. Removed at the start
 //
 // Restore does not wait for readers. They hold references to the old generation, and the last one removes it.
+//
+// A backup is a snapshot without the cluster's secret keys (backup.go). Package storepb has the
+// protobuf messages of snapshots.
 //
 // # Errors
 //

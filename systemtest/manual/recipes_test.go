@@ -10,7 +10,7 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// The recipes of ARCHITECTURE.md say which test notices a forgotten step.
+// The recipes of CONTRIBUTING.md say which test notices a forgotten step.
 func TestRecipesNameExistingTests(t *testing.T) {
 	t.Parallel()
 	var tests strings.Builder
@@ -22,13 +22,14 @@ func TestRecipesNameExistingTests(t *testing.T) {
 			return err
 		}))
 	}
-	names := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(harness.ReadText(t, "../../ARCHITECTURE.md"), -1)
+	_, recipes, _ := strings.Cut(harness.ReadText(t, "../../CONTRIBUTING.md"), "\n## Adding things\n")
+	names := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(recipes, -1)
 	if len(names) == 0 {
-		t.Fatal("ARCHITECTURE.md names no test")
+		t.Fatal("CONTRIBUTING.md names no test")
 	}
 	for _, name := range names {
 		if !strings.Contains(tests.String(), "func "+name[1]+"(") {
-			t.Errorf("ARCHITECTURE.md names %s, which does not exist", name[1])
+			t.Errorf("CONTRIBUTING.md names %s, which does not exist", name[1])
 		}
 	}
 }

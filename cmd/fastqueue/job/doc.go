@@ -1,2 +1,3 @@
-// Package job has the commands for jobs: send, wait, peek, return, delete, schedule, set and task.
+// Package job has the commands for jobs: send, signal, wait, peek, find, return, delete,
+// schedule, set and task.
 package job

@@ -2,6 +2,7 @@
 //
 // Read checks the files by themselves. File.Plan compares them with the cluster and checks everything that depends on it.
 // Only Plan.Apply changes something. No state is kept between runs, so another run finishes one that has failed.
+// Before the first change, all entries are checked with the rules of the API (httpd/check.go).
 //
 // Each section of a file is a kind, with a Go file of its own and a line in kinds. Its fields are the source for reading,
 // comparing, Export and Schema.
