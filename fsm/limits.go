@@ -88,12 +88,11 @@ const (
 	maxChildErrorBytes = 512
 	stepOverhead       = 256 // what an entry counts for the limits of responses and log entries, in addition to its size
 
-	MaxResultBytes     = 256 << 10
-	MaxProgressBytes   = 1 << 10
-	MaxKeep            = maxKeepSeconds * time.Second // of a finished job
-	maxKeepSeconds     = 30 * 24 * 3_600
-	defaultMaxFinished = 1_000_000
-	MaxWaits           = 100_000 // for jobs and sets, on all nodes together. The leader checks it
+	MaxResultBytes   = 256 << 10
+	MaxProgressBytes = 1 << 10
+	MaxKeep          = maxKeepSeconds * time.Second // of a finished job
+	maxKeepSeconds   = 30 * 24 * 3_600
+	MaxWaits         = 100_000 // for jobs and sets, on all nodes together. The leader checks it
 
 	// MaxSets is the number of sets. Another one deletes the one that has ended first.
 	MaxSets         = 100_000

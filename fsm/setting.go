@@ -23,44 +23,8 @@ type QueueSetting struct {
 	Default int64 // of a new queue
 }
 
-// QueueSettings lists all settings of a queue but the texts. Each one also has a field in fsmpb.QueueSettings and, unless it is
-// fixed, in fsmpb.UpdateQueue. The API accepts every row, and shows them in this order.
-var QueueSettings = []QueueSetting{
-	{Name: "max_length", Min: 1, Max: 100_000_000, Default: 10_000},
-	{Name: "visibility_timeout", Seconds: true, Max: int64(MaxVisibilityTimeout.Seconds()), Default: 30},
-	{Name: "max_attempts", Max: 1_000}, // 0: no limit
-	{Name: "retry_delay", Seconds: true, Max: maxRetryDelay, Default: 1},
-	{Name: "max_retry_delay", Seconds: true, Max: maxRetryDelay, Default: DefaultMaxRetryDelay(0)},
-	{Name: "delay", Seconds: true, Max: 900},
-	{Name: "retention", Seconds: true, Max: int64(MaxDelay.Seconds())}, // 0: forever; see MinRetention
-	{Name: "wait_time", Seconds: true, Max: int64(MaxWait.Seconds())},
-	{Name: "max_message_bytes", Min: 1_024, Max: MaxMessageBytes, Default: MaxMessageBytes},
-	{Name: "paused", Switch: true, Max: 1},
-	{Name: "max_leased", Min: 1, Max: MaxLeasesPerQueue, Default: MaxLeasesPerQueue},
-	{Name: "max_leased_per_group", Max: MaxLeasesPerQueue}, // 0: no limit
-	{Name: "max_per_second", Max: 1_000_000},               // 0: no limit
-	{Name: "max_per_period", Max: maxPerPeriod},            // 0: no limit
-	{Name: "max_per_period_per_group", Max: maxPerPeriod},  // 0: no limit
-	{Name: "rate_period", Seconds: true, Implied: true, Min: 1, Max: 24 * 3_600, Default: defaultRatePeriod},
-	{Name: "fifo", Switch: true, Fixed: true, Max: 1},
-	{Name: "deduplication_window", Seconds: true, Max: 7 * 24 * 3_600, Default: 300}, // 0: while the message exists
-	{Name: "deduplicate_content", Switch: true, Max: 1},
-	{Name: "deduplicate_per_group", Switch: true, Max: 1},
-	{Name: "keep_finished", Seconds: true, Max: maxKeepSeconds}, // 0: finished jobs are deleted at once
-	{Name: "max_finished", Implied: true, Min: 1, Max: 100_000_000, Default: defaultMaxFinished},
-	{Name: "fresh_attempts", Switch: true, Max: 1},
-	{Name: "topic", Switch: true, Fixed: true, Max: 1},
-	{Name: "delete_when_idle", Seconds: true, Fixed: true, Max: 7 * 24 * 3_600}, // 0: never; see MinIdle
-}
-
-const (
-	maxRetryDelay     = 24 * 3_600 // seconds
-	defaultRatePeriod = 60         // seconds
-	maxPerPeriod      = 1_000_000_000
-)
-
 // DefaultMaxRetryDelay returns the default of max_retry_delay, which never cuts retry_delay. Both are in seconds.
-func DefaultMaxRetryDelay(retryDelay int64) int64 { return max(300, retryDelay) }
+func DefaultMaxRetryDelay(retryDelay int64) int64 { return max(defaultMaxRetryDelay, retryDelay) }
 
 // retryDelayLevel is the level from which an update of retry_delay can raise max_retry_delay.
 const retryDelayLevel = 3

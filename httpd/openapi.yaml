@@ -613,12 +613,13 @@ paths:
               example:
                 name: jobs
                 message_count: 3
+                # openapi_example: begin. Generated from scripts/settings. DO NOT EDIT.
                 max_length: 1000
                 visibility_timeout: 30
                 max_attempts: 5
                 retry_delay: 1
                 max_retry_delay: 300
-                dead_letter_queue: ''
+                dead_letter_queue: ""
                 delay: 0
                 retention: 0
                 wait_time: 0
@@ -638,10 +639,11 @@ paths:
                 max_finished: 1000000
                 fresh_attempts: false
                 topic: false
-                delete_when_idle: 0
                 topics: []
-                tags: {team: payments}
+                delete_when_idle: 0
+                tags: {"team": "payments"}
                 sqs_attributes: {}
+                # openapi_example: end
                 ready: 1
                 leased: 1
                 delayed: 1
@@ -2558,6 +2560,7 @@ components:
           type: string
           pattern: '^[A-Za-z0-9_-][A-Za-z0-9._-]{0,79}$'
           description: 1 to 80 letters, digits, `-`, `_` and `.`. The first one cannot be a dot.
+        # openapi_requests: begin. Generated from scripts/settings. DO NOT EDIT.
         <<: &settings
           max_length: {$ref: '#/components/schemas/MaxLength'}
           visibility_timeout: {$ref: '#/components/schemas/QueueVisibilityTimeout'}
@@ -2585,31 +2588,39 @@ components:
           topics:
             type: array
             maxItems: 1000
-            description: |
-              Up to 100 topics, of whose later messages the queue gets copies. The list replaces the previous one. A new
-              subscription needs the right `receive` on its topic. A new or existing one becomes blocking if the caller
-              has `manage` on the topic, and the queue is not temporary.
             items: {type: string}
+            description: >-
+              Up to 100 existing topics, of whose later messages the queue gets copies. A new
+              subscription needs the `receive` permission on its topic. If the caller also has
+              `manage` on the topic and the queue is permanent, a new or existing subscription
+              becomes blocking: a send to the topic fails while the queue is full. Otherwise the
+              queue misses that message. An update replaces the whole list, and responses have it
+              sorted. It needs a cluster of version 0.4. The default is none.
           tags: {$ref: '#/components/schemas/Tags'}
           sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
         fifo:
           type: boolean
-          description: |
-            With `true`, each message needs a `MessageGroupId`, and consumers receive each group in order, one message after
-            the other. This cannot change later. The default is `false`.
+          description: >-
+            Whether the messages of each group are delivered in order, one after the other. A
+            failing message blocks its group until it is dead. Each message needs a group, and
+            cannot have its own priority, delay or start time. The group is the `MessageGroupId`.
+            This setting can never change. The default is false.
         topic:
           type: boolean
-          description: |
-            With `true`, the queue stores nothing, and each subscriber gets a copy of each message. Only `fifo`,
-            `max_message_bytes`, `tags` and the settings for deduplication can differ from their defaults. This cannot change
-            later. The default is `false`.
+          description: >-
+            Whether the queue stores nothing, and gives a copy of each message to each queue that
+            has it in `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for
+            deduplication can then differ from their defaults. This setting can never change. It
+            needs a cluster of version 0.4. The default is false.
         delete_when_idle:
           type: integer
           minimum: 0
           maximum: 604800
-          description: |
-            The queue is deleted with its messages when it has had no consumer for this many seconds, at least 10. This cannot
-            change later. The default is 0, which means never.
+          description: >-
+            Makes the queue temporary: it is deleted with its messages when it has had no consumer
+            for this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
+            permanent. This setting can never change. It needs a cluster of version 0.4. The default
+            is 0.
     QueueChange:
       type: object
       properties:
@@ -2617,159 +2628,222 @@ components:
         remove_tags:
           type: array
           maxItems: 1000
-          description: The names of tags to remove.
           items: {type: string}
+          description: >-
+            The names of the tags to remove. Only an update takes it.
         remove_subscribers:
           type: array
           maxItems: 1000
-          description: Only for a topic. The names of the queues whose subscriptions end.
           items: {type: string}
+          description: >-
+            The queues whose subscriptions to this topic end. They keep their messages. Only an
+            update takes it. It needs a cluster of version 0.4.
         nonblocking_topics:
           type: array
           maxItems: 1000
-          description: Those of `topics` whose subscriptions do not block, even if the caller manages the topic or they have blocked so far.
           items: {type: string}
-        fifo: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
-        topic: {type: boolean, description: 'An error, because only a new queue can have this setting.'}
-        delete_when_idle: {type: integer, description: 'An error, because only a new queue can have this setting.'}
+          description: >-
+            Those of `topics` whose messages the queue misses while it is full, even if the caller
+            manages the topic or the subscription has blocked so far. Only an update takes it. It
+            needs a cluster of version 0.5.
+        fifo:
+          type: boolean
+          description: An error, because only a new queue can have this setting.
+        topic:
+          type: boolean
+          description: An error, because only a new queue can have this setting.
+        delete_when_idle:
+          type: integer
+          description: An error, because only a new queue can have this setting.
     MaxLength:
       type: integer
       minimum: 1
       maximum: 100000000
-      description: The maximum number of messages in all states. The default is 10,000.
+      description: >-
+        The number of messages that the queue holds in all states, including delayed and dead ones.
+        A send to a full queue gets `queue_full`. From 1 to 100,000,000. The default is 10,000.
     QueueVisibilityTimeout:
       type: integer
       minimum: 0
       maximum: 43200
-      description: Seconds that a consumer has to delete a received message. The default is 30.
+      description: >-
+        How long a received message is leased. The consumer has this time to delete the message.
+        From 0 to 43,200 seconds (12 hours). The default is 30 seconds.
     MaxAttempts:
       type: integer
       minimum: 0
       maximum: 1000
-      description: |
-        A message is dead if it fails after this many attempts. The default is 0, which means no limit.
+      description: >-
+        A message is dead when this many attempts have failed. An expired lease is a failed attempt,
+        too. From 0 to 1,000. The value 0 means no limit, so a message is retried forever. The
+        default is 0.
     RetryDelay:
       type: integer
       minimum: 0
       maximum: 86400
-      description: |
-        Seconds until a message is ready again after its first attempt failed with an `Error`. The delay doubles with
-        each attempt and gets a random part of up to a quarter. The default is 1.
+      description: >-
+        The time between the first failed attempt and the next one. It doubles with each attempt,
+        and jitter adds up to 25 %. It applies to attempts that fail with an `Error`. From 0 to
+        86,400 seconds (1 day). The default is 1 second.
     MaxRetryDelay:
       type: integer
       minimum: 0
       maximum: 86400
-      description: The delay after a failed attempt does not grow beyond this number of seconds. The default is 300, or `retry_delay` if that is longer.
+      description: >-
+        The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this setting
+        has its default, it rises to `retry_delay` if that is longer. From 0 to 86,400 seconds (1
+        day). The default is 300 seconds (5 minutes).
     DeadLetterQueue:
       type: string
       pattern: '^([A-Za-z0-9_-][A-Za-z0-9._-]{0,79})?$'
-      description: |
-        The queue to which messages move when they die. They are ready there. If it does not exist or is full, they are
-        dead where they are. An empty name, the default, means that there is none.
+      description: >-
+        The queue to which messages move when they die. They are ready there, so its workers run
+        them. If that queue is full or missing, or the name is empty, they stay dead in their own
+        queue. The default is none.
     QueueDelay:
       type: integer
       minimum: 0
       maximum: 900
-      description: Seconds until a new message without its own `DelaySeconds` is ready. The default is 0.
+      description: >-
+        The time until a new message without its own delay is ready. It must be shorter than
+        `retention`. A message sets its own delay with `DelaySeconds`. From 0 to 900 seconds (15
+        minutes). The default is 0.
     Retention:
       type: integer
+      minimum: 0
       maximum: 315360000
-      description: |
-        Messages that are not dead are deleted this many seconds after they were sent, at least 60. The default is 0, which
-        means that they stay.
+      description: >-
+        Messages expire this long after they were sent, even if they are delayed or leased. Dead
+        messages stay. A change also applies to existing messages. From 60 to 315,360,000 seconds
+        (10 years). The value 0 means that messages never expire. The default is 0.
     WaitTime:
       type: integer
       minimum: 0
       maximum: 20
-      description: Seconds that a receive without its own `WaitTimeSeconds` waits for a message. The default is 0.
+      description: >-
+        How long a receive over HTTP without its own wait time waits for a message. A receive sets
+        its own wait time with `WaitTimeSeconds`. From 0 to 20 seconds. The default is 0.
     MaxMessageBytes:
       type: integer
       minimum: 1024
       maximum: 1048576
-      description: The maximum size of a new message in bytes. The default is 1,048,576.
+      description: >-
+        The largest size of a new message, counting the body and the attributes. From 1,024 to
+        1,048,576 bytes. The default is 1,048,576 bytes.
     Paused:
       type: boolean
-      description: With `true`, receives return no messages. All other requests work. The default is `false`.
+      description: >-
+        Whether deliveries are stopped. Producers can still send, running jobs continue, and
+        messages still expire. Receives return no messages, and all other requests work. The default
+        is false.
     MaxLeased:
       type: integer
       minimum: 1
       maximum: 1000000
-      description: The maximum number of leased messages. At the limit, receives return no messages. The default is 1,000,000.
+      description: >-
+        The number of messages that all consumers together can lease at a time. At the limit, they
+        receive no messages. Lowering the limit ends no lease. From 1 to 1,000,000. The default is
+        1,000,000.
     MaxLeasedPerGroup:
       type: integer
       minimum: 0
       maximum: 1000000
-      description: The maximum number of leased messages with the same `MessageGroupId`. The default is 0, which means no limit.
+      description: >-
+        Like `max_leased`, for each group. It does not limit messages without a group. The group is
+        the `MessageGroupId`. From 0 to 1,000,000. The value 0 means no limit. The default is 0.
     MaxPerSecond:
       type: integer
       minimum: 0
       maximum: 1000000
-      description: The maximum number of messages that consumers receive in each second. The default is 0, which means no limit.
+      description: >-
+        The rate limit: the number of messages that all consumers together get in one second. They
+        can all arrive at the same time. From 0 to 1,000,000. The value 0 means no limit. The
+        default is 0.
     MaxPerPeriod:
       type: integer
       minimum: 0
       maximum: 1000000000
-      description: |
-        The maximum number of deliveries in any stretch of `rate_period`. Retries and returned messages count, too. The default
-        is 0, which means no limit.
+      description: >-
+        The number of messages that all consumers together get in any stretch of `rate_period`.
+        Retries and returned messages count, too, and all can arrive at the same time. From 0 to
+        1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4. The default is
+        0.
     MaxPerPeriodPerGroup:
       type: integer
       minimum: 0
       maximum: 1000000000
-      description: |
-        Like `max_per_period`, but for each `MessageGroupId`. A group at its limit holds up no other group. Messages without a
-        group have no rate of their own. The default is 0, which means no limit.
+      description: >-
+        Like `max_per_period`, for each group. A group at its limit blocks no other group. It does
+        not limit messages without a group. The group is the `MessageGroupId`. From 0 to
+        1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4. The default is
+        0.
     RatePeriod:
       type: integer
       minimum: 1
       maximum: 86400
-      description: The period of `max_per_period` and `max_per_period_per_group` in seconds. The default is 60.
-    FreshAttempts:
-      type: boolean
-      description: |
-        With `true`, a dead letter that arrives in this queue begins with its first attempt, and keeps its failures. The default
-        is `false`.
+      description: >-
+        The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can count
+        up to 2 % longer. The window does not change `max_per_second`. From 1 to 86,400 seconds (1
+        day). It needs a cluster of version 0.4. The default is 60 seconds (1 minute).
     DeduplicationWindow:
       type: integer
       minimum: 0
       maximum: 604800
-      description: |
-        Seconds for which a `MessageDeduplicationId` is taken after a send. With 0, it is taken until the message is deleted,
-        expired, moved or dead. The default is 300.
+      description: >-
+        How long a deduplication key is taken after a send, whether or not the job has ended. The
+        key is the `MessageDeduplicationId`. From 0 to 604,800 seconds (7 days). The value 0 means
+        that the key is taken until the job has ended (deleted, expired, moved or dead). The default
+        is 300 seconds (5 minutes).
     DeduplicateContent:
       type: boolean
-      description: |
-        With `true`, a hash of the body is the `MessageDeduplicationId` of messages that have none. Only for FIFO queues. The
-        default is `false`.
+      description: >-
+        Whether a hash of the body is the deduplication key of messages without one. It needs
+        `fifo`. The key is the `MessageDeduplicationId`. The default is false.
     DeduplicatePerGroup:
       type: boolean
-      description: |
-        With `true`, each group has its own deduplication IDs. Only for FIFO queues. The default is `false`.
+      description: >-
+        Whether each group has its own deduplication keys. It needs `fifo`. The default is false.
     KeepFinished:
       type: integer
       minimum: 0
       maximum: 2592000
-      description: |
-        Seconds for which a job without its own `KeepSeconds` stays when it is done, cancelled or expired. The default is 0.
+      description: >-
+        How long a job stays with its result when it is done, cancelled or expired. A job can
+        override this with `KeepSeconds`. From 0 to 2,592,000 seconds (30 days). The value 0 means
+        that the job is deleted immediately and has no result. It needs a cluster of version 0.3.
+        The default is 0.
     MaxFinished:
       type: integer
       minimum: 1
       maximum: 100000000
-      description: Above this number of finished jobs, the oldest ones are deleted. The default is 1,000,000.
+      description: >-
+        The number of finished jobs that stay. Above it, the oldest ones are deleted early. From 1
+        to 100,000,000. It needs a cluster of version 0.3. The default is 1,000,000.
+    FreshAttempts:
+      type: boolean
+      description: >-
+        Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
+        their earlier attempts count towards `max_attempts` here. They keep their failures. Set it
+        on the dead-letter queue, not on the queue in which they die. It needs a cluster of version
+        0.4. The default is false.
     Tags:
       type: object
       maxProperties: 50
-      description: |
-        Up to 50 names and values of your choice, for example the team that owns the queue. A name has 1 to 128 bytes without
-        `=`, and a value up to 256 bytes.
       additionalProperties: {type: string}
+      description: >-
+        Up to 50 names and values by which operators find the queue, for example the team that owns
+        it. A name has 1 to 128 bytes without `=`, and a value up to 256 bytes. An update adds or
+        replaces the given tags, and keeps the others. The default is none.
     SQSAttributes:
       type: object
       maxProperties: 50
-      description: |
-        Attributes that have an effect only for clients of Amazon SQS: `Policy`, `RedriveAllowPolicy`, `FifoThroughputLimit`,
-        `KmsMasterKeyId`, `KmsDataKeyReusePeriodSeconds` and `SqsManagedSseEnabled`. An empty value removes an attribute.
       additionalProperties: {type: string}
+      description: >-
+        Attributes that have an effect only for clients of Amazon SQS. They are `Policy`,
+        `RedriveAllowPolicy`, `FifoThroughputLimit`, `KmsMasterKeyId`,
+        `KmsDataKeyReusePeriodSeconds` and `SqsManagedSseEnabled`. An update adds or replaces the
+        given attributes, and an empty value removes one. The default is none.
+        # openapi_requests: end
     History:
       type: object
       required: [samples]
@@ -2872,45 +2946,180 @@ components:
         warning: {$ref: '#/components/schemas/Warning'}
     QueueDetails:
       type: object
+      # openapi_details: begin. Generated from scripts/settings. DO NOT EDIT.
       required:
-        [name, message_count, max_length, visibility_timeout, max_attempts, retry_delay, max_retry_delay,
-         dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased, max_leased_per_group,
-         max_per_second, max_per_period, max_per_period_per_group, rate_period, fifo, deduplication_window,
-         deduplicate_content, deduplicate_per_group, keep_finished, max_finished, fresh_attempts, tags, sqs_attributes,
-         topic, topics, delete_when_idle,
+        [name, message_count,
+         max_length, visibility_timeout, max_attempts, retry_delay, max_retry_delay,
+         dead_letter_queue, delay, retention, wait_time, max_message_bytes, paused, max_leased,
+         max_leased_per_group, max_per_second, max_per_period, max_per_period_per_group,
+         rate_period, fifo, deduplication_window, deduplicate_content, deduplicate_per_group,
+         keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
+         sqs_attributes,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
-        max_length: {type: integer, description: The maximum number of messages.}
-        visibility_timeout: {type: integer, description: Seconds that a consumer has to delete a received message.}
-        max_attempts: {type: integer, description: A message is dead if it fails after this many attempts. 0 means no limit.}
-        retry_delay: {type: integer, description: Seconds between the first failed attempt and the next one.}
-        max_retry_delay: {type: integer, description: The seconds at which the retry delay stops doubling. Jitter adds up to 25 %.}
-        dead_letter_queue: {type: string, description: 'The queue to which messages move when they die, or an empty string.'}
-        delay: {type: integer, description: Seconds until a new message without its own delay is ready.}
-        retention: {type: integer, description: Seconds after which messages are deleted. 0 means never.}
-        wait_time: {type: integer, description: Seconds that a receive without its own wait time waits for a message.}
-        max_message_bytes: {type: integer, description: The maximum size of a new message in bytes.}
-        paused: {type: boolean, description: Whether receives return no messages.}
-        max_leased: {type: integer, description: The maximum number of leased messages.}
-        max_leased_per_group: {type: integer, description: The maximum number of leased messages of a group. 0 means no limit.}
-        max_per_second: {type: integer, description: The maximum number of received messages in each second. 0 means no limit.}
-        max_per_period: {type: integer, description: The maximum number of deliveries in `rate_period`. 0 means no limit.}
-        max_per_period_per_group: {type: integer, description: The same for each group. 0 means no limit.}
-        rate_period: {type: integer, description: The period of these two limits in seconds.}
-        fifo: {type: boolean, description: Whether consumers receive each group in order.}
-        deduplication_window: {type: integer, description: Seconds for which a deduplication ID is taken. 0 means while the message exists.}
-        deduplicate_content: {type: boolean, description: Whether a hash of the body is the ID of messages without one.}
-        deduplicate_per_group: {type: boolean, description: Whether each group has its own deduplication IDs.}
-        keep_finished: {type: integer, description: Seconds for which finished jobs stay.}
-        max_finished: {type: integer, description: The maximum number of finished jobs.}
-        fresh_attempts: {type: boolean, description: Whether dead letters that arrive here begin with their first attempt.}
-        topic: {type: boolean, description: Whether it gives copies of its messages to subscribers and stores nothing.}
-        topics: {type: array, items: {type: string}, description: 'The topics to which it subscribes, sorted.'}
-        delete_when_idle: {type: integer, description: Seconds without a consumer after which it is deleted. 0 means never.}
+        max_length:
+          type: integer
+          description: >-
+            The number of messages that the queue holds in all states, including delayed and dead
+            ones. A send to a full queue gets `queue_full`. From 1 to 100,000,000.
+        visibility_timeout:
+          type: integer
+          description: >-
+            How long a received message is leased. The consumer has this time to delete the message.
+            From 0 to 43,200 seconds (12 hours).
+        max_attempts:
+          type: integer
+          description: >-
+            A message is dead when this many attempts have failed. An expired lease is a failed
+            attempt, too. From 0 to 1,000. The value 0 means no limit, so a message is retried
+            forever.
+        retry_delay:
+          type: integer
+          description: >-
+            The time between the first failed attempt and the next one. It doubles with each
+            attempt, and jitter adds up to 25 %. It applies to attempts that fail with an `Error`.
+            From 0 to 86,400 seconds (1 day).
+        max_retry_delay:
+          type: integer
+          description: >-
+            The time at which the retry delay stops doubling. Jitter adds up to 25 %. While this
+            setting has its default, it rises to `retry_delay` if that is longer. From 0 to 86,400
+            seconds (1 day).
+        dead_letter_queue:
+          type: string
+          description: >-
+            The queue to which messages move when they die. They are ready there, so its workers run
+            them. If that queue is full or missing, or the name is empty, they stay dead in their
+            own queue.
+        delay:
+          type: integer
+          description: >-
+            The time until a new message without its own delay is ready. It must be shorter than
+            `retention`. A message sets its own delay with `DelaySeconds`. From 0 to 900 seconds (15
+            minutes).
+        retention:
+          type: integer
+          description: >-
+            Messages expire this long after they were sent, even if they are delayed or leased. Dead
+            messages stay. A change also applies to existing messages. From 60 to 315,360,000
+            seconds (10 years). The value 0 means that messages never expire.
+        wait_time:
+          type: integer
+          description: >-
+            How long a receive over HTTP without its own wait time waits for a message. A receive
+            sets its own wait time with `WaitTimeSeconds`. From 0 to 20 seconds.
+        max_message_bytes:
+          type: integer
+          description: >-
+            The largest size of a new message, counting the body and the attributes. From 1,024 to
+            1,048,576 bytes.
+        paused:
+          type: boolean
+          description: >-
+            Whether deliveries are stopped. Producers can still send, running jobs continue, and
+            messages still expire. Receives return no messages, and all other requests work.
+        max_leased:
+          type: integer
+          description: >-
+            The number of messages that all consumers together can lease at a time. At the limit,
+            they receive no messages. Lowering the limit ends no lease. From 1 to 1,000,000.
+        max_leased_per_group:
+          type: integer
+          description: >-
+            Like `max_leased`, for each group. It does not limit messages without a group. The group
+            is the `MessageGroupId`. From 0 to 1,000,000. The value 0 means no limit.
+        max_per_second:
+          type: integer
+          description: >-
+            The rate limit: the number of messages that all consumers together get in one second.
+            They can all arrive at the same time. From 0 to 1,000,000. The value 0 means no limit.
+        max_per_period:
+          type: integer
+          description: >-
+            The number of messages that all consumers together get in any stretch of `rate_period`.
+            Retries and returned messages count, too, and all can arrive at the same time. From 0 to
+            1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+        max_per_period_per_group:
+          type: integer
+          description: >-
+            Like `max_per_period`, for each group. A group at its limit blocks no other group. It
+            does not limit messages without a group. The group is the `MessageGroupId`. From 0 to
+            1,000,000,000. The value 0 means no limit. It needs a cluster of version 0.4.
+        rate_period:
+          type: integer
+          description: >-
+            The sliding window of `max_per_period` and `max_per_period_per_group`. A delivery can
+            count up to 2 % longer. The window does not change `max_per_second`. From 1 to 86,400
+            seconds (1 day). It needs a cluster of version 0.4.
+        fifo:
+          type: boolean
+          description: >-
+            Whether the messages of each group are delivered in order, one after the other. A
+            failing message blocks its group until it is dead. Each message needs a group, and
+            cannot have its own priority, delay or start time. The group is the `MessageGroupId`.
+            This setting can never change.
+        deduplication_window:
+          type: integer
+          description: >-
+            How long a deduplication key is taken after a send, whether or not the job has ended.
+            The key is the `MessageDeduplicationId`. From 0 to 604,800 seconds (7 days). The value 0
+            means that the key is taken until the job has ended (deleted, expired, moved or dead).
+        deduplicate_content:
+          type: boolean
+          description: >-
+            Whether a hash of the body is the deduplication key of messages without one. It needs
+            `fifo`. The key is the `MessageDeduplicationId`.
+        deduplicate_per_group:
+          type: boolean
+          description: >-
+            Whether each group has its own deduplication keys. It needs `fifo`.
+        keep_finished:
+          type: integer
+          description: >-
+            How long a job stays with its result when it is done, cancelled or expired. A job can
+            override this with `KeepSeconds`. From 0 to 2,592,000 seconds (30 days). The value 0
+            means that the job is deleted immediately and has no result. It needs a cluster of
+            version 0.3.
+        max_finished:
+          type: integer
+          description: >-
+            The number of finished jobs that stay. Above it, the oldest ones are deleted early. From
+            1 to 100,000,000. It needs a cluster of version 0.3.
+        fresh_attempts:
+          type: boolean
+          description: >-
+            Whether dead letters that arrive in this queue begin with their first attempt. Otherwise
+            their earlier attempts count towards `max_attempts` here. They keep their failures. Set
+            it on the dead-letter queue, not on the queue in which they die. It needs a cluster of
+            version 0.4.
+        topic:
+          type: boolean
+          description: >-
+            Whether the queue stores nothing, and gives a copy of each message to each queue that
+            has it in `topics`. Only `fifo`, `max_message_bytes`, `tags` and the settings for
+            deduplication can then differ from their defaults. This setting can never change. It
+            needs a cluster of version 0.4.
+        topics:
+          type: array
+          items: {type: string}
+          description: >-
+            Up to 100 existing topics, of whose later messages the queue gets copies. A new
+            subscription needs the `receive` permission on its topic. If the caller also has
+            `manage` on the topic and the queue is permanent, a new or existing subscription becomes
+            blocking: a send to the topic fails while the queue is full. Otherwise the queue misses
+            that message. An update replaces the whole list, and responses have it sorted. It needs
+            a cluster of version 0.4.
+        delete_when_idle:
+          type: integer
+          description: >-
+            Makes the queue temporary: it is deleted with its messages when it has had no consumer
+            for this long. From 10 to 604,800 seconds (7 days). The value 0 means that the queue is
+            permanent. This setting can never change. It needs a cluster of version 0.4.
         tags: {$ref: '#/components/schemas/Tags'}
         sqs_attributes: {$ref: '#/components/schemas/SQSAttributes'}
+      # openapi_details: end
         ready: {type: integer, description: Messages that consumers can receive now.}
         leased: {type: integer, description: Messages that a consumer has received but not deleted.}
         delayed: {type: integer, description: Messages whose delay has not passed.}

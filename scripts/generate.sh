@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# Generates the Go code of the protobuf files. It needs protoc and builds the plugins in the versions from go.mod.
+# Generates the queue settings and the Go code of the protobuf files. It needs protoc and builds the
+# plugins in the versions from go.mod.
 #
 #   scripts/generate.sh            # in this checkout
-#   scripts/generate.sh /tmp/out   # in another directory
+#   scripts/generate.sh /tmp/out   # only the protobuf code, in another directory
 set -euo pipefail
 cd "$(dirname "$0")/.."
 out=${1:-.}
+[[ $out != . ]] || go run ./scripts/settings
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
 export GOBIN=$bin PATH=$bin:$PATH

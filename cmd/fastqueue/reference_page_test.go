@@ -21,7 +21,6 @@ func TestReference(t *testing.T) {
 	p.writeFlags()
 	p.writeSecrets()
 	p.writeExitCodes()
-	p.writeQueueSettings()
 	p.finish()
 
 	p = readReference(t, "metrics.md")

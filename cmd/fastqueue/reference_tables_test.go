@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/fsm"
 )
 
 func (p *referencePage) writeExitCodes() {
@@ -16,18 +15,6 @@ func (p *referencePage) writeExitCodes() {
 		rows = append(rows, []string{backquoted(strconv.Itoa(m.Code)), m.Meaning})
 	}
 	p.write("## Exit codes", rows)
-}
-
-func (p *referencePage) writeQueueSettings() {
-	var rows [][]string
-	for _, s := range fsm.QueueSettings {
-		shown := thousands
-		if s.Switch {
-			shown = func(n int64) string { return strconv.FormatBool(n != 0) }
-		}
-		rows = append(rows, []string{backquoted(s.Name), shown(s.Min), shown(s.Max), shown(s.Default), byHand})
-	}
-	p.write("## Queue settings", rows)
 }
 
 const labelsHeading = "## Values of labels"
@@ -94,13 +81,4 @@ func (p *referencePage) checkLabels(known map[string]family) {
 			p.t.Errorf("docs/metrics.md has values for the label %s, which does not exist", row[0])
 		}
 	}
-}
-
-// thousands writes a number with commas.
-func thousands(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
 }

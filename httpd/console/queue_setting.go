@@ -23,29 +23,6 @@ type setting struct {
 
 const deadLetterQueue = "dead_letter_queue" // the only setting that is a text
 
-var settingRows = []setting{
-	{Section: "Attempts", Name: "visibility_timeout", Label: "Visibility timeout", Unit: "seconds", Help: "How long a lease lasts if the worker does not renew it."},
-	{Name: "max_attempts", Label: "Attempts", Help: "After the last failed attempt, a message is dead. 0 means no limit."},
-	{Name: "retry_delay", Label: "Retry delay", Unit: "seconds", Help: "After the first failed attempt. It doubles with each further one."},
-	{Name: "max_retry_delay", Label: "Longest retry delay", Unit: "seconds", Help: "The delay stops doubling here. The default rises with a longer retry delay."},
-	{Section: "Limits", Name: "max_per_second", Label: "Deliveries per second", Help: "0 means no limit."},
-	{Name: "max_per_period", Label: "Deliveries per period", Help: "Of the whole queue. 0 means no limit."},
-	{Name: "max_per_period_per_group", Label: "Deliveries per period and group", Help: "A group at its rate holds up no other one. 0 means no limit."},
-	{Name: "rate_period", Label: "Period", Unit: "seconds", Help: "No stretch of this length has more deliveries than these two rates allow."},
-	{Name: "max_leased", Label: "Leased messages", Unit: "messages", Help: "How many jobs can run at the same time."},
-	{Name: "max_leased_per_group", Label: "Leased in each group", Unit: "messages", Help: "0 means no limit."},
-	{Name: "max_length", Label: "Maximum length", Unit: "messages", Help: "A full queue rejects sends."},
-	{Name: "max_message_bytes", Label: "Largest message", Unit: "bytes", Help: "Body and attributes together."},
-	{Section: "Time", Name: "delay", Label: "Delay", Unit: "seconds", Help: "For messages without their own delay."},
-	{Name: "retention", Label: "Retention", Unit: "seconds", Help: "Older messages are deleted unless they are dead. 0 means never."},
-	{Name: "wait_time", Label: "Wait time", Unit: "seconds", Help: "For receives without their own wait time."},
-	{Name: "deduplication_window", Label: "Deduplication window", Unit: "seconds", Help: "How long a key is taken. In a queue, 0 means while its message exists."},
-	{Section: "Finished jobs", Name: "keep_finished", Label: "Keep finished jobs", Unit: "seconds", Help: "How long a job stays with its result. 0 deletes it at once."},
-	{Name: "max_finished", Label: "Most finished jobs", Unit: "jobs", Help: "Above this number, the oldest ones are deleted."},
-	{Section: "Dead letters", Name: deadLetterQueue, Label: "Dead-letter queue", Help: "Empty: dead messages stay in this queue."},
-	{Name: "fresh_attempts", Label: "Fresh attempts", Help: "Dead letters that arrive here from other queues begin with their first attempt."},
-}
-
 // IsSwitch reports whether the value is true or false.
 func (s setting) IsSwitch() bool {
 	return s.Name != deadLetterQueue && fsm.QueueSettingOf(s.Name).Switch

@@ -6,13 +6,6 @@ package since
 type Fields map[string]uint32
 
 var (
-	// Setting has the settings of a queue.
-	Setting = Fields{
-		"keep_finished": 2, "max_finished": 2,
-		"max_per_period": 3, "max_per_period_per_group": 3, "rate_period": 3, "fresh_attempts": 3,
-		"topic": 3, "topics": 3, "delete_when_idle": 3, "remove_subscribers": 3,
-		"nonblocking_topics": 4,
-	}
 	// Message has the options of a message.
 	Message = Fields{"KeepSeconds": 2, "Set": 2, "IfExists": 3}
 	// Delete has the fields of DeleteMessage.

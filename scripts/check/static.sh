@@ -67,6 +67,7 @@ step_generated() {
   own_files '*.pb.go' | xargs cp --parents --target-directory="$trees/committed"
   scripts/generate.sh "$trees/generated"
   diff --recursive --brief --ignore-matching-lines='^//.*protoc *v' "$trees/committed" "$trees/generated" >&2 || status=1
+  go run ./scripts/settings -check || status=1
   rm -rf "$trees"
   ((status == 0)) || echo "the generated code is out of date: run scripts/generate.sh and commit the result" >&2
   return "$status"

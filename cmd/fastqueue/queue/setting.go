@@ -17,34 +17,6 @@ import (
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-// settingUsages are the help texts of the flags for fsm.QueueSettings. The setting paused has commands instead of a flag.
-var settingUsages = map[string]string{
-	"max_length":               "messages that the queue can hold, MIN to MAX; DEFAULT in a new queue",
-	"visibility_timeout":       "how long consumers lease a message, at most MAX; DEFAULT in a new queue",
-	"max_attempts":             "attempts after which a failing message is dead, at most MAX; 0 means no limit, as in a new queue",
-	"retry_delay":              "time before the second attempt, at most MAX; it doubles with each attempt; DEFAULT in a new queue",
-	"max_retry_delay":          "longest retry delay before jitter adds up to a quarter, at most MAX; DEFAULT in a new queue, or the retry delay if that is longer",
-	"delay":                    "time until messages are ready that were sent without a delay, at most MAX; 0 in a new queue",
-	"retention":                "delete messages this long after they were sent, 1m to MAX; 0 means never, as in a new queue",
-	"wait_time":                "how long a receive without a wait time waits for a message, at most MAX; 0 in a new queue",
-	"max_message_bytes":        "largest size of a message with its attributes, MIN to MAX; DEFAULT in a new queue",
-	"max_leased":               "messages that consumers can lease at the same time, MIN to MAX; DEFAULT in a new queue",
-	"max_leased_per_group":     "messages of each group that consumers can lease at the same time, at most MAX; 0 means no limit, as in a new queue",
-	"max_per_second":           "messages that consumers receive in each second, at most MAX; 0 means no limit, as in a new queue",
-	"max_per_period":           "messages that consumers receive in any --rate-period, at most MAX; 0 means no limit, as in a new queue",
-	"max_per_period_per_group": "messages of each group that consumers receive in any --rate-period, at most MAX; 0 means no limit, as in a new queue",
-	"rate_period":              "period of --max-per-period and --max-per-period-per-group, MIN to MAX; DEFAULT in a new queue",
-	"fresh_attempts":           "let dead letters that arrive in this queue begin with their first attempt",
-	"keep_finished":            "how long finished jobs stay with their results, at most MAX; 0 means that they are deleted at once, as in a new queue",
-	"max_finished":             "finished jobs that the queue keeps, MIN to MAX; above that, the oldest ones are deleted; DEFAULT in a new queue",
-	"fifo":                     "deliver each group in order, one message after the other; each message then needs a group",
-	"deduplication_window":     "how long the key of a message is taken, at most MAX; 0 means while the message exists; DEFAULT in a new queue",
-	"deduplicate_content":      "use the body as the key of messages without one; only with --fifo",
-	"deduplicate_per_group":    "give each group its own keys; only with --fifo",
-	"topic":                    "store nothing, and give a copy of each message to each queue that subscribes with --topics",
-	"delete_when_idle":         "delete the queue with its messages when it has had no consumer for this long, 10s to MAX; 0 means never, which is the default",
-}
-
 // settingFlag is the flag of a row in fsm.QueueSettings.
 type settingFlag struct {
 	fsm.QueueSetting

@@ -9,17 +9,9 @@ import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
 import { newestLast } from "./newest-last.js";
-import {
-  checkTopics,
-  differences,
-  type GivenSettings,
-  level3Settings,
-  type QueueDetails,
-  type QueueSettings,
-  type QueueUpdate,
-  settingNames,
-  withNames,
-} from "./queue-settings.js";
+import type { QueueDetails } from "./queue-details.js";
+import { type GivenSettings, type QueueSettings, type QueueUpdate, settingLevels, settingNames, updateNames } from "./queue-settings.js";
+import { checkTopics, differences, withNames } from "./queue-setup.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
 import { type Warn, warnOnce } from "./warnings.js";
@@ -240,11 +232,15 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   }
 
   async #configure(method: "POST" | "PATCH", path: string, settings: QueueSettings, name?: string): Promise<void> {
-    checkOptions(settings, method === "POST" ? settingNames : [...settingNames, "removeSubscribers", "nonblockingTopics"]);
+    checkOptions(settings, method === "POST" ? settingNames : updateNames);
     const { http, logger } = this.#connection;
-    const newSetting = level3Settings.find((setting) => settings[setting as keyof QueueSettings] != null);
-    if (newSetting) await http.requireLevel(3, newSetting);
-    if ((settings as QueueUpdate).nonblockingTopics?.length) await http.requireLevel(4, "nonblockingTopics");
+    let checkedLevel = 0;
+    for (const [setting, level] of Object.entries(settingLevels)) {
+      const hasNoEffect = setting === "nonblockingTopics" && !(settings as QueueUpdate)[setting]?.length;
+      if (level <= checkedLevel || settings[setting as keyof QueueSettings] == null || hasNoEffect) continue;
+      await http.requireLevel(level, setting);
+      checkedLevel = level;
+    }
     const { warning } = await http.call<{ warning?: string }>({ method, path, body: { ...snakeCase(settings), name }, expect: "name" });
     if (warning) logger.warn(`fastqueue: queue ${this.name}: ${warning}`);
   }

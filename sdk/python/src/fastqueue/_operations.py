@@ -28,7 +28,8 @@ from ._errors import (
 from ._lanes import Lane
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._option_names import with_position
-from ._queue_settings import LEVEL_3_SETTINGS, QueueSettings, QueueUpdate, api_fields, check_topics, differences
+from ._queue_settings import SETTING_LEVELS, QueueSettings, QueueUpdate
+from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
 from ._warnings import warn_once
 
@@ -117,10 +118,12 @@ class QueueCalls(Generic[In, Out]):
         yield from self._check_dead_letter_queue(fields)
 
     def _configure(self, method: str, path: str, fields: dict[str, object]) -> Call[None]:
-        if new := [name for name in LEVEL_3_SETTINGS if fields.get(name) is not None]:
-            yield from require_level(self._api, 3, new[0])
-        if fields.get("nonblocking_topics"):
-            yield from require_level(self._api, 4, "nonblocking_topics")
+        checked_level = 0
+        for name, level in SETTING_LEVELS.items():
+            has_no_effect = name == "nonblocking_topics" and not fields.get(name)
+            if level > checked_level and fields.get(name) is not None and not has_no_effect:
+                yield from require_level(self._api, level, name)
+                checked_level = level
         if warning := (yield from self._api.request(method, path, fields, expect="name")).get("warning"):
             log.warning("Queue %s: %s", self.name, warning)
 

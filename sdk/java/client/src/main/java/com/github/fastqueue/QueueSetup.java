@@ -1,7 +1,6 @@
 package com.github.fastqueue;
 
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -9,18 +8,6 @@ import java.util.stream.Collectors;
 
 /** Creates or updates a queue, and explains how an existing one differs. */
 final class QueueSetup {
-  /** Older clusters ignore these settings. */
-  private static final List<String> LEVEL_3 =
-      List.of(
-          "max_per_period",
-          "max_per_period_per_group",
-          "rate_period",
-          "fresh_attempts",
-          "topic",
-          "topics",
-          "delete_when_idle",
-          "remove_subscribers");
-
   private final Api api;
   private final String name;
   private final Map<String, Object> fields;
@@ -69,12 +56,12 @@ final class QueueSetup {
   }
 
   private void configure(String method, String path, Map<String, Object> body) {
-    LEVEL_3.stream()
-        .filter(fields::containsKey)
-        .findFirst()
-        .ifPresent(setting -> api.requireLevel(3, setting));
-    if (fields.containsKey("nonblocking_topics")) {
-      api.requireLevel(4, "nonblocking_topics");
+    int checkedLevel = 0;
+    for (var setting : QueueSettings.LEVELS) {
+      if (setting.getValue() > checkedLevel && fields.containsKey(setting.getKey())) {
+        api.requireLevel(setting.getValue(), setting.getKey());
+        checkedLevel = setting.getValue();
+      }
     }
     api.call(Request.write(method, path, body))
         .optional("warning")

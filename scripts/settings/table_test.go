@@ -1,0 +1,52 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// These limits are also exported constants, most of which apply to single messages and receives.
+func TestSettingsAgreeWithSharedLimits(t *testing.T) {
+	table, err := parseTable(tableText)
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := table.Settings.Named
+	for name, want := range map[string]struct{ least, max float64 }{
+		"visibility_timeout":   {max: fsm.MaxVisibilityTimeout.Seconds()},
+		"wait_time":            {max: fsm.MaxWait.Seconds()},
+		"max_message_bytes":    {max: fsm.MaxMessageBytes},
+		"max_leased":           {max: fsm.MaxLeasesPerQueue},
+		"max_leased_per_group": {max: fsm.MaxLeasesPerQueue},
+		"keep_finished":        {max: fsm.MaxKeep.Seconds()},
+		"retention":            {least: fsm.MinRetention.Seconds(), max: fsm.MaxDelay.Seconds()},
+		"delete_when_idle":     {least: fsm.MinIdle.Seconds()},
+	} {
+		if got := named(name).Least; got != int64(want.least) {
+			t.Errorf("%s: least is %d, but fsm/limits.go has %.0f", name, got, want.least)
+		}
+		if got := named(name).Max; want.max > 0 && got != int64(want.max) {
+			t.Errorf("%s: max is %d, but fsm/limits.go has %.0f", name, got, want.max)
+		}
+	}
+}
+
+func TestWrongSettingsAreRejected(t *testing.T) {
+	for value, want := range map[string]string{
+		"type: float":                                "one of the types",
+		"type: number, maximum: 5":                   "unknown field",
+		"type: bytes, max: 5":                        "ends in _bytes",
+		"type: number, max: 5, default: 6":           "from min to max",
+		"type: number, max: 5_000_000_000":           "set long",
+		"type: number, max: 5, default: 1, level: 4": "min must be at least 1",
+		"type: switch, level: 9":                     "add level 9",
+		"type: switch, only: new":                    "create or update",
+	} {
+		_, err := parseTable([]byte("settings: [{name: a, doc: A., value: {" + value + "}}]"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", value, err, want)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+import type { NewerSetting, QueueSettings } from "./queue-settings.js";
+
+/** A queue that gets the jobs of a topic. */
+export interface Subscriber {
+  queue: string;
+  /** A send to the topic fails if the queue cannot take its copy. Otherwise the queue misses it. */
+  blocking: boolean;
+  /** The queue has deleteWhenIdle. */
+  temporary: boolean;
+}
+
+/** The settings of a queue, and its jobs by state. Older nodes, such as those of 0.3, lack the optional settings. */
+export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>>, Pick<QueueSettings, NewerSetting> {
+  name: string;
+  /** All jobs that are not finished. */
+  messageCount: number;
+  ready: number;
+  leased: number;
+  delayed: number;
+  /** The delayed jobs that wait for a time, a signal or children. Nodes of version 0.3 do not report it. */
+  waiting?: number;
+  dead: number;
+  finished: number;
+  oldestMessageAge: number;
+  /** The jobs that a topic has accepted. */
+  published?: number;
+  /** The jobs of a topic that found no subscriber. */
+  unheard?: number;
+  /** The subscribers of a topic, by name. */
+  subscribers?: Subscriber[];
+  /** The topics of a subscriber whose sends fail if it cannot take its copy. */
+  blocksTopics?: string[];
+  /** The jobs of its other topics that a subscriber could not take. A topic counts those of its temporary subscribers. */
+  missed?: number;
+  /** Names settings that contradict each other. */
+  warning?: string;
+}
