@@ -11,21 +11,24 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // apiKeyView is the JSON of an API key without its text.
 type apiKeyView struct {
-	ID        string     `json:"id"`
-	Name      string     `json:"name"`
-	Can       rights     `json:"can"`
-	Hint      string     `json:"hint"` // the first characters of the key
-	Created   timestamp  `json:"created"`
-	CreatedBy string     `json:"created_by"` // name of a user, who may be deleted
-	Expires   *timestamp `json:"expires"`    // null: never
-	LastUsed  *timestamp `json:"last_used"`  // to the hour; null: never
-	Expired   bool       `json:"expired"`
-	SQS       bool       `json:"sqs"`             // it has a credential for SQS clients
-	Owner     string     `json:"owner,omitempty"` // whose rights the key has
+	ID        string          `json:"id"`
+	Name      string          `json:"name"`
+	Can       rights          `json:"can"`
+	Hint      string          `json:"hint"` // the first characters of the key
+	Created   wire.Timestamp  `json:"created"`
+	CreatedBy string          `json:"created_by"` // name of a user, who may be deleted
+	Expires   *wire.Timestamp `json:"expires"`    // null: never
+	LastUsed  *wire.Timestamp `json:"last_used"`  // to the hour; null: never
+	Expired   bool            `json:"expired"`
+	SQS       bool            `json:"sqs"`             // it has a credential for SQS clients
+	Owner     string          `json:"owner,omitempty"` // whose rights the key has
 
 	Fingerprint string `json:"fingerprint,omitempty"` // not after a change
 }
@@ -33,8 +36,8 @@ type apiKeyView struct {
 func viewOfAPIKey(k *fsmpb.APIKey, now time.Time) apiKeyView {
 	return apiKeyView{
 		ID: idOf(k.GetId()), Name: k.GetName(), Can: k.GetCan(), Hint: k.GetHint(),
-		Created: timestampOf(k.GetCreatedMs()), CreatedBy: k.GetCreatedBy(),
-		Expires: timestampOrNull(k.GetExpiresMs()), LastUsed: timestampOrNull(k.GetLastUsedMs()),
+		Created: wire.TimestampOf(k.GetCreatedMs()), CreatedBy: k.GetCreatedBy(),
+		Expires: wire.TimestampOrNull(k.GetExpiresMs()), LastUsed: wire.TimestampOrNull(k.GetLastUsedMs()),
 		Expired: k.GetExpiresMs() != 0 && k.GetExpiresMs() <= now.UnixMilli(), SQS: !k.GetNoSqs(), Owner: k.GetOwner(),
 		Fingerprint: k.GetFingerprint(),
 	}
@@ -51,11 +54,11 @@ func parseID(text string) (uint64, bool) {
 
 // newAPIKey is the JSON of an API key to create.
 type newAPIKey struct {
-	Name string  `json:"name"`
-	Can  rights  `json:"can"`
-	Days integer `json:"expires_in_days"`
-	SQS  *bool   `json:"sqs,case:strict"` // nil: true
-	Key  *string `json:"key,case:strict"` // nil: the node generates one
+	Name string         `json:"name"`
+	Can  rights         `json:"can"`
+	Days decode.Integer `json:"expires_in_days"`
+	SQS  *bool          `json:"sqs,case:strict"` // nil: true
+	Key  *string        `json:"key,case:strict"` // nil: the node generates one
 }
 
 // createdAPIKey is the only response that contains the key itself.
@@ -68,13 +71,13 @@ type createdAPIKey struct {
 
 func (in *newAPIKey) check() (days int64, err error) {
 	name := in.Name
-	if name == "" || len(name) > fsm.MaxAPIKeyNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, isUnseen) {
-		return 0, invalid("name", "be 1 to %d bytes without control or format characters and without spaces at its ends", fsm.MaxAPIKeyNameBytes)
+	if name == "" || len(name) > fsm.MaxAPIKeyNameBytes || name != strings.TrimSpace(name) || strings.ContainsFunc(name, decode.IsUnseen) {
+		return 0, apierror.Invalid("name", "be 1 to %d bytes without control or format characters and without spaces at its ends", fsm.MaxAPIKeyNameBytes)
 	}
 	if err := checkKeyRights(in.Can); err != nil {
 		return 0, err
 	}
-	return in.Days.between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
+	return in.Days.Between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
 }
 
 // secret returns the key of the request, or else a new one. Only admins can choose a key.
@@ -85,14 +88,14 @@ func (in *newAPIKey) secret(ctx context.Context, r *request) (text string, hash 
 	}
 	hash, ok := auth.HashAPIKey(*in.Key)
 	if !ok {
-		return "", nil, "", invalid("key", "be %s and 32 random bytes in base64url without padding", auth.APIKeyPrefix)
+		return "", nil, "", apierror.Invalid("key", "be %s and 32 random bytes in base64url without padding", auth.APIKeyPrefix)
 	}
 	return *in.Key, hash, auth.APIKeyHint(*in.Key), r.verifyAdmin(ctx, "create_api_key", in.Name)
 }
 
 func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 	var in newAPIKey
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
 	days, err := in.check()
@@ -114,7 +117,7 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 		}},
 	})
 	if in.Key != nil && fsm.HasCode(err, fsm.CodeInvalid) { // all other fields have been checked
-		return nil, invalid("key", "differ from all API keys that exist")
+		return nil, apierror.Invalid("key", "differ from all API keys that exist")
 	}
 	if err != nil {
 		return nil, err
@@ -129,32 +132,32 @@ func (s *Server) createAPIKey(ctx context.Context, r *request) (any, error) {
 
 // apiKeyChange is the JSON of PATCH /v1/auth/api-keys/{id}. Missing fields stay unchanged.
 type apiKeyChange struct {
-	Can  rights  `json:"can"`
-	Days integer `json:"expires_in_days"` // from now on; 0: never
-	SQS  *bool   `json:"sqs,case:strict"` // only false
+	Can  rights         `json:"can"`
+	Days decode.Integer `json:"expires_in_days"` // from now on; 0: never
+	SQS  *bool          `json:"sqs,case:strict"` // only false
 }
 
 func (s *Server) updateAPIKey(ctx context.Context, r *request) (any, error) {
 	var in apiKeyChange
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
 	if err := checkKeyRights(in.Can); err != nil {
 		return nil, err
 	}
-	days, err := in.Days.between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
+	days, err := in.Days.Between("expires_in_days", 0, fsm.MaxAPIKeyDays, 0)
 	if err != nil {
 		return nil, err
 	}
 	if in.SQS != nil && *in.SQS {
-		return nil, invalid("sqs", "be false or left out, because a revoked credential may be stolen. Create another key for SQS clients")
+		return nil, apierror.Invalid("sqs", "be false or left out, because a revoked credential may be stolen. Create another key for SQS clients")
 	}
 	id, err := apiKeyInPath(r)
 	if err != nil {
 		return nil, err
 	}
 	update := &fsmpb.UpdateAPIKey{Id: id, Can: in.Can, NoSqs: in.SQS != nil}
-	if in.Days.given {
+	if in.Days.Given {
 		update.ExpiresInDays = proto.Uint32(uint32(days))
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateApiKey{UpdateApiKey: update}})
@@ -188,7 +191,7 @@ func (s *Server) listAPIKeys(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if _, ok := parseID(at.after); !ok && at.after != "" {
-		return nil, invalid("after", "be the id that ended the page before, a whole number")
+		return nil, apierror.Invalid("after", "be the id that ended the page before, a whole number")
 	}
 	keys, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.APIKey, bool, error) {
 		id, _ := parseID(after)

@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // auditList is the response to GET /v1/audit.
@@ -13,22 +15,22 @@ type auditList struct {
 
 // auditView is the JSON of a record of the audit trail.
 type auditView struct {
-	ID        string    `json:"id"`
-	Time      timestamp `json:"time"`
-	By        string    `json:"by"`                   // empty: the cluster itself, or the local secret of a node
-	APIKey    string    `json:"api_key_id,omitempty"` // missing: a user
-	Action    string    `json:"action"`
-	Target    string    `json:"target"`
-	Messages  uint64    `json:"messages,omitzero"` // that were deleted or returned
-	Error     string    `json:"error,omitempty"`   // missing: the request was allowed
-	Count     uint32    `json:"count"`             // equal requests within a minute
-	From      string    `json:"from,omitempty"`
-	RequestID string    `json:"request_id,omitempty"`
+	ID        string         `json:"id"`
+	Time      wire.Timestamp `json:"time"`
+	By        string         `json:"by"`                   // empty: the cluster itself, or the local secret of a node
+	APIKey    string         `json:"api_key_id,omitempty"` // missing: a user
+	Action    string         `json:"action"`
+	Target    string         `json:"target"`
+	Messages  uint64         `json:"messages,omitzero"` // that were deleted or returned
+	Error     string         `json:"error,omitempty"`   // missing: the request was allowed
+	Count     uint32         `json:"count"`             // equal requests within a minute
+	From      string         `json:"from,omitempty"`
+	RequestID string         `json:"request_id,omitempty"`
 }
 
 func viewOfAudit(r *fsmpb.AuditRecord) auditView {
 	v := auditView{
-		ID: idOf(r.GetId()), Time: timestampOf(r.GetTimeMs()), By: r.GetBy(), Action: r.GetAction(), Target: r.GetTarget(),
+		ID: idOf(r.GetId()), Time: wire.TimestampOf(r.GetTimeMs()), By: r.GetBy(), Action: r.GetAction(), Target: r.GetTarget(),
 		Messages: r.GetMessages(), Error: r.GetError(), Count: r.GetCount(), From: r.GetAddress(), RequestID: r.GetRequestId(),
 	}
 	if r.GetApiKey() != 0 {
@@ -44,7 +46,7 @@ func (s *Server) listAudit(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if _, ok := parseID(at.after); !ok && at.after != "" {
-		return nil, invalid("after", "be the id that ended the page before, a whole number")
+		return nil, apierror.Invalid("after", "be the id that ended the page before, a whole number")
 	}
 	records, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.AuditRecord, bool, error) {
 		id, _ := parseID(after)

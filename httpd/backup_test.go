@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 )
@@ -35,7 +36,7 @@ func TestBackupsAreDownloaded(t *testing.T) {
 	if _, err := a.node.Backup(t.Context(), 1); err != nil {
 		t.Fatal(err)
 	}
-	a.expectError(a.do("GET", "/v1/backup", ""), 429, codeBusy)
+	a.expectError(a.do("GET", "/v1/backup", ""), 429, auth.CodeBusy)
 }
 
 // The client reads only the header until the node has given up.

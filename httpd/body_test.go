@@ -1,8 +1,6 @@
 package httpd
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"net/http/httptest"
@@ -10,8 +8,10 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // countedBody counts how many bytes are read.
@@ -34,9 +34,9 @@ func TestBodyLimitOfEachRoute(t *testing.T) {
 			continue
 		}
 		path := strings.NewReplacer(":name", "nobody", ":id", "1").Replace(rt.path)
-		limit := maxSmallBodyBytes
+		limit := wire.MaxSmallBodyBytes
 		if rt.access == public {
-			limit = maxPublicBodyBytes
+			limit = wire.MaxPublicBodyBytes
 		}
 		for _, length := range []int64{-1, 0} { // chunked, and with a Content-Length
 			for size, rejected := range map[int]bool{limit: false, limit + 1: true} {
@@ -96,7 +96,7 @@ func TestUnknownAPIKeysAreRejectedBeforeTheBody(t *testing.T) {
 			}
 		})
 	}
-	if used := a.server.bodies.used(); used != 0 {
+	if used := usedOf(a.server.bodies); used != 0 {
 		t.Errorf("%d bytes are held by nobody", used)
 	}
 }
@@ -146,10 +146,12 @@ func (a *api) slowly(path, credential string, size int) (finish func()) {
 func TestSlowPublicRequestsNeedNoQuota(t *testing.T) {
 	a := newStateAPIWith(t, Config{Limits: Limits{BodyBytes: 1 << 20}})
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	for range 2 * (1 << 20) / maxPublicBodyBytes {
-		defer a.slowly("/v1/auth/login", "", maxPublicBodyBytes)()
+	for range 2 * (1 << 20) / wire.MaxPublicBodyBytes {
+		defer a.slowly("/v1/auth/login", "", wire.MaxPublicBodyBytes)()
 	}
-	a.as("", func() { a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, codeInvalidCredentials) })
+	a.as("", func() {
+		a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
+	})
 	a.must("POST", "/v1/queue/q", testSend+strings.Repeat(" ", 1<<18))
 }
 
@@ -166,49 +168,5 @@ func TestOneUserLeavesMemoryForOthers(t *testing.T) {
 	a.must("POST", "/v1/queue/q", testSend)
 	for _, other := range []string{a.user("bob"), key} {
 		a.as(other, func() { a.must("POST", "/v1/queue/q", big) })
-	}
-}
-
-// The node allocates memory only for bytes that have arrived, and only if the quota has it.
-func TestBodiesReserveMemoryFirst(t *testing.T) {
-	for _, c := range []struct {
-		declared, sent int64
-		max            int64 // of the quota
-		held           int64
-		err            error
-	}{
-		{0, 0, 100, 0, nil},
-		{freeBodyBytes - 1, freeBodyBytes - 1, 100, 0, nil},
-		{freeBodyBytes, freeBodyBytes, 100, 0, errBodiesFull},
-		{64 << 10, freeBodyBytes - 1, 1 << 20, 0, nil},
-		{64 << 10, freeBodyBytes, 1 << 20, 2 * freeBodyBytes, nil},
-		{-1, 10_000, 1 << 20, 4 * firstBodyBytes, nil},
-		{1 << 20, 1 << 20, 1 << 19, 64 << 10, errBodiesFull},
-		{-1, 1 << 20, 1 << 19, 1 << 18, errBodiesFull},
-		{-1, maxBodyBytes, 16 << 20, maxBodyBytes, nil},
-		{-1, maxBodyBytes + 1, 16 << 20, maxBodyBytes, errBodyTooLarge},
-		{maxBodyBytes + 1, 0, 16 << 20, 0, errBodyTooLarge},
-	} {
-		t.Run(fmt.Sprint(c.declared, c.sent), func(t *testing.T) {
-			held := &holding{quota: newQuota(c.max)}
-			var b bytes.Buffer
-			err := readInto(&b, strings.NewReader(strings.Repeat("x", int(c.sent))), c.declared, maxBodyBytes, held)
-			if !errors.Is(err, c.err) || err == nil && int64(b.Len()) != c.sent {
-				t.Errorf("read %d bytes: %v, want %v", b.Len(), err, c.err)
-			}
-			if held.n != c.held || int64(b.Cap()) > max(held.n, freeBodyBytes)*5/4 {
-				t.Errorf("%d bytes are paid for, want %d; %d are taken", held.n, c.held, b.Cap())
-			}
-		})
-	}
-}
-
-func TestFieldsAreCounted(t *testing.T) {
-	for text, want := range map[string]int{
-		``: 0, `{}`: 0, `[1,2]`: 0, `{"a":1}`: 1, `{"a":{"b":":"},"c":[{"d":0}]}`: 4, `{"a":"\":\\","b":"\\\":"}`: 2, `{"a":"`: 1, `{"a`: 0, `:`: 1,
-	} {
-		if got := countFields([]byte(text)); got != want {
-			t.Errorf("%s has %d fields, want %d", text, got, want)
-		}
 	}
 }

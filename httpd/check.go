@@ -7,6 +7,8 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/console"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // The functions of this file check the JSON of requests without a node, so that "fastqueue apply" can reject a file before its
@@ -20,7 +22,7 @@ func CheckQueue(body []byte) error {
 
 func settingsIn(body []byte) (*fsmpb.QueueSettings, error) {
 	var in newQueue
-	if err := decodeStrict(body, in.object().target()); err != nil {
+	if err := decode.Strict(body, in.object().target()); err != nil {
 		return nil, err
 	}
 	settings, err := in.settings()
@@ -47,16 +49,16 @@ func CheckSchedule(body, queue []byte) error {
 // CheckUser checks the JSON that creates a user, but not its password.
 func CheckUser(body []byte) error {
 	var in newUser
-	if err := decodeStrict(body, &in); err != nil {
+	if err := decode.Strict(body, &in); err != nil {
 		return sentenceOf(err)
 	}
-	return sentenceOf(checkUserName(in.Username))
+	return sentenceOf(decode.CheckUserName(in.Username))
 }
 
 // CheckAPIKey checks the JSON that creates an API key, but not the key itself.
 func CheckAPIKey(body []byte) error {
 	var in newAPIKey
-	if err := decodeStrict(body, &in); err != nil {
+	if err := decode.Strict(body, &in); err != nil {
 		return sentenceOf(err)
 	}
 	_, err := in.check()
@@ -71,7 +73,7 @@ func CheckIssuer(body []byte) error {
 
 func sentenceOf(err error) error {
 	if e, ok := errors.AsType[*fsm.Error](err); ok {
-		_, _, text := explain(e)
+		_, _, text := apierror.Explain(e)
 		return errors.New(text)
 	}
 	return err

@@ -10,6 +10,9 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // viewCluster returns what this node knows about the cluster. It works without a leader. With
@@ -29,7 +32,7 @@ func (s *Server) viewCluster(ctx context.Context, r *request) (any, error) {
 		s.node.HasLevel(fsm.MaxLevel) // updates the level of the view, by which the libraries reject new options
 	case stale:
 	default:
-		return nil, invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)
+		return nil, apierror.Invalid("consistency", "be %s, which asks all nodes anew, or %s (the default)", linearizable, stale)
 	}
 	return viewOfCluster(s.node.Cluster()), nil
 }
@@ -75,7 +78,7 @@ type currentLeader struct {
 
 func (s *Server) transferLeadership(ctx context.Context, r *request) (any, error) {
 	var in newLeader
-	if err := decodeOptional(r.body, &in); err != nil {
+	if err := decode.Optional(r.body, &in); err != nil {
 		return nil, err
 	}
 	if err := r.authorizeFor(ctx, "transfer_leadership", in.Name); err != nil {
@@ -94,7 +97,7 @@ type resumedCluster struct {
 
 // resumeCluster ends the pause with which a restored cluster has begun.
 func (s *Server) resumeCluster(ctx context.Context, r *request) (any, error) {
-	if err := decodeOptional(r.body, &struct{}{}); err != nil {
+	if err := decode.Optional(r.body, &struct{}{}); err != nil {
 		return nil, err
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_PauseCluster{PauseCluster: &fsmpb.PauseCluster{}}})
@@ -103,25 +106,25 @@ func (s *Server) resumeCluster(ctx context.Context, r *request) (any, error) {
 
 // newJoinToken is the JSON of POST /v1/cluster/join-tokens. The body can also be empty.
 type newJoinToken struct {
-	Seconds integer `json:"expires_in_seconds"` // 0: never
+	Seconds decode.Integer `json:"expires_in_seconds"` // 0: never
 }
 
 const joinTokenSeconds = 3600 // default of expires_in_seconds
 
 // createdJoinToken is the only response that contains the token itself.
 type createdJoinToken struct {
-	ID      string     `json:"id"`
-	Token   string     `json:"token"`
-	Created *timestamp `json:"created"`
-	Expires *timestamp `json:"expires"` // null: never
+	ID      string          `json:"id"`
+	Token   string          `json:"token"`
+	Created *wire.Timestamp `json:"created"`
+	Expires *wire.Timestamp `json:"expires"` // null: never
 }
 
 func (s *Server) createJoinToken(ctx context.Context, r *request) (any, error) {
 	var in newJoinToken
-	if err := decodeOptional(r.body, &in); err != nil {
+	if err := decode.Optional(r.body, &in); err != nil {
 		return nil, err
 	}
-	seconds, err := in.Seconds.between("expires_in_seconds", 0, fsm.MaxJoinKeySeconds, joinTokenSeconds)
+	seconds, err := in.Seconds.Between("expires_in_seconds", 0, fsm.MaxJoinKeySeconds, joinTokenSeconds)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +135,7 @@ func (s *Server) createJoinToken(ctx context.Context, r *request) (any, error) {
 
 // rotateKeys revokes the tokens of all users and nodes. New nodes need the join token in the response.
 func (s *Server) rotateKeys(ctx context.Context, r *request) (any, error) {
-	if err := decodeOptional(r.body, &struct{}{}); err != nil {
+	if err := decode.Optional(r.body, &struct{}{}); err != nil {
 		return nil, err
 	}
 	return putJoinToken(ctx, r, func(key *fsmpb.JoinKey) *fsmpb.Command {
@@ -151,7 +154,7 @@ func putJoinToken(ctx context.Context, r *request, command func(*fsmpb.JoinKey) 
 		return nil, err
 	}
 	k := result.GetJoinKey()
-	return createdJoinToken{ID: k.GetId(), Token: token, Created: timestampOrNull(k.GetCreatedMs()), Expires: timestampOrNull(k.GetExpiresMs())}, nil
+	return createdJoinToken{ID: k.GetId(), Token: token, Created: wire.TimestampOrNull(k.GetCreatedMs()), Expires: wire.TimestampOrNull(k.GetExpiresMs())}, nil
 }
 
 // joinTokenList is the response to GET /v1/cluster/join-tokens.
@@ -161,9 +164,9 @@ type joinTokenList struct {
 
 // joinTokenView is the JSON of a join token without its text.
 type joinTokenView struct {
-	ID      string     `json:"id"`
-	Created *timestamp `json:"created"` // null: created with the cluster
-	Expires *timestamp `json:"expires"` // null: never
+	ID      string          `json:"id"`
+	Created *wire.Timestamp `json:"created"` // null: created with the cluster
+	Expires *wire.Timestamp `json:"expires"` // null: never
 }
 
 // listJoinTokens lists the tokens by ID. There are so few that one query returns them all.
@@ -185,7 +188,7 @@ func (s *Server) listJoinTokens(ctx context.Context, r *request) (any, error) {
 		if at.limit > 0 && len(out.JoinTokens) == at.limit {
 			return pageOf(r, p, out, out.JoinTokens[at.limit-1].ID), nil
 		}
-		out.JoinTokens = append(out.JoinTokens, joinTokenView{ID: k.GetId(), Created: timestampOrNull(k.GetCreatedMs()), Expires: timestampOrNull(k.GetExpiresMs())})
+		out.JoinTokens = append(out.JoinTokens, joinTokenView{ID: k.GetId(), Created: wire.TimestampOrNull(k.GetCreatedMs()), Expires: wire.TimestampOrNull(k.GetExpiresMs())})
 	}
 	return pageOf(r, p, out, ""), nil
 }
@@ -196,7 +199,7 @@ const maxJoinTokenIDBytes = 64
 // revokeJoinToken revokes a join token. Nodes that joined with it stay in the cluster.
 func (s *Server) revokeJoinToken(ctx context.Context, r *request) (any, error) {
 	id := r.param("id")
-	if len(id) > maxJoinTokenIDBytes || !isWord(id, "") { // it would be in the audit trail
+	if len(id) > maxJoinTokenIDBytes || !decode.IsWord(id, "") { // it would be in the audit trail
 		return nil, &fsm.Error{Code: fsm.CodeJoinTokenNotFound}
 	}
 	_, err := r.caller.Propose(ctx, &fsmpb.Command{

@@ -14,6 +14,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // listening is newAPI with a listener and custom limits.
@@ -76,18 +79,18 @@ func (a *api) readResponse(conn net.Conn) (status int, text string) {
 // A client that sends everything before it reads still gets the error.
 func TestRejectedBodiesAreDiscarded(t *testing.T) {
 	a := listening(t, Limits{})
-	body := strings.Repeat(" ", maxBodyBytes+(4<<20))
+	body := strings.Repeat(" ", wire.MaxBodyBytes+(4<<20))
 	good := "Authorization: Bearer " + a.token
 	for _, c := range []struct {
 		name, header string
 		status       int
 		code         string
 	}{
-		{"too large", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\n" + good, 413, codeBodyTooLarge},
+		{"too large", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\n" + good, 413, apierror.CodeBodyTooLarge},
 		{"no token", "POST /v1/queue/q HTTP/1.1\r\nHost: x", 401, fsm.CodeUnauthenticated},
-		{"compressed", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\nContent-Encoding: gzip\r\n" + good, 415, codeUnsupportedEncoding},
-		{"unknown path", "POST /nothing HTTP/1.1\r\nHost: x", 404, codeNotFound},
-		{"wrong method", "PUT /v1/queue/q HTTP/1.1\r\nHost: x", 405, codeMethodNotAllowed},
+		{"compressed", "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\nContent-Encoding: gzip\r\n" + good, 415, apierror.CodeUnsupportedEncoding},
+		{"unknown path", "POST /nothing HTTP/1.1\r\nHost: x", 404, apierror.CodeNotFound},
+		{"wrong method", "PUT /v1/queue/q HTTP/1.1\r\nHost: x", 405, apierror.CodeMethodNotAllowed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			status, text := a.sendAll(c.header+fmt.Sprintf("\r\nContent-Length: %d", len(body)), body)
@@ -107,8 +110,8 @@ func TestRejectedBodiesAreDiscarded(t *testing.T) {
 func TestRejectionBeforeContinue(t *testing.T) {
 	a := listening(t, Limits{})
 	status, text := a.sendAll(fmt.Sprintf("POST /v1/queue/q HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nAuthorization: Bearer %s\r\nContent-Length: %d",
-		a.token, maxBodyBytes+1), "")
-	if status != 413 || !strings.Contains(text, codeBodyTooLarge) {
+		a.token, wire.MaxBodyBytes+1), "")
+	if status != 413 || !strings.Contains(text, apierror.CodeBodyTooLarge) {
 		t.Errorf("got %d %s", status, text)
 	}
 }
@@ -122,7 +125,7 @@ func TestEndlessBodiesAreCutOff(t *testing.T) {
 	}
 	chunk := fmt.Sprintf("%x\r\n%s\r\n", 1<<20, strings.Repeat(" ", 1<<20))
 	sent := 0
-	for ; sent < 2*maxDiscardBytes; sent += 1 << 20 {
+	for ; sent < 2*wire.MaxDiscardBytes; sent += 1 << 20 {
 		if _, err := io.WriteString(conn, chunk); err != nil {
 			return
 		}
@@ -135,7 +138,7 @@ func TestMemoryForBodiesIsLimited(t *testing.T) {
 	a := listening(t, Limits{BodyBytes: 1 << 20})
 	padded := func(size int) string { return testSend + strings.Repeat(" ", size) }
 	full := a.expectError(a.do("POST", "/v1/queue/q", padded(1<<20)), 503, cluster.CodeOverloaded)
-	if full.text("outcome") != outcomeNotApplied || full.header.Get("Retry-After") == "" {
+	if full.text("outcome") != apierror.OutcomeNotApplied || full.header.Get("Retry-After") == "" {
 		t.Errorf("rejected: %v %s", full.header, full.body)
 	}
 	a.must("POST", "/v1/queue/q", padded(1<<19))
@@ -154,7 +157,7 @@ func TestMemoryForBodiesIsLimited(t *testing.T) {
 		t.Errorf("the request in progress got %q", got)
 	}
 	a.must("POST", "/v1/queue/q", padded(1<<19))
-	if held := a.server.bodies.used(); held != 0 {
+	if held := usedOf(a.server.bodies); held != 0 {
 		t.Errorf("%d bytes are held by nobody", held)
 	}
 }
@@ -176,7 +179,7 @@ func TestSlowClients(t *testing.T) {
 		if _, err := fmt.Fprintf(conn, "POST /v1/queue/q HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: 1000\r\n\r\n{", a.token); err != nil {
 			t.Fatal(err)
 		}
-		if status, text := a.readResponse(conn); status != 400 || !strings.Contains(text, codeBodyUnreadable) || !strings.Contains(text, outcomeNotApplied) {
+		if status, text := a.readResponse(conn); status != 400 || !strings.Contains(text, apierror.CodeBodyUnreadable) || !strings.Contains(text, apierror.OutcomeNotApplied) {
 			t.Errorf("status %d %s", status, text)
 		}
 		if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
@@ -266,7 +269,7 @@ func TestStrangePaths(t *testing.T) {
 	} {
 		status, text := a.sendAll(fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d", c.method, c.path, a.token, len(c.body)), c.body)
 		if status != c.status {
-			t.Errorf("%s %s: %d %s, want %d", c.method, clip(c.path), status, text, c.status)
+			t.Errorf("%s %s: %d %s, want %d", c.method, decode.Clip(c.path), status, text, c.status)
 		}
 	}
 }

@@ -56,17 +56,17 @@ func (s *Server) serveConsole(ctx context.Context, r *request) (any, error) {
 			r.writer.Header().Set("Cache-Control", "no-store")
 			return s.downloadBackup(ctx, r)
 		}
-		if err := s.consolePages.wait(ctx, r.caller.ID, 1); err != nil {
+		if err := s.consolePages.Wait(ctx, r.caller.ID, 1); err != nil {
 			return nil, &fsm.Error{Code: cluster.CodeOverloaded, Cause: err}
 		}
-		defer s.consolePages.release(r.caller.ID, 1)
+		defer s.consolePages.Release(r.caller.ID, 1)
 		in.Caller = &r.caller
 	}
 	out, err := console.Serve(r.ctx, in)
 	if err != nil || in.Caller == nil { // the login page is small, and all requests share the bytes of a file
 		return out, err
 	}
-	return out, s.responses.reserve(r.ctx, r.caller.ID, &r.held, int64(len(out.Body)))
+	return out, s.responses.Reserve(r.ctx, r.caller.ID, &r.held, int64(len(out.Body)))
 }
 
 func (s *Server) replyConsole(w http.ResponseWriter, r *request, out *console.Response) (response, error) {

@@ -4,6 +4,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // The test sends forms and scripts of another origin to each route that writes.
@@ -19,7 +21,7 @@ func TestOtherOriginsCannotWrite(t *testing.T) {
 			r.Header.Set("Authorization", "Bearer "+a.token)
 			r.Header.Set("Content-Type", "text/plain")
 			r.Header.Set(header, value)
-			a.expectError(a.send(r), 403, codeForeignPage)
+			a.expectError(a.send(r), 403, apierror.CodeForeignPage)
 		}
 	}
 	r := httptest.NewRequest("POST", "/v1/auth/register", strings.NewReader(bobsCredentials))
@@ -49,7 +51,7 @@ func TestWhoMayRegister(t *testing.T) {
 		a.server.registration = c.registration
 		r := httptest.NewRequest("POST", "/v1/auth/register", strings.NewReader(bobsCredentials))
 		r.RemoteAddr, r.Host = c.from, c.host
-		if got := a.send(r); got.status != c.status || c.status == 403 && got.text("code") != codeRegistrationClosed {
+		if got := a.send(r); got.status != c.status || c.status == 403 && got.text("code") != apierror.CodeRegistrationClosed {
 			t.Errorf("%s: %d %s, want %d", c.name, got.status, got.body, c.status)
 		}
 	}

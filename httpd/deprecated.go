@@ -10,6 +10,9 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // This file keeps programs working that were written for release 0.1. openapi.yaml marks these parts as deprecated.
@@ -35,10 +38,10 @@ func setRole(ctx context.Context, r *request, in userChange) (any, error) {
 	role, name := *in.Role, r.param("name")
 	switch {
 	case in.Can != nil:
-		return nil, invalid("role", "not be given with can")
+		return nil, apierror.Invalid("role", "not be given with can")
 	case role != roleAdmin && role != roleUser:
-		return nil, invalid("role", "be %s or %s", roleAdmin, roleUser)
-	case !isUserName(name):
+		return nil, apierror.Invalid("role", "be %s or %s", roleAdmin, roleUser)
+	case !decode.IsUserName(name):
 		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
 	}
 	if err := r.verifyAdmin(ctx, "set_rights", name); err != nil {
@@ -81,7 +84,7 @@ func impliedKeyRights(ctx context.Context, r *request) (rights, error) {
 // creatorIn returns the user of ?created_by or ?username. They differ only in that the second must exist.
 func creatorIn(p parameters) (string, error) {
 	if p.Has("username") && p.Has("created_by") {
-		return "", invalid("username", "not be given with created_by")
+		return "", apierror.Invalid("username", "not be given with created_by")
 	}
 	return cmp.Or(p.Get("username"), p.Get("created_by")), nil
 }
@@ -93,7 +96,7 @@ func checkKeyOf(ctx context.Context, r *request, id uint64) error {
 	if name == "" {
 		return nil
 	}
-	if !isUserName(name) {
+	if !decode.IsUserName(name) {
 		return &fsm.Error{Code: fsm.CodeUserNotFound}
 	}
 	result, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_ListApiKeys{ListApiKeys: &fsmpb.ListAPIKeys{After: id - 1, Limit: 1, CreatedBy: name}}})
@@ -110,7 +113,7 @@ func checkKeyOf(ctx context.Context, r *request, id uint64) error {
 }
 
 // preferHandle ignores the MessageId of a DeleteMessage that also has a ReceiptHandle.
-func (d *deletion) preferHandle() {
+func preferHandle(d *wire.Deletion) {
 	if d.Handle != "" {
 		d.MessageID = ""
 	}

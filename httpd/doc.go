@@ -11,8 +11,21 @@
 // The package checks only the format of requests. Whether a user, a queue or a message exists, and what a caller may do, is
 // decided by the state machine. So a node whose state is old never rejects what another node has just accepted.
 //
-// A node must survive clients that send or read slowly, or too much. quota.go shares memory and long polls between users,
-// body.go limits requests, and response_budget.go limits responses.
+// No handler knows which node leads. A node must survive clients that send or read slowly, or too
+// much, so limits.go limits connections and memory.
+//
+// Each package in the folder internal may import only those that follow it in this list:
+//
+//	stream     the WebSocket protocol; stream.go connects it to Server
+//	wire       the JSON of messages, and the limits of bodies
+//	decode     parses JSON and checks names
+//	metrics    the counters that metrics_page.go serves
+//	apierror   the status and text of each error
+//	quota      shares memory and long polls between users
+//	cert       the TLS certificate
+//
+// Package sqs translates the API of Amazon SQS, and package console has the web pages. check.go
+// checks requests without a node.
 //
 // Handlers run on the goroutines of their connections (package port). They share only the fields of Server.
 package httpd

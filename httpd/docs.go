@@ -15,6 +15,7 @@ import (
 	"github.com/swaggest/swgui/v5/static"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // openAPIText is the API document. Tests compare it with the handlers.
@@ -71,7 +72,7 @@ func (s *Server) showDocsFile(_ context.Context, r *request) (any, error) {
 	name := r.param("file")
 	contentType, ok := docsFiles[name]
 	if !ok {
-		return nil, &fsm.Error{Code: codeNotFound}
+		return nil, &fsm.Error{Code: apierror.CodeNotFound}
 	}
 	zipped, err := static.FS.ReadFile(name + ".gz")
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // TestDocsPage checks that the page loads only files that this node serves, and that its policy
@@ -39,5 +41,5 @@ func TestDocsPage(t *testing.T) {
 			t.Errorf("headers of %s: %v", file[1], plain.header)
 		}
 	}
-	a.expectError(a.do("GET", "/docs/embed.go", ""), 404, codeNotFound)
+	a.expectError(a.do("GET", "/docs/embed.go", ""), 404, apierror.CodeNotFound)
 }

@@ -13,9 +13,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 var errNoLeader = &fsm.Error{Code: cluster.CodeNoLeader, Detail: "no leader", RetryAfter: 1500 * time.Millisecond}
@@ -45,9 +48,9 @@ func TestStatusOfEveryCode(t *testing.T) {
 }
 
 func TestErrorTextsContainTheValues(t *testing.T) {
-	for code := range explanations {
+	for code := range apierror.Explanations {
 		e := &fsm.Error{Code: code, Count: 7, Limit: 5, Names: []string{"n1", "n2", "n3"}, Cause: errors.New("why")}
-		if _, _, text := explain(e); strings.ContainsAny(text, "{}") {
+		if _, _, text := apierror.Explain(e); strings.ContainsAny(text, "{}") {
 			t.Errorf("%s: %s", code, text)
 		}
 	}
@@ -57,7 +60,7 @@ func TestErrorTextsContainTheValues(t *testing.T) {
 		"No leader accepted the request (why). Retry later, or add ?consistency=stale to read without one.": {Code: cluster.CodeNoLeaderToRead, Cause: errors.New("why")},
 		"Without n3, the cluster needs 2 voters, and only 1 would be up. Start these first: n2.":            {Code: cluster.CodeVotersDown, Names: []string{"n3", "n2"}, Count: 1, Limit: 2},
 	} {
-		if _, _, text := explain(e); text != want {
+		if _, _, text := apierror.Explain(e); text != want {
 			t.Errorf("got  %s\nwant %s", text, want)
 		}
 	}
@@ -114,40 +117,40 @@ func TestWrongMethodAndUnknownPath(t *testing.T) {
 		{"PUT", "/v1/queues/q", "GET, HEAD, PATCH, DELETE"},
 		{"POST", "/livez", "GET, HEAD"},
 	} {
-		r := a.expectError(a.do(c.method, c.path, ""), 405, codeMethodNotAllowed)
+		r := a.expectError(a.do(c.method, c.path, ""), 405, apierror.CodeMethodNotAllowed)
 		if got := r.header.Get("Allow"); got != c.allow {
 			t.Errorf("%s %s: Allow %q, want %q", c.method, c.path, got, c.allow)
 		}
 	}
 	for _, path := range []string{"/", "/v1", "/v1/", "/v1/queues/", "/v1/queue/", "/v1/queue/a/b", "/queues", "/v1//queues", "/V1/queues"} {
-		a.expectError(a.do("POST", path, ""), 404, codeNotFound)
+		a.expectError(a.do("POST", path, ""), 404, apierror.CodeNotFound)
 	}
 }
 
 func TestBodyLimits(t *testing.T) {
 	a := newAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", maxBodyBytes+1)), 413, codeBodyTooLarge)
-	chunked := httptest.NewRequest("POST", "/v1/queue/q", io.MultiReader(strings.NewReader(strings.Repeat(" ", maxBodyBytes+1))))
+	a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", wire.MaxBodyBytes+1)), 413, apierror.CodeBodyTooLarge)
+	chunked := httptest.NewRequest("POST", "/v1/queue/q", io.MultiReader(strings.NewReader(strings.Repeat(" ", wire.MaxBodyBytes+1))))
 	chunked.ContentLength = -1
 	chunked.Header.Set("Authorization", "Bearer "+a.token)
-	a.expectError(a.send(chunked), 413, codeBodyTooLarge)
+	a.expectError(a.send(chunked), 413, apierror.CodeBodyTooLarge)
 
 	fits := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat(`\u0041`, fsm.MaxMessageBytes) + `"}`
 	a.must("POST", "/v1/queue/q", fits)
 	long := `{"Action":"SendMessage","MessageBody":"` + strings.Repeat("A", fsm.MaxMessageBytes) + `","MessageAttributes":{"a":""}}`
-	a.expectError(a.do("POST", "/v1/queue/q", long), 400, codeMessageTooLong)
+	a.expectError(a.do("POST", "/v1/queue/q", long), 400, fsm.CodeMessageTooLong)
 	half := strings.Repeat("A", fsm.MaxMessageBytes/2+1)
 	batch := `{"Action":"SendMessageBatch","Entries":[{"Id":"1","MessageBody":"` + half + `"},{"Id":"2","MessageBody":"` + half + `"}]}`
-	a.expectError(a.do("POST", "/v1/queue/q", batch), 400, codeMessageTooLong)
+	a.expectError(a.do("POST", "/v1/queue/q", batch), 400, fsm.CodeMessageTooLong)
 
 	packed := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(testSend))
 	packed.Header.Set("Content-Encoding", "gzip")
 	packed.Header.Set("Authorization", "Bearer "+a.token)
-	a.expectError(a.send(packed), 415, codeUnsupportedEncoding)
+	a.expectError(a.send(packed), 415, apierror.CodeUnsupportedEncoding)
 	broken := httptest.NewRequest("POST", "/v1/queue/q", io.MultiReader(strings.NewReader("{"), brokenReader{}))
 	broken.Header.Set("Authorization", "Bearer "+a.token)
-	a.expectError(a.send(broken), 400, codeBodyUnreadable)
+	a.expectError(a.send(broken), 400, apierror.CodeBodyUnreadable)
 }
 
 type brokenReader struct{}
@@ -191,7 +194,7 @@ func TestPanicIsAnInternalError(t *testing.T) {
 	table := []route{{http.MethodPost, "/boom", public, write, 200, func(*Server, context.Context, *request) (any, error) { panic("secret") }}}
 	a := newAPIWith(t, table)
 	a.server.logger = hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Error})
-	r := a.expectError(a.do("POST", "/boom", ""), 500, codeInternal)
+	r := a.expectError(a.do("POST", "/boom", ""), 500, auth.CodeInternal)
 	if r.text("outcome") != "unknown" || strings.Contains(r.body, "secret") {
 		t.Errorf("response %s", r.body)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // Workers cut their reasons to a length, often in the middle of a character.
@@ -38,7 +39,7 @@ func TestContentStaysStrict(t *testing.T) {
 		`{"Action":"SendMessage","MessageBody":"x","MessageGroupId":"\ud83d"}`,
 		`{"Action":"ReturnMessage","Error":"\ud83d","MessageDeduplicationId":"\ud83d"}`,
 	} {
-		a.expectError(a.do("POST", "/v1/queue/q", body), 400, codeInvalidJSON)
+		a.expectError(a.do("POST", "/v1/queue/q", body), 400, apierror.CodeInvalidJSON)
 	}
 	a.expectStored("q", 0)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // groupView is the JSON of a group of messages.
@@ -13,7 +14,7 @@ type groupView struct {
 	Leased uint64 `json:"leased"`
 	Oldest int64  `json:"oldest_message_age"` // seconds; 0 if no message is ready
 
-	LimitedUntil *timestamp `json:"limited_until,omitempty"` // when its rate allows another delivery
+	LimitedUntil *wire.Timestamp `json:"limited_until,omitempty"` // when its rate allows another delivery
 }
 
 // groupList is the response to GET /v1/queues/{name}/groups.
@@ -38,7 +39,7 @@ func (s *Server) listGroups(ctx context.Context, r *request) (any, error) {
 	}
 	out := groupList{Groups: make([]groupView, len(groups))}
 	for i, g := range groups {
-		out.Groups[i] = groupView{Name: g.GetName(), Ready: g.GetReady(), Leased: g.GetLeased(), LimitedUntil: timestampOrNull(g.GetLimitedUntilMs())}
+		out.Groups[i] = groupView{Name: g.GetName(), Ready: g.GetReady(), Leased: g.GetLeased(), LimitedUntil: wire.TimestampOrNull(g.GetLimitedUntilMs())}
 		if g.GetOldestMs() > 0 {
 			out.Groups[i].Oldest = s.ageOf(g.GetOldestMs())
 		}

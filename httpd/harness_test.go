@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // api is a server with a fake node and a user.
@@ -44,6 +45,7 @@ func serverFor(cfg Config, node testNode, table []route) *Server {
 // use replaces the node of the server.
 func (a *api) use(node testNode) {
 	a.server.node, a.server.auth = node, auth.New(auth.Config{}, node)
+	a.server.streams.Node, a.server.streams.Auth = node, a.server.auth
 }
 
 // newAPI returns a server with the user ada.
@@ -149,7 +151,7 @@ func (a *api) must(method, path, body string) reply {
 func (a *api) expect(method, path, body string, status int, want string) {
 	a.t.Helper()
 	if r := a.do(method, path, body); r.status != status || r.body != want {
-		a.t.Errorf("%s %s %s:\n got %d %s\nwant %d %s", method, path, clip(body), r.status, r.body, status, want)
+		a.t.Errorf("%s %s %s:\n got %d %s\nwant %d %s", method, path, decode.Clip(body), r.status, r.body, status, want)
 	}
 }
 

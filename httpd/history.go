@@ -7,6 +7,9 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // sampleList is the response to GET /v1/history.
@@ -16,19 +19,19 @@ type sampleList struct {
 
 // sampleView is the JSON of one minute.
 type sampleView struct {
-	Time    timestamp `json:"time"`
-	Delayed uint32    `json:"delayed"`
-	Ready   uint32    `json:"ready"`
-	Leased  uint32    `json:"leased"`
-	Dead    uint32    `json:"dead"`
-	Sent    uint32    `json:"sent"`
-	Deleted uint32    `json:"deleted"`
-	Failed  uint32    `json:"failed"`
-	Died    uint32    `json:"died"`
-	WaitP50 uint32    `json:"wait_p50_ms"`
-	WaitP99 uint32    `json:"wait_p99_ms"`
-	RunP50  uint32    `json:"run_p50_ms"`
-	RunP99  uint32    `json:"run_p99_ms"`
+	Time    wire.Timestamp `json:"time"`
+	Delayed uint32         `json:"delayed"`
+	Ready   uint32         `json:"ready"`
+	Leased  uint32         `json:"leased"`
+	Dead    uint32         `json:"dead"`
+	Sent    uint32         `json:"sent"`
+	Deleted uint32         `json:"deleted"`
+	Failed  uint32         `json:"failed"`
+	Died    uint32         `json:"died"`
+	WaitP50 uint32         `json:"wait_p50_ms"`
+	WaitP99 uint32         `json:"wait_p99_ms"`
+	RunP50  uint32         `json:"run_p50_ms"`
+	RunP99  uint32         `json:"run_p99_ms"`
 }
 
 func (s *Server) showHistory(ctx context.Context, r *request) (any, error) {
@@ -39,7 +42,7 @@ func (s *Server) showHistory(ctx context.Context, r *request) (any, error) {
 	var out sampleList
 	for _, m := range s.node.History().Samples(s.node.Now(), history.MaxMinutes, queues...) {
 		out.Samples = append(out.Samples, sampleView{
-			timestampOf(m.Start.UnixMilli()), m.Delayed, m.Ready, m.Leased, m.Dead,
+			wire.TimestampOf(m.Start.UnixMilli()), m.Delayed, m.Ready, m.Leased, m.Dead,
 			m.Sent, m.Deleted, m.Failed, m.Died, m.WaitP50, m.WaitP99, m.RunP50, m.RunP99,
 		})
 	}
@@ -57,8 +60,8 @@ func (s *Server) queuesOfHistory(ctx context.Context, r *request) ([]string, err
 		return nil, err
 	}
 	if name := p.Get("queue"); p.Has("queue") {
-		if !isQueueName(name) {
-			return nil, invalid("queue", "be the name of a queue, %s", queueNameRule)
+		if !decode.IsQueueName(name) {
+			return nil, apierror.Invalid("queue", "be the name of a queue, %s", decode.QueueNameRule)
 		}
 		_, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_GetQueue{GetQueue: &fsmpb.GetQueue{Name: name}}})
 		return []string{name}, err

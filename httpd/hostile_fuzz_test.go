@@ -17,6 +17,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // The fuzz targets send requests to a server with the real state machine in memory. Every response
@@ -131,11 +133,11 @@ func checkResponse(t *testing.T, r *http.Request, w *httptest.ResponseRecorder, 
 	if w.Code < 400 || r.Method == http.MethodHead {
 		return
 	}
-	var e errorBody
+	var e apierror.Body
 	if err := json.Unmarshal(w.Body.Bytes(), &e); err != nil || e.Detail == "" || e.Code == "" || e.RequestID != w.Header().Get("X-Request-Id") {
 		t.Errorf("%s %s: %d %s does not match the API document: %v", r.Method, r.URL, w.Code, w.Body, err)
 	}
-	if e.Outcome == outcomeUnknown {
+	if e.Outcome == apierror.OutcomeUnknown {
 		t.Errorf("%s %s: %s, but nothing was proposed", r.Method, r.URL, w.Body)
 	}
 	if w.Body.Len() > 2<<10 {
@@ -310,7 +312,7 @@ func FuzzHeaders(f *testing.F) {
 		if w.Code == 200 && !valid(h.node.keys, strings.TrimSpace(text)) {
 			t.Errorf("%q and %q opened a door", authorization, apiKey)
 		}
-		if got := w.Header().Get("X-Request-Id"); strings.ContainsFunc(got, isUnseen) || len(got) > maxRequestIDBytes {
+		if got := w.Header().Get("X-Request-Id"); strings.ContainsFunc(got, decode.IsUnseen) || len(got) > maxRequestIDBytes {
 			t.Errorf("the request id %q is given back as %q", id, got)
 		}
 	})

@@ -19,6 +19,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // The test sends requests that no HTTP library would send. The server must stay healthy and keep no
@@ -90,7 +92,7 @@ func TestInvalidHTTP(t *testing.T) {
 				}
 				lost := len(text) == 0 && c.statuses == "431" // the connection closed before the client could read the response
 				if !slices.Contains(strings.Fields(c.statuses), status) && !lost {
-					t.Errorf("%s: response %q, want %s", c.name, clip(string(text)), c.statuses)
+					t.Errorf("%s: response %q, want %s", c.name, decode.Clip(string(text)), c.statuses)
 				}
 			})
 		}
@@ -269,7 +271,7 @@ func TestForgedAccessTokens(t *testing.T) {
 		"4 MiB":                   strings.Repeat("a", 4<<20),
 		"dots":                    strings.Repeat(".", 4_000),
 	} {
-		if r := try(text); r.status != 401 || r.text("code") != fsm.CodeUnauthenticated && r.text("code") != codeTokenExpired {
+		if r := try(text); r.status != 401 || r.text("code") != fsm.CodeUnauthenticated && r.text("code") != auth.CodeTokenExpired {
 			t.Errorf("%s: %d %s", name, r.status, r.body)
 		}
 	}
@@ -283,7 +285,7 @@ func TestForgedRefreshTokens(t *testing.T) {
 		"an access token": access, "alg none": base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none","kid":"k2"}`)) + ".e30.", "line breaks": "\n\r\n.\n.", "NUL": "\x00",
 	} {
 		for _, path := range []string{"/v1/auth/refresh", "/v1/auth/logout"} {
-			if r := a.do("POST", path, string(encoded(map[string]string{"refresh_token": text}))); r.status != 401 {
+			if r := a.do("POST", path, string(wire.Encoded(map[string]string{"refresh_token": text}))); r.status != 401 {
 				t.Errorf("%s at %s: %d %s", name, path, r.status, r.body)
 			}
 		}

@@ -15,6 +15,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/internal/since"
 )
 
@@ -31,15 +33,15 @@ const (
 func (r *request) decode(into any) error {
 	err := json.Unmarshal(r.body, into, json.RejectUnknownMembers(true))
 	if !errors.Is(err, json.ErrUnknownName) {
-		return decodeError(err, r.body, into)
+		return decode.Error(err, r.body, into)
 	}
-	t := structAt(reflect.TypeOf(into), "")
+	t := decode.StructAt(reflect.TypeOf(into), "")
 	names := namesIn(r.body, t)
 	if unknown := names.unknown(); len(unknown) > 0 {
 		all := slices.Concat(r.tooNew, unknown)
-		r.ignored, r.warning = asciiList(all[:min(len(all), maxIgnoredFields)]), names.warning(fieldNames(t))
+		r.ignored, r.warning = asciiList(all[:min(len(all), maxIgnoredFields)]), names.warning(decode.FieldNames(t))
 	}
-	return decodeError(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
+	return decode.Error(json.Unmarshal(r.body, into, json.MatchCaseInsensitiveNames(!names.twice)), r.body, into)
 }
 
 // ignoring returns a handler for a request of the original API that has got new fields. Until the cluster has their level, they have
@@ -64,14 +66,14 @@ func (r *request) removeFields(fields since.Fields, level uint32) (removed bool)
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		for field, from := range fields {
-			if from == level && folded(field) == folded(name) {
-				r.tooNew, removed = appendName(r.tooNew, clip(name)), true
+			if from == level && decode.Folded(field) == decode.Folded(name) {
+				r.tooNew, removed = appendName(r.tooNew, decode.Clip(name)), true
 				delete(members, name)
 			}
 		}
 	}
 	if removed {
-		r.body, r.ignored, r.warning = encoded(members), asciiList(r.tooNew), ""
+		r.body, r.ignored, r.warning = wire.Encoded(members), asciiList(r.tooNew), ""
 	}
 	return removed
 }
@@ -97,7 +99,7 @@ type bodyNames struct {
 func namesIn(body []byte, t reflect.Type) (n bodyNames) {
 	fields := map[string]reflect.StructField{}
 	for _, f := range reflect.VisibleFields(t) {
-		fields[folded(jsonName(f))] = f
+		fields[decode.Folded(decode.JSONName(f))] = f
 	}
 	d := jsontext.NewDecoder(bytes.NewBuffer(body), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	_, err := d.ReadToken() // the opening brace
@@ -106,19 +108,19 @@ func namesIn(body []byte, t reflect.Type) (n bodyNames) {
 		if err != nil {
 			break // decode reports invalid JSON
 		}
-		name := clip(token.String())
-		f := fields[folded(name)]
-		if !isSpellingOf(name, f) {
+		name := decode.Clip(token.String())
+		f := fields[decode.Folded(name)]
+		if !decode.IsSpellingOf(name, f) {
 			n.foreign = appendName(n.foreign, name)
 			continue
 		}
-		if name != jsonName(f) {
+		if name != decode.JSONName(f) {
 			n.respelled = appendName(n.respelled, name)
 		}
-		if slices.Contains(n.given, jsonName(f)) {
+		if slices.Contains(n.given, decode.JSONName(f)) {
 			n.twice = true
 		} else {
-			n.given = append(n.given, jsonName(f))
+			n.given = append(n.given, decode.JSONName(f))
 		}
 	}
 	return n
@@ -145,7 +147,7 @@ func (n *bodyNames) unknown() []string {
 func (n *bodyNames) warning(fields []string) string {
 	var sentences []string
 	for i, name := range n.unknown() {
-		if field := nearest(name, fields); field != "" && (i >= len(n.foreign) || !slices.Contains(n.given, field)) {
+		if field := decode.Nearest(name, fields); field != "" && (i >= len(n.foreign) || !slices.Contains(n.given, field)) {
 			sentences = append(sentences, fmt.Sprintf("%q was ignored. Did you mean %s?", name, field))
 		}
 	}

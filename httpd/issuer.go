@@ -14,6 +14,8 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 const (
@@ -76,7 +78,7 @@ func viewOfIssuer(i *fsmpb.Issuer) issuerView {
 }
 
 func isIssuerName(name string) bool {
-	return name != "" && len(name) <= maxIssuerNameBytes && isWord(name, "-_")
+	return name != "" && len(name) <= maxIssuerNameBytes && decode.IsWord(name, "-_")
 }
 
 func isIssuerText(text string) bool { return text != "" && len(text) <= maxIssuerTextBytes }
@@ -86,23 +88,23 @@ func (in *newIssuer) check() error {
 	isScope := func(scope string) bool { return isIssuerText(scope) && !strings.ContainsAny(scope, " \"\\") }
 	switch {
 	case in.Name != "" && !isIssuerName(in.Name):
-		return invalid("name", "be 1 to %d characters of A-Z, a-z, 0-9, _ and -", maxIssuerNameBytes)
+		return apierror.Invalid("name", "be 1 to %d characters of A-Z, a-z, 0-9, _ and -", maxIssuerNameBytes)
 	case !isIssuerText(in.URL) || !in.Kubernetes && (err != nil || !auth.IsIssuerURL(u) || u.RawQuery != "" || u.Fragment != ""):
-		return invalid("url", "be the claim iss of the tokens: an address with https, and without a password or a query")
+		return apierror.Invalid("url", "be the claim iss of the tokens: an address with https, and without a password or a query")
 	case !isIssuerText(in.Audience):
-		return invalid("audience", "be the claim aud of the tokens, of at most %d bytes. Without it, the tokens for any other service would work", maxIssuerTextBytes)
+		return apierror.Invalid("audience", "be the claim aud of the tokens, of at most %d bytes. Without it, the tokens for any other service would work", maxIssuerTextBytes)
 	case len(in.NameClaim) > maxIssuerTextBytes:
-		return invalid("name_claim", "be at most %d bytes", maxIssuerTextBytes)
+		return apierror.Invalid("name_claim", "be at most %d bytes", maxIssuerTextBytes)
 	case in.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(in.CA)) || strings.Contains(in.CA, "PRIVATE KEY"):
-		return invalid("ca", "be certificates in PEM format, without a private key")
+		return apierror.Invalid("ca", "be certificates in PEM format, without a private key")
 	case in.Kubernetes && (in.Login || in.CA != ""):
-		return invalid("kubernetes", "not be combined with login or ca")
+		return apierror.Invalid("kubernetes", "not be combined with login or ca")
 	case len(in.Scopes) > maxScopes || slices.ContainsFunc(in.Scopes, func(s string) bool { return !isScope(s) }):
-		return invalid("scopes", "be an array of at most %d words", maxScopes)
+		return apierror.Invalid("scopes", "be an array of at most %d words", maxScopes)
 	case in.ClientSecret != nil && len(*in.ClientSecret) > maxIssuerTextBytes:
-		return invalid("client_secret", "be at most %d bytes", maxIssuerTextBytes)
+		return apierror.Invalid("client_secret", "be at most %d bytes", maxIssuerTextBytes)
 	case in.Rules == nil || len(in.Rules) > fsm.MaxIssuerRules:
-		return invalid("rules", "be an array of at most %d objects with claims and can", fsm.MaxIssuerRules)
+		return apierror.Invalid("rules", "be an array of at most %d objects with claims and can", fsm.MaxIssuerRules)
 	}
 	return nil
 }
@@ -110,17 +112,17 @@ func (in *newIssuer) check() error {
 func (in *issuerRule) encode(index int) (*fsmpb.IssuerRule, error) {
 	rule, field := &fsmpb.IssuerRule{Can: in.Can}, fmt.Sprintf("rules[%d].", index)
 	if len(in.Claims) == 0 || len(in.Claims) > maxRuleClaims {
-		return nil, invalid(field+"claims", `have 1 to %d claims. {"sub": "*"} matches every token of the issuer`, maxRuleClaims)
+		return nil, apierror.Invalid(field+"claims", `have 1 to %d claims. {"sub": "*"} matches every token of the issuer`, maxRuleClaims)
 	}
 	for _, name := range slices.Sorted(maps.Keys(in.Claims)) {
 		pattern := in.Claims[name]
 		if !isIssuerText(name) || !isIssuerText(pattern) || strings.Count(pattern, "*") > 1 {
-			return nil, invalid(field+"claims", "have names and patterns of 1 to %d bytes, with at most one * in a pattern", maxIssuerTextBytes)
+			return nil, apierror.Invalid(field+"claims", "have names and patterns of 1 to %d bytes, with at most one * in a pattern", maxIssuerTextBytes)
 		}
 		rule.Claims = append(rule.Claims, &fsmpb.Tag{Name: name, Value: pattern})
 	}
 	if len(in.Can) == 0 {
-		return nil, invalid(field+"can", "have at least one right")
+		return nil, apierror.Invalid(field+"can", "have at least one right")
 	}
 	return rule, nil
 }
@@ -128,11 +130,11 @@ func (in *issuerRule) encode(index int) (*fsmpb.IssuerRule, error) {
 // issuerIn returns the issuer of a request. name is that of the path, or empty if there is none.
 func issuerIn(body []byte, name string) (*fsmpb.Issuer, error) {
 	var in newIssuer
-	if err := decodeStrict(body, &in); err != nil {
+	if err := decode.Strict(body, &in); err != nil {
 		return nil, err
 	}
 	if in.Name = cmp.Or(in.Name, name); name != "" && in.Name != name {
-		return nil, invalid("name", "be the name in the path")
+		return nil, apierror.Invalid("name", "be the name in the path")
 	}
 	if err := in.check(); err != nil {
 		return nil, err

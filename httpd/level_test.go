@@ -14,6 +14,8 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/internal/since"
 )
 
@@ -213,13 +215,13 @@ func TestSettingsHaveTheirLevels(t *testing.T) {
 func TestOptionsHaveTheirLevels(t *testing.T) {
 	original := []string{"MessageBody", "MessageAttributes", "DelaySeconds", "Priority", "MessageGroupId", "MessageDeduplicationId"}
 	samples := map[reflect.Type]string{
-		reflect.TypeFor[integer](): "1", reflect.TypeFor[*string](): `"s"`, reflect.TypeFor[bool](): "true",
+		reflect.TypeFor[decode.Integer](): "1", reflect.TypeFor[*string](): `"s"`, reflect.TypeFor[bool](): "true",
 	}
 	a := newAPI(t)
 	a.undocumented = true // a sample need not fit the schema
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[sendFields]()) {
-		name := jsonName(f)
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[wire.SendFields]()) {
+		name := decode.JSONName(f)
 		if f.Anonymous || slices.Contains(original, name) {
 			continue
 		}

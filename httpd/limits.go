@@ -18,7 +18,7 @@ type Limits struct {
 	OpenFiles     int           // limit of the process, which can lower Connections; 0: no limit
 	Response      time.Duration // to write a response, plus a tenth of it for each MiB
 	Download      time.Duration // for each 16 MiB of a backup
-	BodyBytes     int64         // for all request bodies over freeBodyBytes together
+	BodyBytes     int64         // for all request bodies over wire.FreeBodyBytes together
 	ResponseBytes int64         // for all responses together that are being written
 }
 

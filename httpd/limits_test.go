@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // TestErrorsNameTheLimit sends each request at its limit and just above it. In a body, # is the part whose size is limited.
@@ -123,6 +124,6 @@ func expectLimit(t *testing.T, what string, r reply, limit int) {
 	t.Helper()
 	words := " " + strings.NewReplacer(".", " ", ",", " ", ";", " ").Replace(r.text("detail")) + " "
 	if r.status/100 != 4 || !strings.Contains(words, fmt.Sprintf(" %d ", limit)) {
-		t.Errorf("%s above the limit of %d: %d %s", what, limit, r.status, clip(r.body))
+		t.Errorf("%s above the limit of %d: %d %s", what, limit, r.status, decode.Clip(r.body))
 	}
 }

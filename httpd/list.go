@@ -9,6 +9,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // maxPage limits the items of a page and of each query.
@@ -32,14 +34,14 @@ type span struct {
 func spanOf(p parameters) (span, error) {
 	at := span{after: p.Get("after")}
 	if len(at.after) > maxAfterBytes {
-		return at, invalid("after", "be the name or id that ended the page before, as in the Link header of its answer")
+		return at, apierror.Invalid("after", "be the name or id that ended the page before, as in the Link header of its answer")
 	}
 	if !p.Has("limit") {
 		return at, nil
 	}
 	n, err := strconv.ParseUint(p.Get("limit"), 10, 16)
 	if err != nil || n < 1 || n > maxPage {
-		return at, invalid("limit", "be a whole number from 1 to %d", maxPage)
+		return at, apierror.Invalid("limit", "be a whole number from 1 to %d", maxPage)
 	}
 	at.limit = int(n)
 	return at, nil
@@ -66,12 +68,12 @@ func (s *Server) list(r *request, own ...string) (parameters, span, reader, erro
 func (s *Server) beginLongList(r *request) (context.Context, error) {
 	wait, cancel := context.WithTimeout(r.ctx, longListWait)
 	defer cancel()
-	end, ok := s.longLists.turn(wait, r.caller.ID)
+	end, ok := s.longLists.Turn(wait, r.caller.ID)
 	if !ok {
 		return nil, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf("This node makes one list of more than %d items at a time. "+
 			"Retry later, or add ?limit=%d and follow the Link headers.", maxPage, maxPage)}
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, requestTime)
+	ctx, cancel := context.WithTimeout(r.ctx, wire.RequestTime)
 	r.endLongList = func() {
 		cancel()
 		end()

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // The test sends the largest bodies with as many elements as possible.
@@ -13,11 +15,11 @@ func TestMemoryOfLargeRequests(t *testing.T) {
 	a := newStateAPI(t)
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	repeat := func(before, element, after string) string {
-		return before + strings.Repeat(element+",", (maxBodyBytes-len(before+after))/(len(element)+1)-1) + element + after
+		return before + strings.Repeat(element+",", (wire.MaxBodyBytes-len(before+after))/(len(element)+1)-1) + element + after
 	}
 	var names strings.Builder
 	names.WriteString(`{"Action":"SendMessage","MessageBody":"x"`)
-	for i := 0; names.Len() < maxBodyBytes-10; i++ {
+	for i := 0; names.Len() < wire.MaxBodyBytes-10; i++ {
 		fmt.Fprintf(&names, `,"%x":0`, i)
 	}
 	names.WriteString("}")
@@ -41,7 +43,7 @@ func TestMemoryOfLargeRequests(t *testing.T) {
 			if w.Code != 400 || !strings.Contains(w.Body.String(), c.detail) {
 				t.Errorf("%d %s", w.Code, w.Body)
 			}
-			if took := after.TotalAlloc - before.TotalAlloc; took > 4*maxBodyBytes {
+			if took := after.TotalAlloc - before.TotalAlloc; took > 4*wire.MaxBodyBytes {
 				t.Errorf("%d MiB were allocated for a body of %d MiB", took>>20, len(c.body)>>20)
 			}
 		})

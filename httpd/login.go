@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // tokenPair is the response to a login and a refresh.
@@ -43,7 +44,7 @@ func (s *Server) refreshToken(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	if err := required("refresh_token", in.Token); err != nil {
+	if err := decode.Required("refresh_token", in.Token); err != nil {
 		return nil, err
 	}
 	tokens, err := s.auth.Refresh(ctx, in.Token)
@@ -58,10 +59,10 @@ type logoutRequest struct {
 // logout revokes the login of a refresh token on all nodes.
 func (s *Server) logout(ctx context.Context, r *request) (any, error) {
 	var in logoutRequest
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
-	if err := required("refresh_token", in.Token); err != nil {
+	if err := decode.Required("refresh_token", in.Token); err != nil {
 		return nil, err
 	}
 	return statement{"Logged out successfully"}, s.auth.Logout(ctx, in.Token)
@@ -75,10 +76,10 @@ type credentials struct {
 
 // check rejects missing fields.
 func (c *credentials) check() error {
-	if err := required("username", c.Username); err != nil {
+	if err := decode.Required("username", c.Username); err != nil {
 		return err
 	}
-	return required("password", c.Password)
+	return decode.Required("password", c.Password)
 }
 
 // named is a response with the name of the user.
@@ -90,10 +91,10 @@ type named struct {
 // password.
 func (s *Server) verify(ctx context.Context, r *request, name, password string) (*fsmpb.Principal, error) {
 	user, err := s.auth.VerifyPassword(ctx, r.http, name, password)
-	if err == nil || fsm.HasCode(err, codeInvalidCredentials, codeTooManyAttempts) {
-		s.metrics.attempted(auth.ByPassword, err == nil)
+	if err == nil || fsm.HasCode(err, auth.CodeInvalidCredentials, auth.CodeTooManyAttempts) {
+		s.metrics.Attempted(auth.ByPassword, err == nil)
 	}
-	if fsm.HasCode(err, codeInvalidCredentials) {
+	if fsm.HasCode(err, auth.CodeInvalidCredentials) {
 		s.logWrongPassword(r, name)
 	}
 	return user, err
@@ -118,8 +119,8 @@ func (s *Server) logWrongPassword(r *request, name string) {
 
 // oneLine replaces characters that could fake another value or line in the log.
 func oneLine(s string) string {
-	return clip(strings.Map(func(c rune) rune { // this also replaces invalid UTF-8
-		if isUnseen(c) {
+	return decode.Clip(strings.Map(func(c rune) rune { // this also replaces invalid UTF-8
+		if decode.IsUnseen(c) {
 			return utf8.RuneError
 		}
 		return c

@@ -2,49 +2,21 @@ package httpd
 
 import (
 	"context"
-	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
-// visibilityChange sets when a lease expires.
-type visibilityChange struct {
-	Handle            string     `json:"ReceiptHandle"`
-	VisibilityTimeout integer    `json:"VisibilityTimeout"`
-	Progress          *string    `json:"Progress"`
-	Step              *savedStep `json:"Step"`
-}
-
-// change validates the request. The receipt is added later. field returns the name of a field for error messages.
-func (c *visibilityChange) change(field func(name string) string) (*fsmpb.VisibilityChange, error) {
-	most := int64(fsm.MaxVisibilityTimeout.Seconds())
-	if !c.VisibilityTimeout.given {
-		return nil, invalid(field("VisibilityTimeout"), "be given: a whole number of seconds from 0 to %d", most)
-	}
-	if c.Progress != nil && len(*c.Progress) > fsm.MaxProgressBytes {
-		return nil, invalid(field("Progress"), "be at most %d bytes; this one has %d", fsm.MaxProgressBytes, len(*c.Progress))
-	}
-	seconds, err := c.VisibilityTimeout.between(field("VisibilityTimeout"), 0, most, 0)
-	out := &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}
-	if err == nil && c.Step != nil {
-		out.Step, err = c.Step.encode(field("Step."))
-	}
-	return out, err
-}
-
-// visibilityRequest is the JSON of ChangeMessageVisibility.
-type visibilityRequest struct {
-	Action string `json:"Action"`
-	visibilityChange
-}
-
 func (s *Server) changeMessageVisibility(ctx context.Context, r *request) (any, error) {
-	var in visibilityRequest
-	if err := decodeStrict(r.body, &in); err != nil {
+	var in wire.VisibilityRequest
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
-	rejected, err := s.changeVisibility(ctx, r, []visibilityChange{in.visibilityChange}, func(_ int, name string) string { return name })
+	rejected, err := s.changeVisibility(ctx, r, []wire.VisibilityChange{in.VisibilityChange}, func(_ int, name string) string { return name })
 	if err != nil {
 		return nil, err
 	}
@@ -54,38 +26,33 @@ func (s *Server) changeMessageVisibility(ctx context.Context, r *request) (any, 
 	return statement{"Visibility timeout changed successfully"}, nil
 }
 
-type visibilityEntry struct {
-	entry
-	visibilityChange
-}
-
 func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (any, error) {
-	ids, entries, err := readBatch[visibilityEntry](s, r)
+	ids, entries, err := readBatch[wire.VisibilityEntry](s, r)
 	if err != nil {
 		return nil, err
 	}
-	changes := make([]visibilityChange, len(entries))
+	changes := make([]wire.VisibilityChange, len(entries))
 	for i, e := range entries {
-		changes[i] = e.visibilityChange
+		changes[i] = e.VisibilityChange
 	}
-	rejected, err := s.changeVisibility(ctx, r, changes, entryField)
+	rejected, err := s.changeVisibility(ctx, r, changes, wire.EntryField)
 	if err != nil {
 		return nil, err
 	}
-	return batchResponseOf(ids, rejected), nil
+	return wire.BatchResponseOf(ids, rejected), nil
 }
 
 // changeVisibility proposes all changes as one command. It returns an error for each change, with
 // an empty code if it succeeded. field returns the name of a field for error messages.
-func (s *Server) changeVisibility(ctx context.Context, r *request, changes []visibilityChange, field func(i int, name string) string) ([]*fsmpb.Error, error) {
+func (s *Server) changeVisibility(ctx context.Context, r *request, changes []wire.VisibilityChange, field func(i int, name string) string) ([]*fsmpb.Error, error) {
 	handles := make([]string, len(changes))
 	command := &fsmpb.ChangeVisibility{Queue: r.queue}
 	stepBytes := 0
 	for i, c := range changes {
-		if err := required(field(i, "ReceiptHandle"), c.Handle); err != nil {
+		if err := decode.Required(field(i, "ReceiptHandle"), c.Handle); err != nil {
 			return nil, err
 		}
-		change, err := c.change(func(name string) string { return field(i, name) })
+		change, err := c.Change(func(name string) string { return field(i, name) })
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +61,7 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []vis
 		stepBytes += len(change.Step.GetValue()) + len(change.Step.GetError())
 	}
 	if stepBytes > fsm.MaxMessageBytes {
-		return nil, invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
+		return nil, apierror.Invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
 			fsm.MaxMessageBytes, stepBytes)
 	}
 	receipts, err := s.receipts(ctx, handles)
@@ -109,75 +76,40 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []vis
 		return nil, err
 	}
 	rejected := result.GetChangeVisibility().GetErrors()
-	if err := checkResults(len(rejected), len(changes)); err != nil {
+	if err := apierror.CheckResults(len(rejected), len(changes)); err != nil {
 		return nil, err
 	}
 	for i, change := range command.Changes {
 		if rejected[i].GetCode() == "" {
-			s.metrics.saved(change.Step)
+			s.metrics.Saved(change.Step)
 		}
 	}
 	return rejected, nil
 }
 
-// deletion is the JSON of DeleteMessage.
-type deletion struct {
-	actionRequest
-	messageName
-	selection
-	jobResult
-	Send     followUps `json:"Send"`
-	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
-	Unread   positions `json:"UnreadSignals,case:strict"`
-}
-
-// jobResult is what a worker stores with a job that it deletes.
-type jobResult struct {
-	Result string `json:"Result,case:strict"`
-}
-
-// checkResult validates the result of the message with this name. prefix precedes field names in error messages.
-func (j jobResult) checkResult(prefix string, name messageName) error {
-	switch {
-	case j.Result != "" && name.Handle == "":
-		return invalid(prefix+"Result", "be given only with ReceiptHandle, because only the worker of a job has its result")
-	case len(j.Result) > fsm.MaxResultBytes:
-		return invalid(prefix+"Result", "be at most %d bytes; this one has %d. Store a large result elsewhere, and return its address", fsm.MaxResultBytes, len(j.Result))
-	}
-	return nil
-}
-
-// resultsOf returns the field results of a command. It is empty if all of them are, so that such commands work at every level.
-func resultsOf(results ...string) []string {
-	if !slices.ContainsFunc(results, func(r string) bool { return r != "" }) {
-		return nil
-	}
-	return results
-}
-
 func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
-	var in deletion
+	var in wire.Deletion
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	in.preferHandle()
-	if err := in.checkResult("", in.messageName); err != nil {
+	preferHandle(&in)
+	if err := in.CheckResult("", in.MessageName); err != nil {
 		return nil, err
 	}
-	if task, err := in.task(in.messageName); err != nil {
+	if task, err := in.Task(in.MessageName); err != nil {
 		return nil, err
 	} else if task != nil && len(in.Send) > 0 {
-		return nil, invalid("Send", "not be given with Filter, because follow-up jobs belong to one message")
+		return nil, apierror.Invalid("Send", "not be given with Filter, because follow-up jobs belong to one message")
 	} else if task != nil {
 		return s.startTask(ctx, r, task)
 	}
-	if err := in.check(func(name string) string { return name }); err != nil {
+	if err := in.Check(func(name string) string { return name }); err != nil {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
 		return s.deleteAndSend(ctx, r, &in)
 	}
-	rejected, err := s.deleteNamed(ctx, r, []messageName{in.messageName}, resultsOf(in.Result))
+	rejected, err := s.deleteNamed(ctx, r, []wire.MessageName{in.MessageName}, wire.ResultsOf(in.Result))
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +121,7 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 
 // deleteNamed proposes all deletes as one command. It returns an error for each message, with an
 // empty code if the message was deleted.
-func (s *Server) deleteNamed(ctx context.Context, r *request, names []messageName, results []string) ([]*fsmpb.Error, error) {
+func (s *Server) deleteNamed(ctx context.Context, r *request, names []wire.MessageName, results []string) ([]*fsmpb.Error, error) {
 	receipts, err := s.named(ctx, names)
 	if err != nil {
 		return nil, err
@@ -201,8 +133,8 @@ func (s *Server) deleteNamed(ctx context.Context, r *request, names []messageNam
 		return nil, err
 	}
 	rejected := result.GetDelete().GetErrors()
-	s.metrics.deletedMessages(rejected)
-	return rejected, checkResults(len(rejected), len(names))
+	s.metrics.DeletedMessages(rejected)
+	return rejected, apierror.CheckResults(len(rejected), len(names))
 }
 
 // receipts decodes receipt handles. An invalid or empty handle becomes an empty receipt. The state machine
@@ -228,6 +160,98 @@ func (s *Server) receipts(ctx context.Context, handles []string) ([]*fsmpb.Recei
 			receipt = &fsmpb.Receipt{}
 		}
 		receipts[i] = receipt
+	}
+	return receipts, nil
+}
+
+// deletedMessage is the response to DeleteMessage.
+type deletedMessage struct {
+	statement
+	Sent []wire.SentMessage `json:"Sent,omitempty"` // for each follow-up job, in the same order
+}
+
+// deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.
+func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletion) (any, error) {
+	o, err := in.Send.Encode(in.MessageName, in.Result, s.node)
+	if err != nil {
+		return nil, err
+	}
+	send := in.Send.Queued(o)
+	key, err := o.Seal(r.http.Header[wire.IdempotencyHeader], r.action, s.node)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.responses.Reserve(r.ctx, r.caller.ID, &r.held, int64(len(send))*quota.MaxResultBytes); err != nil { // as in reserveEntries
+		return nil, err
+	}
+	receipts, err := s.named(ctx, []wire.MessageName{in.MessageName})
+	if err != nil {
+		return nil, err
+	}
+	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
+		DeleteMessage: &fsmpb.DeleteMessage{
+			Queue: r.queue, Receipts: receipts, Results: wire.ResultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
+			UnreadSignals: in.Unread,
+		},
+	}})
+	if err != nil {
+		return nil, err
+	}
+	sent := result.GetDelete().GetSent()
+	if err := apierror.CheckResults(len(sent), len(send)); err != nil {
+		return nil, err
+	}
+	if r.replayed = result.GetReplayed() == fsmpb.Replayed_BY_IDEMPOTENCY_KEY; r.replayed {
+		s.metrics.Replays.Inc()
+	} else {
+		s.metrics.DeletedMessages(result.GetDelete().GetErrors())
+		for _, one := range sent {
+			s.metrics.Sent.Add(float64(one.GetStored()))
+		}
+	}
+	return deletedMessage{statement{"Message deleted successfully"}, wire.SentFollowUps(sent)}, nil
+}
+
+func (s *Server) deleteMessageBatch(ctx context.Context, r *request) (any, error) {
+	var in wire.DeleteBatch
+	if err := decode.Strict(r.body, &in); err != nil {
+		return nil, err
+	}
+	ids, names, err := in.Names()
+	if err != nil {
+		return nil, err
+	}
+	results, err := in.Results()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.reserveEntries(r, ids); err != nil {
+		return nil, err
+	}
+	rejected, err := s.deleteNamed(ctx, r, names, results)
+	if err != nil {
+		return nil, err
+	}
+	return wire.BatchResponseOf(ids, rejected), nil
+}
+
+// named returns the receipts of valid names. The receipt of an ID has only a number, and that of a key only the key and its group.
+func (s *Server) named(ctx context.Context, names []wire.MessageName) ([]*fsmpb.Receipt, error) {
+	handles := make([]string, len(names))
+	for i, m := range names {
+		handles[i] = m.Handle
+	}
+	receipts, err := s.receipts(ctx, handles)
+	if err != nil {
+		return nil, err
+	}
+	for i, m := range names {
+		switch {
+		case m.MessageID != "":
+			receipts[i].Number, _ = fsm.ParseMessageID(m.MessageID)
+		case m.Key != "":
+			receipts[i].Key, receipts[i].Group, receipts[i].Ended = m.Key, m.Group, m.Ended
+		}
 	}
 	return receipts, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // newNight returns a queue in which one message is dead, one leased, one delayed and one ready.
@@ -158,7 +159,7 @@ func TestPeekHoldsLittleMemory(t *testing.T) {
 	if r := a.must("POST", "/v1/queue/q", peek); len(r.fields["Messages"].([]any)) != 1 || r.text("Next") == "" {
 		t.Errorf("the response has %d bytes, want one message", len(r.body))
 	}
-	if !a.server.responses.large.tryTake(9, a.server.responses.large.maxPerUser()) {
+	if !a.server.responses.Large.TryTake(9, a.server.responses.Large.MaxPerUser()) {
 		t.Fatal("a response still holds memory")
 	}
 	a.expectError(a.do("POST", "/v1/queue/q", peek), 503, cluster.CodeOverloaded)
@@ -176,12 +177,12 @@ func TestPeekSizeIsAnUpperBound(t *testing.T) {
 		m.Failures = append(m.Failures, &fsmpb.Failure{UntilMs: 1, Worker: m.Worker, Error: strings.Repeat("\x03", fsm.MaxErrorBytes)})
 	}
 	found := &fsmpb.PeekResult{Messages: []*fsmpb.PeekedMessage{m, m, m}}
-	out, err := peekResponseOf(found)
+	out, err := wire.PeekResponseOf(found)
 	if err != nil {
 		t.Fatal(err)
 	}
 	response, err := json.Marshal(out)
-	if text, memory := peekSize(found.Messages); err != nil || int64(len(response)) > text || memory < text {
+	if text, memory := wire.PeekSize(found.Messages); err != nil || int64(len(response)) > text || memory < text {
 		t.Errorf("%d bytes of JSON, the bounds are %d and %d: %v", len(response), text, memory, err)
 	}
 }

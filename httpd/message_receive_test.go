@@ -12,7 +12,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // The deadline includes the wait of the long poll.
@@ -28,7 +30,7 @@ func TestDeadlineOfLongPolls(t *testing.T) {
 		} {
 			a.node.onReceive = func(ctx context.Context, wait time.Duration) {
 				deadline, ok := ctx.Deadline()
-				if left := time.Until(deadline); !ok || wait != want || left != want+requestTime {
+				if left := time.Until(deadline); !ok || wait != want || left != want+wire.RequestTime {
 					t.Errorf("%s: wait %v, time left %v", body, wait, left)
 				}
 			}
@@ -76,7 +78,7 @@ func TestDamagedContentIsAnInternalError(t *testing.T) {
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
 	a.must("POST", "/v1/queue/q", testSend)
 	a.node.queues["q"].messages[0].content = []byte{0xff}
-	r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`), 500, codeInternal)
+	r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`), 500, auth.CodeInternal)
 	if r.text("outcome") != "unknown" {
 		t.Errorf("outcome of a receive that took a message: %s", r.body)
 	}
@@ -105,7 +107,7 @@ func checkUndelivered(t *testing.T, w http.ResponseWriter) {
 	r := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(`{"Action":"ReceiveMessage"}`))
 	r.Header.Set("Authorization", "Bearer "+a.token)
 	a.server.Handler().ServeHTTP(w, r)
-	if got := testutil.ToFloat64(a.server.metrics.undelivered); got != 1 {
+	if got := testutil.ToFloat64(a.server.metrics.Undelivered); got != 1 {
 		t.Errorf("%v undelivered messages", got)
 	}
 	handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))

@@ -31,7 +31,7 @@ func TestFailedMessageIsDelayedAndThenDead(t *testing.T) {
 	if q := a.must("GET", "/v1/queues/q", ""); q.fields["dead"] != 1. || q.fields["message_count"] != 1. {
 		t.Errorf("queue %s", q.body)
 	}
-	if failed := testutil.ToFloat64(a.server.metrics.failed); failed != 2 {
+	if failed := testutil.ToFloat64(a.server.metrics.Failed); failed != 2 {
 		t.Errorf("%v failed messages", failed)
 	}
 }

@@ -15,7 +15,15 @@ import (
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 )
+
+// Metrics counts the requests to this node, whichever node leads. docs/metrics.md describes them.
+type Metrics struct{ counters *metrics.Metrics }
+
+// NewMetrics registers the metrics of one server. GET /metrics shows everything in the registry.
+func NewMetrics(registry *prometheus.Registry) *Metrics { return &Metrics{metrics.New(registry)} }
 
 // maxGlobBytes limits ?queue. No queue name is longer.
 const maxGlobBytes = fsm.MaxQueueNameBytes
@@ -33,14 +41,14 @@ func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
 	if err := s.beginPoll(r); err != nil {
 		return nil, err
 	}
-	defer s.polls.release(r.caller.ID, 1)
-	end, ok := s.scraping.turn(ctx, r.caller.ID) // one at a time, because there can be 100,000 queues
+	defer s.polls.Release(r.caller.ID, 1)
+	end, ok := s.scraping.Turn(ctx, r.caller.ID) // one at a time, because there can be 100,000 queues
 	if !ok {
-		return nil, &fsm.Error{Code: codeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}
+		return nil, &fsm.Error{Code: auth.CodeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}
 	}
 	defer end()
 	if s.certificate != nil {
-		s.metrics.certificate.WithLabelValues().Set(float64(s.certificate.Expires().Unix()))
+		s.metrics.Certificate.WithLabelValues().Set(float64(s.certificate.Expires().Unix()))
 	}
 	families, err := gatherer.Gather()
 	if err != nil {
@@ -62,11 +70,11 @@ func (s *Server) mayReadMetrics(ctx context.Context, r *request) error {
 func (s *Server) gathererFor(r *request) (prometheus.Gatherer, error) {
 	query := r.http.URL.Query()
 	if !query.Has("queue") {
-		return s.metrics.registry, nil
+		return s.metrics.Registry, nil
 	}
 	glob := query.Get("queue")
 	if _, err := path.Match(glob, ""); err != nil || glob == "" || len(glob) > maxGlobBytes {
-		return nil, invalid("queue", "be a pattern of at most %d bytes for the names of queues, such as orders-* (* any characters, ? one, [a-c] one of these)", maxGlobBytes)
+		return nil, apierror.Invalid("queue", "be a pattern of at most %d bytes for the names of queues, such as orders-* (* any characters, ? one, [a-c] one of these)", maxGlobBytes)
 	}
 	some := prometheus.NewRegistry()
 	if s.queueMetrics != nil {

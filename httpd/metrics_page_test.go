@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -190,13 +191,13 @@ func TestMetricsAreReadOneAtATime(t *testing.T) {
 	a := newAPI(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	end, ok := a.server.scraping.turn(ctx, 0)
+	end, ok := a.server.scraping.Turn(ctx, 0)
 	if !ok {
 		t.Fatal("the first reader has no turn")
 	}
 	r := httptest.NewRequest("GET", "/metrics", nil)
 	a.server.metricsOpen = true
-	if _, err := a.server.showMetrics(ctx, &request{http: r, ctx: ctx}); !fsm.HasCode(err, codeBusy) {
+	if _, err := a.server.showMetrics(ctx, &request{http: r, ctx: ctx}); !fsm.HasCode(err, auth.CodeBusy) {
 		t.Errorf("a second reader gets %v", err)
 	}
 	end()

@@ -16,12 +16,14 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // shown returns all metrics by name and labels.
 func (a *api) shown() map[string]float64 {
 	a.t.Helper()
-	families, err := a.server.metrics.registry.Gather()
+	families, err := a.server.metrics.Registry.Gather()
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -180,12 +182,12 @@ func TestMetricsOfPasswordsAndRefreshTokens(t *testing.T) {
 		a.do("POST", "/v1/auth/login", `{"username":"bob"}`) // has no password
 	})
 	refresh := func(token string) { a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+token+`"}`) }
-	a.moved("tokens_", map[string]float64{rejectedToken(refreshReused): 1}, func() {
+	a.moved("tokens_", map[string]float64{rejectedToken("reused"): 1}, func() {
 		refresh(pair.text("refresh_token"))
 		a.node.advance(time.Hour)
 		refresh(pair.text("refresh_token"))
 	})
-	a.moved("tokens_", map[string]float64{rejectedToken(refreshEnded): 1}, func() { refresh(pair.text("refresh_token")) })
+	a.moved("tokens_", map[string]float64{rejectedToken("refresh"): 1}, func() { refresh(pair.text("refresh_token")) })
 }
 
 func TestMetricsOfTokens(t *testing.T) {
@@ -199,7 +201,7 @@ func TestMetricsOfTokens(t *testing.T) {
 		}
 	}
 	a.moved("auth_", map[string]float64{attempts(auth.ByToken, "ok"): 2, attempts(auth.ByToken, "failed"): 3}, func() {
-		a.moved("tokens_", map[string]float64{rejectedToken(tokenInvalid): 1, rejectedToken(tokenRevoked): 1, rejectedToken(tokenExpired): 1}, func() {
+		a.moved("tokens_", map[string]float64{rejectedToken("invalid"): 1, rejectedToken("revoked"): 1, rejectedToken("expired"): 1}, func() {
 			look(good, 200)
 			look("", 401) // no credential
 			look("not.a.token", 401)
@@ -222,7 +224,7 @@ func TestMetricsOfAPIKeysAndLocalSecrets(t *testing.T) {
 	a.server.auth = auth.New(auth.Config{LocalSecret: oneSecret("s3cret")}, a.server.node.(testNode))
 	key := a.must("POST", "/v1/auth/api-keys", `{"name":"k"}`).text("key")
 	a.moved("auth_", map[string]float64{attempts(auth.ByAPIKey, "ok"): 1, attempts(auth.ByAPIKey, "failed"): 2}, func() {
-		a.moved("tokens_", map[string]float64{rejectedToken(apiKeyInvalid): 2}, func() {
+		a.moved("tokens_", map[string]float64{rejectedToken("api_key"): 2}, func() {
 			for _, text := range []string{key, "fqk_short", "fqk_" + strings.Repeat("A", 43)} {
 				a.token = text
 				a.do("GET", "/v1/queues", "")
@@ -256,10 +258,10 @@ func TestMetricsOfRejectedRequests(t *testing.T) {
 	}
 	a.node.err = nil
 	a.moved("http_rejected", map[string]float64{`http_rejected_total{reason="body_too_large"}`: 1}, func() {
-		a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", maxBodyBytes+1)), 413, codeBodyTooLarge)
+		a.expectError(a.do("POST", "/v1/queue/q", strings.Repeat(" ", wire.MaxBodyBytes+1)), 413, apierror.CodeBodyTooLarge)
 	})
 	a.moved("http_rejected", map[string]float64{`http_rejected_total{reason="busy"}`: 1}, func() {
-		a.server.metrics.responded(&request{}, &fsm.Error{Code: codeBusy}, response{status: 429})
+		a.server.countResponse(&request{}, &fsm.Error{Code: auth.CodeBusy}, response{status: 429})
 	})
 	a.moved("http_rejected", nil, func() { a.do("POST", "/v1/queue/q", `{"Action":"Brew"}`) })
 }
@@ -299,7 +301,7 @@ func TestMetricsOfUnknownOutcomes(t *testing.T) {
 func TestMetricNamesFollowTheRules(t *testing.T) {
 	a := newAPI(t)
 	a.must("GET", "/v1/queues", "")
-	problems, err := testutil.GatherAndLint(a.server.metrics.registry)
+	problems, err := testutil.GatherAndLint(a.server.metrics.Registry)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -308,28 +310,18 @@ func TestMetricNamesFollowTheRules(t *testing.T) {
 	}
 }
 
-// Clients can send any method.
-func TestMethodLabel(t *testing.T) {
-	if got := methodLabel("BREW"); got != "other" {
-		t.Errorf("BREW is %q", got)
-	}
-	if got := methodLabel(http.MethodPatch); got != "PATCH" {
-		t.Errorf("PATCH is %q", got)
-	}
-}
-
 // BenchmarkMetricsOfASend measures the metrics of one send.
 func BenchmarkMetricsOfASend(b *testing.B) {
 	s := serverFor(Config{}, newFakeNode(), routes())
-	measure := s.metrics.ofRoute(messagePath, s.actions)
+	measure := s.metrics.OfRoute(messagePath, s.actionsOf(&route{path: messagePath}))
 	r := &request{caller: auth.Caller{Method: auth.ByToken}, action: "SendMessage"}
-	a := response{status: http.StatusOK, value: sentMessage{}}
+	a := response{status: http.StatusOK, value: wire.SentMessage{}}
 	b.ReportAllocs()
 	for b.Loop() {
-		s.metrics.inFlight.Inc()
-		s.metrics.sent.Add(1)
-		measure.observe(http.MethodPost, r.action, a.status, time.Millisecond)
-		s.metrics.responded(r, nil, a)
-		s.metrics.inFlight.Dec()
+		s.metrics.InFlight.Inc()
+		s.metrics.Sent.Add(1)
+		measure.Observe(http.MethodPost, r.action, a.status, time.Millisecond)
+		s.countResponse(r, nil, a)
+		s.metrics.InFlight.Dec()
 	}
 }

@@ -15,6 +15,9 @@ import (
 	"sync"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // checker compares requests and responses with openapi.yaml.
@@ -106,8 +109,8 @@ func (c *checker) checkHeaders(x exchange) error {
 	if op == nil {
 		return nil
 	}
-	optional := []string{"Link", replayedHeader, ignoredHeader}
-	if !mayRetry(x.status) {
+	optional := []string{"Link", wire.ReplayedHeader, ignoredHeader}
+	if !apierror.MayRetry(x.status) {
 		optional = append(optional, "Retry-After")
 	}
 	for name := range responseOf(op, x.status).Headers {
@@ -164,11 +167,11 @@ func matchPath(pattern, path string) (map[string]string, bool) {
 
 // checkNowhere checks the response for a path that is not documented. It must be one of two errors.
 func (c *checker) checkNowhere(x exchange) error {
-	var body errorBody
+	var body apierror.Body
 	if err := json.Unmarshal(x.response, &body); err != nil && x.method != http.MethodHead {
 		return fmt.Errorf("%s %s is not documented, and the response is %d %s", x.method, x.path, x.status, x.response)
 	}
-	if x.status != 404 && x.status != 405 || body.Code != codeNotFound && body.Code != codeMethodNotAllowed {
+	if x.status != 404 && x.status != 405 || body.Code != apierror.CodeNotFound && body.Code != apierror.CodeMethodNotAllowed {
 		return fmt.Errorf("%s %s is not documented, and the response is %d %s", x.method, x.path, x.status, x.response)
 	}
 	return nil
@@ -195,7 +198,7 @@ func (c *checker) checkResponse(op *openapi3.Operation, x exchange) error {
 		return err
 	}
 	if codes := codesOf(op, x.status); codes != nil {
-		var body errorBody
+		var body apierror.Body
 		if err := json.Unmarshal(x.response, &body); err != nil || !slices.Contains(codes, body.Code) || !a.has(body.Code) {
 			return fmt.Errorf("status %d with code %q is not documented; the response is %s", x.status, body.Code, x.response)
 		}
@@ -263,7 +266,7 @@ func actionOf(op *openapi3.Operation, request []byte) (*documentedAction, error)
 	if err != nil {
 		return nil, err
 	}
-	var in actionRequest
+	var in wire.ActionRequest
 	if json.Unmarshal(request, &in) != nil {
 		return nil, nil // the node rejected it
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // TestEveryCodeIsDocumented compares the error codes and their statuses with openapi.yaml and
@@ -17,8 +18,8 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 	text := readDocs(t, "errors.md")
 	documented := statusesOfCodes(t)
 	statuses := map[string]int{}
-	for code, x := range explanations {
-		statuses[(&fsm.Error{Code: code}).PublicCode()] = x.status
+	for code, x := range apierror.Explanations {
+		statuses[(&fsm.Error{Code: code}).PublicCode()] = x.Status
 	}
 	for _, code := range slices.Sorted(maps.Keys(statuses)) {
 		status := statuses[code]
@@ -26,7 +27,7 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		if !strings.Contains(text, row) {
 			t.Errorf("docs/errors.md has no row %q", row)
 		}
-		elsewhere := code == codeNotFound || code == codeMethodNotAllowed // of no operation
+		elsewhere := code == apierror.CodeNotFound || code == apierror.CodeMethodNotAllowed // of no operation
 		if !elsewhere && documented[code] != status {
 			t.Errorf("openapi.yaml has %s with status %d, want %d", code, documented[code], status)
 		}

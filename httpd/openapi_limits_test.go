@@ -9,6 +9,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // TestLimitsInSentences checks the limits that only the text of the document has.
@@ -42,8 +44,8 @@ func TestLimitsInSentences(t *testing.T) {
 		"A text of up to 1 KiB":                                          fsm.MaxProgressBytes == 1<<10,
 		"For one message, from 0 to 20":                                  fsm.MaxWait == 20*time.Second,
 		"can have 16 KiB together":                                       fsm.MaxSetBytes == 16<<10,
-		"more than 8 MiB (messages)":                                     maxBodyBytes == 8<<20,
-		"64 KiB (other requests) or 8 KiB (requests without credentials": maxSmallBodyBytes == 64<<10 && maxPublicBodyBytes == 8<<10,
+		"more than 8 MiB (messages)":                                     wire.MaxBodyBytes == 8<<20,
+		"64 KiB (other requests) or 8 KiB (requests without credentials": wire.MaxSmallBodyBytes == 64<<10 && wire.MaxPublicBodyBytes == 8<<10,
 	} {
 		if !ok || !strings.Contains(text, sentence) {
 			t.Errorf("openapi.yaml lacks %q, or the limit is another one", sentence)
@@ -99,7 +101,7 @@ func TestLimitsOfTheDocumentAreThoseOfTheHandlers(t *testing.T) {
 			tried++
 			got := a.do(r.method, r.path, edge.body)
 			if refused := got.status == 400 && strings.Contains(got.text("detail"), edge.field); refused == edge.allowed {
-				t.Errorf("%s with %s: allowed by the document: %v, response %d %s", name, clip(edge.body), edge.allowed, got.status, got.body)
+				t.Errorf("%s with %s: allowed by the document: %v, response %d %s", name, decode.Clip(edge.body), edge.allowed, got.status, got.body)
 			}
 		}
 	}

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // markdownBlock is a code block of docs/api.md.
@@ -58,7 +61,7 @@ func TestExamplesOfTheMarkdown(t *testing.T) {
 			continue
 		}
 		shown[op.OperationID] = true
-		var in actionRequest
+		var in wire.ActionRequest
 		if json.Unmarshal(x.request, &in) == nil {
 			shown[in.Action] = true
 		}
@@ -112,7 +115,7 @@ func TestMarkdownNamesEverything(t *testing.T) {
 	c, text := documentOf(t), readDocs(t, "api.md")
 	for path, item := range c.doc.Paths.Map() {
 		for method, op := range item.Operations() {
-			if path != patternOf(messagePath) && !strings.Contains(text, "`"+method+" "+path+"`") {
+			if path != metrics.PatternOf(messagePath) && !strings.Contains(text, "`"+method+" "+path+"`") {
 				t.Errorf("docs/api.md does not have `%s %s`", method, path)
 			}
 			for _, p := range op.Parameters {

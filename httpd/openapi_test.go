@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
 )
 
 func documentOf(t *testing.T) *checker {
@@ -50,7 +53,7 @@ func TestEveryRouteIsDocumented(t *testing.T) {
 		if rt.path == "/docs/:file" {
 			continue
 		}
-		op, _, _ := c.find(rt.method, patternOf(rt.path))
+		op, _, _ := c.find(rt.method, metrics.PatternOf(rt.path))
 		switch {
 		case op == nil:
 			t.Errorf("%s %s is not documented", rt.method, rt.path)
@@ -196,7 +199,7 @@ func TestParametersAreThoseOfTheHandlers(t *testing.T) {
 	a := newStateAPI(t)
 	c := documentOf(t)
 	for _, rt := range routes() {
-		op, _, _ := c.find(rt.method, patternOf(rt.path))
+		op, _, _ := c.find(rt.method, metrics.PatternOf(rt.path))
 		if op == nil || rt.path == "/metrics" || op.OperationID == "deleteAPIKey" { // which ignore other parameters
 			continue
 		}
@@ -247,7 +250,7 @@ func TestExamplesOfTheFirstDocument(t *testing.T) {
 	}
 	for _, rejection := range []string{`{"detail": "Queue not found."}`, `{"detail": "Queue with the given name already exists."}`} {
 		var body map[string]string
-		known := []string{explanations["queue_not_found"].text, explanations["queue_exists"].text}
+		known := []string{apierror.Explanations["queue_not_found"].Text, apierror.Explanations["queue_exists"].Text}
 		if err := json.Unmarshal([]byte(rejection), &body); err != nil || !slices.Contains(known, body["detail"]) {
 			t.Errorf("no error has the text %s: %v", rejection, err)
 		}

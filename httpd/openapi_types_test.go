@@ -8,38 +8,41 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // requestTypes are the Go types of the documented requests, by schema.
 var requestTypes = map[string]any{
 	"NewUser": newUser{}, "Credentials": credentials{}, "PasswordChange": passwordChange{}, "PasswordReset": passwordReset{},
 	"RefreshToken": refreshRequest{}, "Logout": logoutRequest{}, "UserChange": userChange{}, "NewAPIKey": newAPIKey{}, "APIKeyChange": apiKeyChange{},
-	"NewQueue": new(newQueue).object().target(), "QueueChange": new(queueChange).object().target(), "SendMessage": newMessage{}, "TypedAttribute": typedAttribute{},
-	"ReceiveMessage": receiveRequest{}, "DeleteMessage": deletion{}, "ChangeMessageVisibility": visibilityRequest{},
-	"SendMessageBatch": sendBatch{}, "SendEntry": sendEntry{}, "DeleteMessageBatch": deleteBatch{}, "DeleteEntry": deleteEntry{},
-	"ChangeMessageVisibilityBatch": batchOf[visibilityEntry]{}, "VisibilityEntry": visibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
-	"TaskChange": taskChange{}, "PeekMessage": peekRequest{}, "MessageFilter": messageFilter{},
-	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": messageFields{}, "FollowUp": followUp{},
-	"ReturnMessage": returnRequest{}, "ReturnMessageBatch": batchOf[returnEntry]{}, "ReturnEntry": returnEntry{}, "NewSet": newSet{},
-	"NewIssuer": newIssuer{}, "SavedStep": savedStep{}, "Wait": jobWait{}, "Child": sendFields{}, "SignalMessage": signalRequest{},
+	"NewQueue": new(newQueue).object().target(), "QueueChange": new(queueChange).object().target(), "SendMessage": wire.NewMessage{}, "TypedAttribute": wire.TypedAttribute{},
+	"ReceiveMessage": wire.ReceiveRequest{}, "DeleteMessage": wire.Deletion{}, "ChangeMessageVisibility": wire.VisibilityRequest{},
+	"SendMessageBatch": wire.SendBatch{}, "SendEntry": wire.SendEntry{}, "DeleteMessageBatch": wire.DeleteBatch{}, "DeleteEntry": wire.DeleteEntry{},
+	"ChangeMessageVisibilityBatch": wire.BatchOf[wire.VisibilityEntry]{}, "VisibilityEntry": wire.VisibilityEntry{}, "NewLeader": newLeader{}, "NewJoinToken": newJoinToken{},
+	"TaskChange": taskChange{}, "PeekMessage": wire.PeekRequest{}, "MessageFilter": wire.MessageFilter{},
+	"NewSchedule": newSchedule{}, "ScheduleChange": scheduleFields{}, "ScheduledMessage": wire.MessageFields{}, "FollowUp": wire.FollowUp{},
+	"ReturnMessage": wire.ReturnRequest{}, "ReturnMessageBatch": wire.BatchOf[wire.ReturnEntry]{}, "ReturnEntry": wire.ReturnEntry{}, "NewSet": newSet{},
+	"NewIssuer": newIssuer{}, "SavedStep": wire.SavedStep{}, "Wait": wire.JobWait{}, "Child": wire.SendFields{}, "SignalMessage": wire.SignalRequest{},
 }
 
 // responseTypes are the Go types of the documented responses, by schema.
 var responseTypes = map[string]any{
-	"Error": errorBody{}, "Confirmation": statement{}, "Username": named{}, "Tokens": tokenPair{}, "Users": userList{}, "User": userView{},
+	"Error": apierror.Body{}, "Confirmation": statement{}, "Username": named{}, "Tokens": tokenPair{}, "Users": userList{}, "User": userView{},
 	"UserRights": rightsOf{}, "Caller": callerView{}, "CreatedAPIKey": createdAPIKey{}, "APIKeys": apiKeyList{}, "APIKey": apiKeyView{}, "Queues": queueList{},
-	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": sentMessage{}, "ReceivedMessages": receivedMessages{},
-	"Message": receivedMessage{}, "DeleteResult": deleteOutcome{}, "BatchResult": batchResponse{}, "BatchSuccess": batchSuccess{},
-	"BatchFailure": batchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
+	"Queue": queueView{}, "QueueDetails": detailsType(), "SentMessage": wire.SentMessage{}, "ReceivedMessages": wire.ReceivedMessages{},
+	"Message": wire.ReceivedMessage{}, "DeleteResult": wire.DeleteOutcome{}, "BatchResult": wire.BatchResponse{}, "BatchSuccess": wire.BatchSuccess{},
+	"BatchFailure": wire.BatchFailure{}, "Cluster": clusterView{}, "Member": cluster.MemberView{}, "StateHash": cluster.StateHash{},
 	"Leader": currentLeader{}, "ResumedCluster": resumedCluster{}, "CreatedJoinToken": createdJoinToken{}, "JoinTokens": joinTokenList{}, "JoinToken": joinTokenView{},
-	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": returnedMessage{},
+	"AuditRecords": auditList{}, "AuditRecord": auditView{}, "Liveness": liveness{}, "Readiness": readiness{}, "ReturnedMessage": wire.ReturnedMessage{},
 	"Schedules": scheduleList{}, "Schedule": scheduleView{}, "DeletedMessage": deletedMessage{}, "Sets": setList{}, "Set": setView{},
 	"Workers": workerList{}, "Worker": workerView{}, "MissingNode": cluster.MissingNode{},
 	"WorkerProcesses": processList{}, "WorkerProcess": processView{}, "WorkerQueue": cluster.ProcessQueue{}, "FoundJobs": foundJobs{},
 	"Issuers": issuerList{}, "Issuer": issuerView{}, "IssuerRule": issuerRule{},
 	"StartedTask": startedTask{}, "History": sampleList{}, "Sample": sampleView{},
-	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": peekResponse{}, "PeekedMessage": peekedMessage{}, "Failure": failure{},
-	"Step": stepView{}, "Waiting": waitingView{}, "Parent": parentView{}, "SignalledMessage": signalledMessage{},
+	"Groups": groupList{}, "Group": groupView{}, "Tasks": taskList{}, "Task": taskView{}, "PeekedMessages": wire.PeekResponse{}, "PeekedMessage": wire.PeekedMessage{}, "Failure": wire.Failure{},
+	"Step": wire.StepView{}, "Waiting": wire.WaitingView{}, "Parent": wire.ParentView{}, "SignalledMessage": signalledMessage{},
 }
 
 // detailsType returns a struct with the fields of queueDetails. Those that not every queue has are optional.
@@ -70,8 +73,8 @@ func TestFieldsAreDocumented(t *testing.T) {
 			continue
 		}
 		var fields, required []string
-		for _, f := range reflect.VisibleFields(pointedAt(reflect.TypeOf(value))) {
-			if field := jsonName(f); field != "" && field != "-" && field != "Action" {
+		for _, f := range reflect.VisibleFields(decode.PointedAt(reflect.TypeOf(value))) {
+			if field := decode.JSONName(f); field != "" && field != "-" && field != "Action" {
 				fields = append(fields, field)
 				deprecated := ref.Value.Properties[field] != nil && ref.Value.Properties[field].Value.Deprecated // examples leave it out
 				if !strings.Contains(f.Tag.Get("json"), ",omit") && !deprecated {

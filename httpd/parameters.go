@@ -10,6 +10,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // Values of ?consistency.
@@ -32,7 +34,7 @@ func (r *request) reader(p parameters) (reader, error) {
 	case stale:
 		return r.caller.ReadStale, nil
 	}
-	return nil, invalid("consistency", "be %s (the default) or %s, which reads this node without asking the leader", linearizable, stale)
+	return nil, apierror.Invalid("consistency", "be %s (the default) or %s, which reads this node without asking the leader", linearizable, stale)
 }
 
 // parameters is the query string of a URL.
@@ -43,16 +45,16 @@ type parameters struct{ url.Values }
 func (r *request) parameters(known ...string) (parameters, error) {
 	values, err := url.ParseQuery(r.http.URL.RawQuery)
 	if err != nil {
-		return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: "The part of the URL behind the question mark can't be read: " + clip(err.Error()) + "."}
+		return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: "The part of the URL behind the question mark can't be read: " + decode.Clip(err.Error()) + "."}
 	}
 	for _, name := range sortedNames(values) { // sorted, so that the error is always the same
 		switch {
 		case !slices.Contains(known, name):
-			return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: strconv.Quote(clip(name)) + " is not a parameter of this request; it has " + strings.Join(known, ", ") + "."}
+			return parameters{}, &fsm.Error{Code: fsm.CodeInvalid, Detail: strconv.Quote(decode.Clip(name)) + " is not a parameter of this request; it has " + strings.Join(known, ", ") + "."}
 		case len(values[name]) > 1:
-			return parameters{}, invalid(name, "be given only once")
+			return parameters{}, apierror.Invalid(name, "be given only once")
 		case !utf8.ValidString(values.Get(name)):
-			return parameters{}, invalid(name, "be valid UTF-8")
+			return parameters{}, apierror.Invalid(name, "be valid UTF-8")
 		}
 	}
 	return parameters{values}, nil

@@ -11,6 +11,9 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // queueView is the JSON of a queue.
@@ -56,7 +59,7 @@ func (d queueDetails) object() object {
 	q := d.info
 	o := slices.Concat(object{{"name", q.GetName()}, {"message_count", viewOf(q).MessageCount}}, viewOfSettings(q.GetSettings()), object{
 		{"ready", q.GetReady()}, {"leased", q.GetLeased()}, {"delayed", q.GetDelayed()}, {"dead", q.GetDead()}, {"finished", q.GetFinished()},
-		{"waiting", q.GetWaiting()}, {"oldest_message_age", d.oldest}, {"created", timestampOf(q.GetCreatedMs())}, {"modified", timestampOf(q.GetModifiedMs())},
+		{"waiting", q.GetWaiting()}, {"oldest_message_age", d.oldest}, {"created", wire.TimestampOf(q.GetCreatedMs())}, {"modified", wire.TimestampOf(q.GetModifiedMs())},
 	})
 	if n := q.GetNeededBy(); n != nil {
 		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
@@ -146,22 +149,22 @@ func (s *Server) listQueues(ctx context.Context, r *request) (any, error) {
 // queueFilter returns the query for the queues that a request selects.
 func queueFilter(p parameters) (*fsmpb.ListQueues, error) {
 	q := &fsmpb.ListQueues{Prefix: p.Get("prefix"), DeadLetterQueue: p.Get("dead_letter_queue"), Details: p.Get("details") == "true"}
-	if q.Prefix != "" && !isQueueName(q.Prefix) {
-		return nil, invalid("prefix", "be the start of a queue name, %s", queueNameRule)
+	if q.Prefix != "" && !decode.IsQueueName(q.Prefix) {
+		return nil, apierror.Invalid("prefix", "be the start of a queue name, %s", decode.QueueNameRule)
 	}
-	if p.Has("dead_letter_queue") && !isQueueName(q.DeadLetterQueue) {
-		return nil, invalid("dead_letter_queue", "be the name of a queue, %s", queueNameRule)
+	if p.Has("dead_letter_queue") && !decode.IsQueueName(q.DeadLetterQueue) {
+		return nil, apierror.Invalid("dead_letter_queue", "be the name of a queue, %s", decode.QueueNameRule)
 	}
 	if p.Has("details") && !q.Details && p.Get("details") != "false" {
-		return nil, invalid("details", "be true or false")
+		return nil, apierror.Invalid("details", "be true or false")
 	}
 	if q.WithTemporary = p.Get("temporary") == "true"; p.Has("temporary") && !q.WithTemporary && p.Get("temporary") != "false" {
-		return nil, invalid("temporary", "be true or false")
+		return nil, apierror.Invalid("temporary", "be true or false")
 	}
 	if p.Has("tag") {
 		name, value, _ := strings.Cut(p.Get("tag"), "=")
 		if !isTagName(name) || !isTagValue(value) {
-			return nil, invalid("tag", "be a tag such as team=payments, or only its name")
+			return nil, apierror.Invalid("tag", "be a tag such as team=payments, or only its name")
 		}
 		q.Tag = &fsmpb.Tag{Name: name, Value: value}
 	}

@@ -8,28 +8,30 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // queueSettings are the settings in a request.
 type queueSettings struct {
-	numbers         map[string]*integer // by the names in fsm.QueueSettings
+	numbers         map[string]*decode.Integer // by the names in fsm.QueueSettings
 	switches        map[string]**bool
 	deadLetterQueue *string
 	tags            tags
 	sqsAttributes   tags
-	topics          *boundedList[string]
+	topics          *decode.BoundedList[string]
 }
 
 // object returns the JSON of the settings, whose members point into q.
 func (q *queueSettings) object() object {
 	o := object{{"dead_letter_queue", &q.deadLetterQueue}, {"tags", &q.tags}, {"sqs_attributes", &q.sqsAttributes}, {"topics", &q.topics}}
-	q.numbers, q.switches = map[string]*integer{}, map[string]**bool{}
+	q.numbers, q.switches = map[string]*decode.Integer{}, map[string]**bool{}
 	for _, s := range fsm.QueueSettings {
 		if s.Switch {
 			q.switches[s.Name] = new(*bool)
 			o = append(o, member{s.Name, q.switches[s.Name]})
 		} else {
-			q.numbers[s.Name] = new(integer)
+			q.numbers[s.Name] = new(decode.Integer)
 			o = append(o, member{s.Name, q.numbers[s.Name]})
 		}
 	}
@@ -37,14 +39,14 @@ func (q *queueSettings) object() object {
 }
 
 // given returns what the request has for a setting. A switch is 1 or 0, as in the state machine.
-func (q *queueSettings) given(s fsm.QueueSetting) integer {
+func (q *queueSettings) given(s fsm.QueueSetting) decode.Integer {
 	if !s.Switch {
 		return *q.numbers[s.Name]
 	}
 	on := *q.switches[s.Name]
-	i := integer{given: on != nil, valid: true}
+	i := decode.Integer{Given: on != nil, Valid: true}
 	if on != nil && *on {
-		i.value = 1
+		i.Value = 1
 	}
 	return i
 }
@@ -53,24 +55,24 @@ func (q *queueSettings) given(s fsm.QueueSetting) integer {
 func (q *queueSettings) put(command proto.Message, isNew bool) error {
 	for _, setting := range fsm.QueueSettings {
 		if setting.Name == "max_retry_delay" {
-			setting.Default = fsm.DefaultMaxRetryDelay(q.numbers["retry_delay"].value)
+			setting.Default = fsm.DefaultMaxRetryDelay(q.numbers["retry_delay"].Value)
 		}
-		value, err := q.given(setting).between(setting.Name, setting.Min, setting.Max, setting.Default)
-		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && !q.given(setting).quoted && (err != nil || value > 0 && value < least) {
-			return invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
+		value, err := q.given(setting).Between(setting.Name, setting.Min, setting.Max, setting.Default)
+		if least := int64(fsm.MinRetention.Seconds()); setting.Name == "retention" && !q.given(setting).Quoted && (err != nil || value > 0 && value < least) {
+			return apierror.Invalid("retention", "be 0, so that messages never expire, or a whole number of seconds from %d to %d", least, setting.Max)
 		}
-		if least := int64(fsm.MinIdle.Seconds()); setting.Name == "delete_when_idle" && !q.given(setting).quoted && (err != nil || value > 0 && value < least) {
-			return invalid("delete_when_idle", "be 0, so that the queue is permanent, or a whole number of seconds from %d to %d", least, setting.Max)
+		if least := int64(fsm.MinIdle.Seconds()); setting.Name == "delete_when_idle" && !q.given(setting).Quoted && (err != nil || value > 0 && value < least) {
+			return apierror.Invalid("delete_when_idle", "be 0, so that the queue is permanent, or a whole number of seconds from %d to %d", least, setting.Max)
 		}
 		if err != nil {
 			return err
 		}
-		if isNew || q.given(setting).given {
+		if isNew || q.given(setting).Given {
 			setting.Put(command, value)
 		}
 	}
-	if q.deadLetterQueue != nil && *q.deadLetterQueue != "" && !isQueueName(*q.deadLetterQueue) {
-		return invalid("dead_letter_queue", "be empty, or the name of a queue, %s", queueNameRule)
+	if q.deadLetterQueue != nil && *q.deadLetterQueue != "" && !decode.IsQueueName(*q.deadLetterQueue) {
+		return apierror.Invalid("dead_letter_queue", "be empty, or the name of a queue, %s", decode.QueueNameRule)
 	}
 	if err := checkQueueNames("topics", q.topicList().GetNames()); err != nil {
 		return err
@@ -93,7 +95,7 @@ func (q *newQueue) object() object {
 
 // settings checks the request and returns the settings of the queue.
 func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
-	if err := checkNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).value == 1); err != nil {
+	if err := decode.CheckNewQueueName(q.name, q.given(fsm.QueueSettingOf("fifo")).Value == 1); err != nil {
 		return nil, err
 	}
 	s := &fsmpb.QueueSettings{Tags: q.tags, SqsAttributes: q.sqsAttributes.withValues(), Topics: q.topicList().GetNames()}
@@ -104,7 +106,7 @@ func (q *newQueue) settings() (*fsmpb.QueueSettings, error) {
 // queueChange is a request to change the settings.
 type queueChange struct {
 	queueSettings
-	removeTags, removeSubscribers, nonblockingTopics boundedList[string]
+	removeTags, removeSubscribers, nonblockingTopics decode.BoundedList[string]
 }
 
 func (q *queueChange) object() object {
@@ -115,13 +117,13 @@ func (q *queueChange) object() object {
 // update returns the command for a change, without the name of the queue.
 func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	for _, s := range fsm.QueueSettings {
-		if s.Fixed && q.given(s).given {
-			return nil, invalid(s.Name, "not be given here, because it cannot change. Create another queue")
+		if s.Fixed && q.given(s).Given {
+			return nil, apierror.Invalid(s.Name, "not be given here, because it cannot change. Create another queue")
 		}
 	}
 	for _, name := range q.removeTags {
 		if slices.ContainsFunc(q.tags, func(t *fsmpb.Tag) bool { return t.GetName() == name }) {
-			return nil, invalid("remove_tags", "not have the tag %s, which tags sets", clip(name))
+			return nil, apierror.Invalid("remove_tags", "not have the tag %s, which tags sets", decode.Clip(name))
 		}
 	}
 	u := &fsmpb.UpdateQueue{DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, RemoveTags: q.removeTags, SqsAttributes: q.sqsAttributes}
@@ -132,7 +134,7 @@ func (q *queueChange) update() (*fsmpb.UpdateQueue, error) {
 	u.NonblockingTopics = q.nonblockingTopics
 	for _, name := range u.NonblockingTopics {
 		if !slices.Contains(u.Topics.GetNames(), name) {
-			return nil, invalid("nonblocking_topics", "have only names that are also in the topics of this request, unlike %s", clip(name))
+			return nil, apierror.Invalid("nonblocking_topics", "have only names that are also in the topics of this request, unlike %s", decode.Clip(name))
 		}
 	}
 	return u, q.put(u, false)
@@ -167,10 +169,10 @@ var sqsAttributeNames = []string{
 func checkSQSAttributes(attributes tags) error {
 	for _, a := range attributes {
 		if !slices.Contains(sqsAttributeNames, a.GetName()) {
-			return invalid("sqs_attributes", "have only these attributes: %s. Each of the others is a setting of its own", strings.Join(sqsAttributeNames, ", "))
+			return apierror.Invalid("sqs_attributes", "have only these attributes: %s. Each of the others is a setting of its own", strings.Join(sqsAttributeNames, ", "))
 		}
 		if len(a.GetValue()) > fsm.MaxAttributeBytes {
-			return invalid("sqs_attributes."+a.GetName(), "be at most %d bytes", fsm.MaxAttributeBytes)
+			return apierror.Invalid("sqs_attributes."+a.GetName(), "be at most %d bytes", fsm.MaxAttributeBytes)
 		}
 	}
 	return nil

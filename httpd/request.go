@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -19,16 +21,16 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/cert"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
-const (
-	// requestTime limits how long the cluster may take for a request. The wait of a long poll comes
-	// on top.
-	requestTime = 4 * time.Second
-	// maxRequestIDBytes limits the X-Request-Id of a client.
-	maxRequestIDBytes = 128
-)
+// maxRequestIDBytes limits the X-Request-Id of a client.
+const maxRequestIDBytes = 128
 
 // request is an HTTP request and what its handler adds to the response.
 type request struct {
@@ -36,12 +38,12 @@ type request struct {
 	ctx    context.Context     // ends when the client disconnects; carries the request ID to other nodes
 	writer http.ResponseWriter // only for deadlines; respond.go writes the response
 	id     string
-	params gin.Params  // still escaped: see param
-	queue  string      // {name} in the path
-	body   []byte      // valid until the handler returns
-	held   heldMemory  // memory for the response; reply releases it
-	caller auth.Caller // who sent it
-	action string      // of a message request or an SQS request
+	params gin.Params       // still escaped: see param
+	queue  string           // {name} in the path
+	body   []byte           // valid until the handler returns
+	held   quota.HeldMemory // memory for the response; reply releases it
+	caller auth.Caller      // who sent it
+	action string           // of a message request or an SQS request
 
 	signature *auth.Signature // of an SQS request; nil: none, or it need not be checked
 
@@ -76,12 +78,12 @@ func (r *request) identified(by auth.Caller, err error) error {
 
 // serve returns the handler of a route. It measures and logs each request.
 func (s *Server) serve(rt *route) gin.HandlerFunc {
-	measure := s.metrics.ofRoute(rt.path, s.actionsOf(rt))
+	measure := s.metrics.OfRoute(rt.path, s.actionsOf(rt))
 	ofAPI := strings.HasPrefix(rt.path, "/v1/")
 	return func(c *gin.Context) {
 		started := time.Now()
-		s.metrics.inFlight.Inc()
-		defer s.metrics.inFlight.Dec()
+		s.metrics.InFlight.Inc()
+		defer s.metrics.InFlight.Dec()
 		r := &request{http: c.Request, writer: c.Writer, params: c.Params, id: requestID(c.Request.Header), caller: s.auth.Anonymous()}
 		r.ctx, r.queue = cluster.WithRequestID(c.Request.Context(), r.id), r.param("name")
 		c.Writer.Header()["X-Request-Id"] = []string{r.id}
@@ -93,8 +95,8 @@ func (s *Server) serve(rt *route) gin.HandlerFunc {
 			discardBody(r)
 		}
 		a, err := s.reply(c.Writer, rt, r, value, err)
-		measure.observe(r.http.Method, r.action, a.status, time.Since(started))
-		s.metrics.responded(r, err, a)
+		measure.Observe(r.http.Method, r.action, a.status, time.Since(started))
+		s.countResponse(r, err, a)
 		s.logRequest(r, a.status, err, started)
 	}
 }
@@ -103,7 +105,7 @@ func (s *Server) serve(rt *route) gin.HandlerFunc {
 func (s *Server) run(rt *route, r *request) (value any, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &fsm.Error{Code: codeInternal, Unknown: true, Cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
+			err = &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
 		}
 	}()
 	if err := s.checkConnection(rt, r); err != nil {
@@ -120,7 +122,7 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 			checked = &post
 		}
 		if err := s.crossOrigin.Check(checked); err != nil {
-			return nil, &fsm.Error{Code: codeForeignPage, Cause: err}
+			return nil, &fsm.Error{Code: apierror.CodeForeignPage, Cause: err}
 		}
 	}
 	switch {
@@ -143,13 +145,13 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 		if err := s.beginPoll(r); err != nil {
 			return nil, err
 		}
-		defer s.polls.release(r.caller.ID, 1)
+		defer s.polls.Release(r.caller.ID, 1)
 	}
 	if rt.kind == write {
-		b := s.buffers.get()
-		defer s.buffers.put(b)
+		b := s.buffers.Get()
+		defer s.buffers.Put(b)
 		held, err := s.readBody(rt, r, b)
-		defer held.release()
+		defer held.Release()
 		if err != nil {
 			return nil, err
 		}
@@ -161,14 +163,14 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 	} else {
 		r.body = bytes.TrimPrefix(r.body, []byte(input.ByteOrderMark))
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, requestTime)
+	ctx, cancel := context.WithTimeout(r.ctx, wire.RequestTime)
 	defer cancel()
 	return rt.handler(s, ctx, r)
 }
 
 // requestID returns the client's X-Request-Id if it is safe in logs, or a new ID.
 func requestID(h http.Header) string {
-	if id := h.Get("X-Request-Id"); id != "" && len(id) <= maxRequestIDBytes && isWord(id, "-_.") {
+	if id := h.Get("X-Request-Id"); id != "" && len(id) <= maxRequestIDBytes && decode.IsWord(id, "-_.") {
 		return id
 	}
 	var b [16]byte
@@ -183,7 +185,7 @@ func (s *Server) logRequest(r *request, status int, err error, started time.Time
 	if err == nil && !s.logger.IsDebug() {
 		return
 	}
-	args := []any{"method", r.http.Method, "path", clip(r.http.URL.Path), "status", status, "request_id", r.id,
+	args := []any{"method", r.http.Method, "path", decode.Clip(r.http.URL.Path), "status", status, "request_id", r.id,
 		"duration", time.Since(started)}
 	if err != nil {
 		args = append(args, "error", err)
@@ -205,4 +207,94 @@ func (s *Server) logRequest(r *request, status int, err error, started time.Time
 		return
 	}
 	s.logger.Debug("request", args...)
+}
+
+// maxBodyOf returns the limit for the body of a request.
+func maxBodyOf(rt *route, r *request) int64 {
+	switch {
+	case r.caller.ID == 0:
+		return wire.MaxPublicBodyBytes
+	case rt.path == messagePath, rt.path == sqsPath, rt.access == browser:
+		return wire.MaxBodyBytes
+	}
+	return wire.MaxSmallBodyBytes
+}
+
+// readBody reads the body into b. The caller must release held when it no longer uses the body,
+// even after an error.
+func (s *Server) readBody(rt *route, r *request, b *bytes.Buffer) (held *quota.Holding, err error) {
+	held = &quota.Holding{Quota: s.bodies, User: r.caller.ID}
+	if e := r.http.Header.Get("Content-Encoding"); e != "" && e != "identity" {
+		return held, &fsm.Error{Code: apierror.CodeUnsupportedEncoding, Detail: "The body must not be compressed: send it without Content-Encoding."}
+	}
+	limit := maxBodyOf(rt, r)
+	if err := wire.ReadInto(b, r.http.Body, r.http.ContentLength, limit, held); err != nil {
+		return held, wire.BodyError(err, limit, s.bodies)
+	}
+	r.body = b.Bytes()
+	if len(r.body) <= wire.FreeBodyBytes {
+		return held, nil
+	}
+	fields := wire.CountFields(r.body)
+	if fields > wire.MaxBodyFields {
+		return held, &fsm.Error{Code: fsm.CodeInvalid, Detail: fmt.Sprintf("The body must have at most %d fields, those of inner objects included.", wire.MaxBodyFields)}
+	}
+	if !held.Grow(held.N + int64(fields)*wire.FieldBytes) {
+		return held, wire.BodyError(wire.ErrBodiesFull, limit, s.bodies)
+	}
+	return held, nil
+}
+
+// discardBody reads the rest of a rejected request, because many clients send everything before
+// they read the response. Otherwise they would only see a broken connection.
+func discardBody(r *request) {
+	if r.http.Header.Get("Expect") != "" || r.http.ContentLength > wire.MaxDiscardBytes {
+		return // the connection closes after the response
+	}
+	// The response will get the same error from the connection.
+	_, _ = io.CopyN(io.Discard, r.http.Body, wire.MaxDiscardBytes)
+}
+
+// countResponse counts the errors and the credential of a request. verify counts passwords.
+func (s *Server) countResponse(r *request, err error, a response) {
+	if r.caller.Method != auth.ByNothing && a.status != http.StatusServiceUnavailable {
+		s.metrics.Attempted(r.caller.Method, a.status != http.StatusUnauthorized && !(r.caller.Method == auth.ByLocalSecret && a.status == http.StatusForbidden))
+	}
+	if err == nil {
+		return
+	}
+	if body, ok := a.value.(apierror.Body); ok && body.Outcome == apierror.OutcomeUnknown {
+		s.metrics.Unknown.Inc()
+	}
+	if e, ok := errors.AsType[*fsm.Error](err); ok {
+		s.metrics.CountRejection(r.caller.Method, e)
+	}
+}
+
+// checkConnection rejects requests of other machines that are not encrypted, or that lack a client
+// certificate if the node wants one.
+func (s *Server) checkConnection(rt *route, r *request) error {
+	encrypted := r.http.TLS != nil
+	switch {
+	case rt.path == "/livez", rt.path == "/readyz", rt.path == "/metrics" && s.metricsOpen:
+	case !encrypted && s.plainHTTP:
+	case encrypted && (!cert.WantsClientCertificates(s.certificate) || len(r.http.TLS.PeerCertificates) > 0):
+	case auth.IsLocal(r.http):
+	case encrypted:
+		return &fsm.Error{Code: apierror.CodeCertificateRequired}
+	case s.certificate == nil:
+		return &fsm.Error{Code: apierror.CodeHTTPSRequired, Detail: "This node has no certificate, so it serves only its own machine, under localhost. " +
+			"Start it with --tls-cert and --tls-key, or with --plain-http if a load balancer encrypts."}
+	default:
+		return &fsm.Error{Code: apierror.CodeHTTPSRequired}
+	}
+	return nil
+}
+
+// checkQueueInPath returns queue_not_found for an invalid name in the path.
+func checkQueueInPath(r *request) error {
+	if !decode.IsQueueName(r.queue) {
+		return &fsm.Error{Code: fsm.CodeQueueNotFound}
+	}
+	return nil
 }

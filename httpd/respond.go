@@ -11,15 +11,13 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/httpd/console"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/stream"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
-)
-
-// Outcomes of a failed write.
-const (
-	outcomeNotApplied = "not_applied"
-	outcomeUnknown    = "unknown"
 )
 
 // page is a response that is not JSON.
@@ -30,15 +28,6 @@ type page struct {
 	caching     string // Cache-Control; empty: none
 	body        []byte
 	own         bool // created for this response, so it needs memory
-}
-
-// errorBody is the JSON of every error.
-type errorBody struct {
-	Detail    string `json:"detail"`
-	Code      string `json:"code"`
-	Right     string `json:"right,omitempty"` // the missing one, only if the code is forbidden
-	RequestID string `json:"request_id"`
-	Outcome   string `json:"outcome,omitempty"` // only for writes
 }
 
 // response is a response that has not been written yet.
@@ -54,7 +43,8 @@ type response struct {
 // responseTo builds the response for the results of a handler.
 func responseTo(value any, err error, rt *route, requestID string) response {
 	if err != nil {
-		return errorResponse(err, requestID, rt.kind == write)
+		status, retryAfter, body := apierror.Response(err, requestID, rt.kind == write)
+		return response{status: status, retryAfter: retryAfter, value: body}
 	}
 	if r, ok := value.(readiness); ok && !r.ready() {
 		return response{status: http.StatusServiceUnavailable, value: value}
@@ -68,41 +58,18 @@ func responseTo(value any, err error, rt *route, requestID string) response {
 	return response{status: statusOf(rt, value), value: value}
 }
 
-// errorResponse builds the response to a failed request. The text of an unexpected error is only
-// for the log.
-func errorResponse(err error, requestID string, isWrite bool) response {
-	e := &fsm.Error{Code: codeInternal, Unknown: true}
-	errors.As(err, &e)
-	status, code, detail := explain(e)
-	body := errorBody{Detail: detail, Code: code, RequestID: requestID}
-	if code == fsm.CodeForbidden && len(e.Names) > 0 {
-		body.Right = e.Names[0]
-	}
-	if isWrite {
-		body.Outcome = outcomeNotApplied
-		if e.Unknown {
-			body.Outcome = outcomeUnknown
-		}
-	}
-	a := response{status: status, value: body}
-	if mayRetry(status) {
-		a.retryAfter = max(e.RetryAfter, time.Second)
-	}
-	return a
-}
-
 // reply writes the response for the results of a handler. It returns the error of the handler, or
 // the one that replaced its response.
 func (s *Server) reply(w http.ResponseWriter, rt *route, r *request, value any, err error) (response, error) {
-	defer r.held.release()
+	defer r.held.Release()
 	if d, ok := value.(download); ok {
 		if err := d.send(w, r.http.Method == http.MethodHead, s.limits.Download); err != nil {
 			s.logger.Warn("download ended early", "request_id", r.id, "error", err)
 		}
 		return response{status: rt.success}, nil
 	}
-	if u, ok := value.(upgrade); ok {
-		return response{status: s.acceptStream(w, r, u)}, nil
+	if u, ok := value.(stream.Upgrade); ok {
+		return response{status: s.streams.Accept(w, r.http, r.caller, r.id, u)}, nil
 	}
 	if rt.path == sqsPath && value == nil {
 		value = sqs.Fail(s.sqsRequest(r), err)
@@ -113,8 +80,8 @@ func (s *Server) reply(w http.ResponseWriter, rt *route, r *request, value any, 
 	if out, ok := value.(*console.Response); ok && err == nil {
 		return s.replyConsole(w, r, out)
 	}
-	b := s.buffers.get()
-	defer s.buffers.put(b)
+	b := s.buffers.Get()
+	defer s.buffers.Put(b)
 	a := responseTo(value, err, rt, r.id)
 	a.replayed, a.ignored = r.replayed && err == nil, r.ignored
 	text, encodeErr := s.encode(b, rt, r, a)
@@ -136,10 +103,10 @@ func (s *Server) written(r *request, err error) {
 	if err == nil {
 		return
 	}
-	s.returnUndelivered(r)
+	s.returnUndelivered(r.ctx, r.id, r.received)
 	s.logger.Debug("response not written", "request_id", r.id, "error", err)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		s.metrics.slowClients.Inc()
+		s.metrics.SlowClients.Inc()
 	}
 }
 
@@ -154,19 +121,19 @@ func (s *Server) encode(b *bytes.Buffer, rt *route, r *request, a response) ([]b
 	case page:
 		text, own = v.body, v.own
 	default:
-		b.Grow(int(r.held.text))
+		b.Grow(int(r.held.Text))
 		err := json.MarshalWrite(b, v)
 		if err == nil && r.warning != "" {
 			err = addWarning(b, r.warning)
 		}
 		if err != nil {
-			return nil, &fsm.Error{Code: codeInternal, Unknown: true, Cause: fmt.Errorf("encode response: %w", err)}
+			return nil, &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("encode response: %w", err)}
 		}
 		b.WriteByte('\n') // for terminals
 		text = b.Bytes()
 	}
-	if own && rt.kind == read && r.held.n == 0 {
-		return text, s.responses.reserve(r.ctx, r.caller.ID, &r.held, int64(cap(text)))
+	if own && rt.kind == read && r.held.N == 0 {
+		return text, s.responses.Reserve(r.ctx, r.caller.ID, &r.held, int64(cap(text)))
 	}
 	return text, nil
 }
@@ -184,7 +151,7 @@ func (s *Server) respond(w http.ResponseWriter, a response, body []byte) error {
 		h["Link"] = []string{"<" + a.next + `>; rel="next"`}
 	}
 	if a.replayed {
-		h[replayedHeader] = []string{"true"}
+		h[wire.ReplayedHeader] = []string{"true"}
 	}
 	if a.ignored != "" {
 		h[ignoredHeader] = []string{a.ignored}
@@ -241,22 +208,6 @@ func (p page) describe(h http.Header) {
 	if p.caching != "" {
 		h["Cache-Control"] = []string{p.caching}
 	}
-}
-
-// timestamp is a time in RFC 3339, in UTC and without fractions of a second.
-type timestamp string
-
-// timestampOf converts milliseconds since 1970.
-func timestampOf(ms int64) timestamp {
-	return timestamp(time.UnixMilli(ms).UTC().Format(time.RFC3339))
-}
-
-// timestampOrNull returns nil for 0, which means never or unknown.
-func timestampOrNull(ms int64) *timestamp {
-	if ms == 0 {
-		return nil
-	}
-	return new(timestampOf(ms))
 }
 
 // statement is a response that only confirms the request.

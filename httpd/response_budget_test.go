@@ -21,6 +21,10 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // receiveAgain receives messages without leasing them.
@@ -50,7 +54,7 @@ func (a *api) released() int {
 }
 
 func (a *api) held() int64 {
-	return a.server.responses.large.used() + a.server.responses.small.used()
+	return usedOf(a.server.responses.Large) + usedOf(a.server.responses.Small)
 }
 
 // unread sends a receive and does not read the response.
@@ -101,7 +105,7 @@ func TestMemoryForUnreadResponsesIsLimited(t *testing.T) {
 	}
 	a.must("GET", "/v1/queues", "") // other requests still work
 	full := a.expectError(a.do("POST", "/v1/queue/q", receiveAgain), 503, cluster.CodeOverloaded)
-	if full.text("outcome") != outcomeNotApplied || full.header.Get("Retry-After") == "" {
+	if full.text("outcome") != apierror.OutcomeNotApplied || full.header.Get("Retry-After") == "" {
 		t.Errorf("rejected: %v %s", full.header, full.body)
 	}
 	for _, conn := range conns {
@@ -122,14 +126,14 @@ func TestMemoryForUnreadResponsesIsLimited(t *testing.T) {
 func TestResponsesWaitForMemory(t *testing.T) {
 	a := listening(t, Limits{ResponseBytes: 32 << 20})
 	a.store(strings.Repeat("\x01", fsm.MaxMessageBytes))
-	other := heldMemory{}
-	if err := a.server.responses.reserve(t.Context(), 1, &other, 20<<20); err != nil {
+	other := quota.HeldMemory{}
+	if err := a.server.responses.Reserve(t.Context(), 1, &other, 20<<20); err != nil {
 		t.Fatal(err)
 	}
 	status := make(chan string, 1)
 	go func() { status <- a.overTheWire(receiveAgain) }()
-	a.until("one waits", func() bool { return a.server.responses.large.waiting.Load() > 0 })
-	other.release()
+	a.until("one waits", func() bool { return a.server.responses.Large.Waiting.Load() > 0 })
+	other.Release()
 	if got := <-status; got != "HTTP/1.1 200 OK" {
 		t.Errorf("got %q", got)
 	}
@@ -141,7 +145,7 @@ func TestSlowReadersAreDisconnected(t *testing.T) {
 	a.unread()
 	a.until("the response has started", func() bool { return a.held() > 0 })
 	a.until("nothing is held", func() bool { return a.held() == 0 })
-	if got := testutil.ToFloat64(a.server.metrics.slowClients); got != 1 {
+	if got := testutil.ToFloat64(a.server.metrics.SlowClients); got != 1 {
 		t.Errorf("%v slow clients", got)
 	}
 }
@@ -153,21 +157,21 @@ func TestOutcomeOfReceivesWithoutMemory(t *testing.T) {
 	a.must("POST", "/v1/queue/q", testSend)
 	first := handle(t, a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage"}`))
 	a.must("POST", "/v1/queue/q", `{"Action":"SendMessage","MessageBody":"`+strings.Repeat("x", 100<<10)+`"}`)
-	other := heldMemory{}
-	if err := a.server.responses.reserve(t.Context(), 1, &other, 24<<20); err != nil {
+	other := quota.HeldMemory{}
+	if err := a.server.responses.Reserve(t.Context(), 1, &other, 24<<20); err != nil {
 		t.Fatal(err)
 	}
 	receive := `{"Action":"ReceiveMessage","DeleteReceiptHandles":["` + first + `"]}`
-	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != outcomeUnknown {
+	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeUnknown {
 		t.Errorf("after a delete: %s", r.body)
 	}
-	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != outcomeNotApplied {
+	if r := a.expectError(a.do("POST", "/v1/queue/q", receive), 503, cluster.CodeOverloaded); r.text("outcome") != apierror.OutcomeNotApplied {
 		t.Errorf("with nothing deleted: %s", r.body)
 	}
-	other.release()
+	other.Release()
 	again := a.must("POST", "/v1/queue/q", `{"Action":"ReceiveMessage","SystemAttributeNames":["ApproximateReceiveCount"]}`)
 	if !strings.Contains(again.body, `"ApproximateReceiveCount":"1"`) {
-		t.Errorf("a message that was given back: %s", clip(again.body[100<<10:]))
+		t.Errorf("a message that was given back: %s", decode.Clip(again.body[100<<10:]))
 	}
 }
 
@@ -175,19 +179,19 @@ func TestOutcomeOfReceivesWithoutMemory(t *testing.T) {
 func TestListsReserveMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // in virtual time
 		a := newAPI(t)
-		a.server.responses = newResponseBudget(1 << 20)
+		a.server.responses = quota.NewResponseBudget(1 << 20)
 		for i := range 2_000 {
 			name := "queue-" + strconv.Itoa(i)
 			a.node.queues[name] = &fakeQueue{info: &fsmpb.QueueInfo{Name: name, Settings: &fsmpb.QueueSettings{}}}
 		}
-		other := heldMemory{}
-		if err := a.server.responses.reserve(t.Context(), 1, &other, 1<<20); err != nil {
+		other := quota.HeldMemory{}
+		if err := a.server.responses.Reserve(t.Context(), 1, &other, 1<<20); err != nil {
 			t.Fatal(err)
 		}
 		a.expectError(a.do("GET", "/v1/queues", ""), 503, cluster.CodeOverloaded)
 		a.must("GET", "/v1/queues?limit=10", "")
 		a.must("GET", "/v1/queues?limit=300", "")
-		other.release()
+		other.Release()
 		a.must("GET", "/v1/queues", "")
 		if held := a.held(); held != 0 {
 			t.Errorf("%d bytes are held by nobody", held)
@@ -206,7 +210,7 @@ func TestOneLongListAtATime(t *testing.T) {
 		if r := a.must("GET", "/v1/queues", ""); len(r.fields["queues"].([]any)) != maxPage+1 {
 			t.Errorf("%d queues", len(r.fields["queues"].([]any)))
 		}
-		end, ok := a.server.longLists.turn(t.Context(), 0)
+		end, ok := a.server.longLists.Turn(t.Context(), 0)
 		if !ok {
 			t.Fatal("the first list has no turn")
 		}
@@ -217,7 +221,7 @@ func TestOneLongListAtATime(t *testing.T) {
 		end()
 		a.node.err = errNoLeader
 		a.expectError(a.do("GET", "/v1/queues", ""), 503, cluster.CodeNoLeader)
-		if a.server.longLists.used() != 0 {
+		if usedOf(a.server.longLists) != 0 {
 			t.Error("the turn has not ended")
 		}
 	})
@@ -260,8 +264,8 @@ func TestJSONSize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := escapedBytes([]byte(text)); got != int64(len(quoted)-2) {
-			t.Errorf("%q: %d bytes, JSON has %d", clip(text), got, len(quoted)-2)
+		if got := quota.EscapedBytes([]byte(text)); got != int64(len(quoted)-2) {
+			t.Errorf("%q: %d bytes, JSON has %d", decode.Clip(text), got, len(quoted)-2)
 		}
 		content, err := proto.Marshal(&fsmpb.Content{Body: text, Attributes: []*fsmpb.Attribute{
 			{Name: "a", DataType: "String", Value: &fsmpb.Attribute_StringValue{StringValue: text}},
@@ -276,18 +280,18 @@ func TestJSONSize(t *testing.T) {
 					Content: content, SentMs: 1 << 50, Priority: -9, Group: strings.Repeat(`"`, fsm.MaxGroupBytes), Key: strings.Repeat(`\`, fsm.MaxKeyBytes),
 				}})
 		}
-		out, err := receivedResponse([]byte("key"), received, []string{"All"})
+		out, err := wire.ReceivedResponse([]byte("key"), received, []string{"All"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var b bytes.Buffer
-		most, memory := jsonSize(received, nil)
+		most, memory := quota.JSONSize(received, nil)
 		b.Grow(int(most))
 		if err := json.MarshalWrite(&b, out); err != nil {
 			t.Fatal(err)
 		}
 		if int64(b.Len()) > most || int64(b.Cap()) > memory+8<<10 { // the runtime rounds up
-			t.Errorf("%q: expected %d bytes and %d of memory, got %d in %d", clip(text), most, memory, b.Len(), b.Cap())
+			t.Errorf("%q: expected %d bytes and %d of memory, got %d in %d", decode.Clip(text), most, memory, b.Len(), b.Cap())
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // action sends a request for messages. fields has the format of the fields after Action.
@@ -42,7 +44,7 @@ func (a *api) showsJob(r reply, fields string) reply {
 // rejectsWith checks that a request had no effect, and a part of the reason.
 func (a *api) rejectsWith(r reply, status int, code, detail string) {
 	a.t.Helper()
-	if a.expectError(r, status, code); !strings.Contains(r.text("detail"), detail) || r.text("outcome") == outcomeUnknown {
+	if a.expectError(r, status, code); !strings.Contains(r.text("detail"), detail) || r.text("outcome") == apierror.OutcomeUnknown {
 		a.t.Errorf("got %s, want %q", r.body, detail)
 	}
 }
@@ -56,7 +58,7 @@ func (a *api) startJob(queue, fields string) (id, receipt string) {
 
 func (a *api) finishJob(queue, receipt, result string) {
 	a.t.Helper()
-	a.shows(a.action(queue, "DeleteMessage", `"ReceiptHandle":%q,"Result":%s`, receipt, encoded(result)), `{}`)
+	a.shows(a.action(queue, "DeleteMessage", `"ReceiptHandle":%q,"Result":%s`, receipt, wire.Encoded(result)), `{}`)
 }
 
 func (a *api) peekJob(queue, id string) reply {
@@ -286,10 +288,10 @@ func TestSizeOfPeekedResultsIsNotUnderestimated(t *testing.T) {
 			m.Message.Set = name
 		}
 		messages := []*fsmpb.PeekedMessage{m, m, m}
-		response, err := peekResponseOf(&fsmpb.PeekResult{Messages: messages})
+		response, err := wire.PeekResponseOf(&fsmpb.PeekResult{Messages: messages})
 		noError(t, err)
-		size := int64(len(encoded(response)))
-		if text, memory := peekSize(messages); text < size+size/4 || text > size+size/4+8<<10 || memory < text+3*int64(len(m.Result)) {
+		size := int64(len(wire.Encoded(response)))
+		if text, memory := wire.PeekSize(messages); text < size+size/4 || text > size+size/4+8<<10 || memory < text+3*int64(len(m.Result)) {
 			t.Errorf("%s: %d bytes of JSON, estimated were %d and %d of memory", what, size, text, memory)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // Rights that handlers check themselves, because their requests are neither commands nor queries.
@@ -24,14 +26,14 @@ type rights []*fsmpb.Right
 func (l *rights) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	field, missing := d.StackPointer(), d.PeekKind() == 'n'
 	var texts []string
-	if err := readList(d, &texts, fsm.MaxRights); err != nil || missing {
+	if err := decode.ReadList(d, &texts, fsm.MaxRights); err != nil || missing {
 		return err
 	}
 	*l = make(rights, 0, len(texts))
 	for _, text := range texts {
 		r, ok := fsm.ParseRight(text)
 		if !ok {
-			return &fieldError{field, `be an array of rights, such as "look *", "send emails", "receive orders-*", "manage team-a*", "backup" or "admin"`}
+			return &decode.FieldError{Field: field, Allowed: `be an array of rights, such as "look *", "send emails", "receive orders-*", "manage team-a*", "backup" or "admin"`}
 		}
 		*l = append(*l, r)
 	}
@@ -59,7 +61,7 @@ func (s *Server) defaultRights(r *request) rights {
 // checkKeyRights rejects what API keys cannot have.
 func checkKeyRights(can rights) error {
 	if can != nil && len(can) == 0 || slices.ContainsFunc(can, func(r *fsmpb.Right) bool { return r.Verb == fsmpb.Verb_ADMIN }) {
-		return invalid("can", "have at least one right, and not admin, which only users can have")
+		return apierror.Invalid("can", "have at least one right, and not admin, which only users can have")
 	}
 	return nil
 }

@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/gin-gonic/gin"
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 	"github.com/fastqueue/fastqueue/internal/since"
 )
@@ -40,7 +42,7 @@ const (
 )
 
 // handler handles a request after the checks of run. ctx ends when the client disconnects or after
-// requestTime.
+// wire.RequestTime.
 type handler func(s *Server, ctx context.Context, r *request) (any, error)
 
 // route is a row of the route table.
@@ -175,7 +177,7 @@ func (s *Server) unknownPath(_ context.Context, r *request) (any, error) {
 	if queueURL.MatchString(r.http.URL.Path) {
 		return sqs.WithoutAction(s.sqsRequest(r)), nil
 	}
-	return nil, &fsm.Error{Code: codeNotFound,
+	return nil, &fsm.Error{Code: apierror.CodeNotFound,
 		Detail: "There is nothing at this path. The API's paths begin with /v1; its document lists them."}
 }
 
@@ -186,8 +188,8 @@ func (s *Server) tooManyConnections(context.Context, *request) (any, error) {
 }
 
 func (s *Server) wrongMethod(_ context.Context, r *request) (any, error) {
-	return nil, &fsm.Error{Code: codeMethodNotAllowed,
-		Detail: "This path does not take " + clip(r.http.Method) + "; the Allow header lists what it takes."}
+	return nil, &fsm.Error{Code: apierror.CodeMethodNotAllowed,
+		Detail: "This path does not take " + decode.Clip(r.http.Method) + "; the Allow header lists what it takes."}
 }
 
 // action is an Action of POST /v1/queue/{name}.
@@ -224,35 +226,21 @@ func handlersOf(acts []action) map[string]handler {
 }
 
 // actionsOf returns the Actions of a route.
-func (s *Server) actionsOf(rt *route) map[string]handler {
+func (s *Server) actionsOf(rt *route) []string {
 	switch rt.path {
 	case messagePath:
-		return s.actions
+		return slices.Sorted(maps.Keys(s.actions))
 	case sqsPath:
-		return sqsActions()
+		return sqs.Actions()
 	}
 	return nil
 }
 
-// actionRequest has the field of all message requests.
-type actionRequest struct {
-	Action string `json:"Action"`
-}
-
-// find reads only the Action, and prefers its exact spelling. The handler checks the other fields.
-func (in *actionRequest) find(body []byte) error {
-	err := json.Unmarshal(body, in, jsontext.AllowInvalidUTF8(true))
-	if err == nil && in.Action == "" {
-		err = json.Unmarshal(body, in, jsontext.AllowInvalidUTF8(true), json.MatchCaseInsensitiveNames(true))
-	}
-	return decodeError(err, body, in)
-}
-
 // act calls the handler of an Action.
 func (s *Server) act(ctx context.Context, r *request) (any, error) {
-	in := actionRequest{Action: firstField(r.body, "Action")}
+	in := wire.ActionRequest{Action: firstField(r.body, "Action")}
 	if s.actions[in.Action] == nil {
-		if err := in.find(r.body); err != nil {
+		if err := in.Find(r.body); err != nil {
 			return nil, err
 		}
 	}
@@ -281,10 +269,6 @@ func firstField(body []byte, name string) string {
 }
 
 func (s *Server) unknownAction() error {
-	known := make([]string, 0, len(s.actions))
-	for k := range s.actions {
-		known = append(known, k)
-	}
-	slices.Sort(known)
+	known := slices.Sorted(maps.Keys(s.actions))
 	return &fsm.Error{Code: fsm.CodeInvalid, Detail: "Action must be one of " + strings.Join(known, ", ") + "."}
 }

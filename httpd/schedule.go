@@ -11,15 +11,18 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/cron"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // scheduleFields are the fields of a schedule that clients can set. In an update, missing ones stay as they are.
 type scheduleFields struct {
-	Cron     *string        `json:"cron"`
-	TimeZone *string        `json:"time_zone"`
-	Queue    *string        `json:"queue"`
-	Message  *messageFields `json:"message"`
-	Paused   *bool          `json:"paused"`
+	Cron     *string             `json:"cron"`
+	TimeZone *string             `json:"time_zone"`
+	Queue    *string             `json:"queue"`
+	Message  *wire.MessageFields `json:"message"`
+	Paused   *bool               `json:"paused"`
 }
 
 // newSchedule is the JSON of POST /v1/schedules.
@@ -34,20 +37,20 @@ func (in *scheduleFields) put(to *fsmpb.Schedule, now time.Time) error {
 	replace(&to.TimeZone, in.TimeZone)
 	replace(&to.Queue, in.Queue)
 	replace(&to.Paused, in.Paused)
-	if !isQueueName(to.Queue) {
-		return invalid("queue", "be the name of a queue, %s", queueNameRule)
+	if !decode.IsQueueName(to.Queue) {
+		return apierror.Invalid("queue", "be the name of a queue, %s", decode.QueueNameRule)
 	}
 	if in.Message != nil {
-		if size := in.Message.size(); size > fsm.MaxScheduleBytes {
-			return invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxScheduleBytes, size)
+		if size := in.Message.Size(); size > fsm.MaxScheduleBytes {
+			return apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxScheduleBytes, size)
 		}
 		var err error
-		if to.Message, err = in.Message.encode("message."); err != nil {
+		if to.Message, err = in.Message.Encode("message."); err != nil {
 			return err
 		}
 	}
 	if to.Message == nil {
-		return invalid("message", `be a JSON object with the fields of SendMessage, such as {"MessageBody": "{}"}`)
+		return apierror.Invalid("message", `be a JSON object with the fields of SendMessage, such as {"MessageBody": "{}"}`)
 	}
 	return planNext(to, now)
 }
@@ -63,15 +66,15 @@ func replace[T any](field, given *T) {
 func planNext(s *fsmpb.Schedule, now time.Time) error {
 	zone, err := cron.Zone(s.TimeZone)
 	if err != nil {
-		return invalid("time_zone", "be the name of a time zone, such as UTC, Europe/Berlin or America/New_York; there is no %s", clip(s.TimeZone))
+		return apierror.Invalid("time_zone", "be the name of a time zone, such as UTC, Europe/Berlin or America/New_York; there is no %s", decode.Clip(s.TimeZone))
 	}
 	plan, err := cron.Parse(s.Cron, zone)
 	if err != nil {
-		return invalid("cron", "%s", err)
+		return apierror.Invalid("cron", "%s", err)
 	}
 	next := plan.Next(now)
 	if next.IsZero() {
-		return invalid("cron", "name a date that exists; %s never comes", clip(s.Cron))
+		return apierror.Invalid("cron", "name a date that exists; %s never comes", decode.Clip(s.Cron))
 	}
 	s.NextMs = next.UnixMilli()
 	return nil
@@ -79,30 +82,30 @@ func planNext(s *fsmpb.Schedule, now time.Time) error {
 
 // scheduleView is the JSON of a schedule.
 type scheduleView struct {
-	Name        string      `json:"name"`
-	Cron        string      `json:"cron"`
-	TimeZone    string      `json:"time_zone"`
-	Queue       string      `json:"queue"`
-	Message     messageView `json:"message"`
-	Paused      bool        `json:"paused"`
-	Next        *timestamp  `json:"next"` // null: it is paused
-	Last        *timestamp  `json:"last"` // null: it was never due
-	Error       string      `json:"error"`
-	DuplicateOf string      `json:"duplicate_of,omitempty"` // ID of the message that had the key at the last time
-	Created     timestamp   `json:"created"`
-	CreatedBy   string      `json:"created_by"`
+	Name        string          `json:"name"`
+	Cron        string          `json:"cron"`
+	TimeZone    string          `json:"time_zone"`
+	Queue       string          `json:"queue"`
+	Message     messageView     `json:"message"`
+	Paused      bool            `json:"paused"`
+	Next        *wire.Timestamp `json:"next"` // null: it is paused
+	Last        *wire.Timestamp `json:"last"` // null: it was never due
+	Error       string          `json:"error"`
+	DuplicateOf string          `json:"duplicate_of,omitempty"` // ID of the message that had the key at the last time
+	Created     wire.Timestamp  `json:"created"`
+	CreatedBy   string          `json:"created_by"`
 }
 
 // messageView is the JSON of a message that will be sent, with the fields of the request.
 type messageView struct {
-	Body       string     `json:"MessageBody"`
-	Attributes attributes `json:"MessageAttributes,omitempty"`
-	Delay      *uint32    `json:"DelaySeconds,omitempty"`
-	Priority   int32      `json:"Priority,omitzero"`
-	Group      string     `json:"MessageGroupId,omitempty"`
-	Key        string     `json:"MessageDeduplicationId,omitempty"`
-	Keep       *uint32    `json:"KeepSeconds,omitempty"`
-	IfExists   string     `json:"IfExists,omitempty"`
+	Body       string          `json:"MessageBody"`
+	Attributes wire.Attributes `json:"MessageAttributes,omitempty"`
+	Delay      *uint32         `json:"DelaySeconds,omitempty"`
+	Priority   int32           `json:"Priority,omitzero"`
+	Group      string          `json:"MessageGroupId,omitempty"`
+	Key        string          `json:"MessageDeduplicationId,omitempty"`
+	Keep       *uint32         `json:"KeepSeconds,omitempty"`
+	IfExists   string          `json:"IfExists,omitempty"`
 }
 
 func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
@@ -115,16 +118,16 @@ func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
 		Message: messageView{
 			Body: content.GetBody(), Attributes: content.GetAttributes(), Delay: s.GetMessage().DelayS,
 			Priority: s.GetMessage().GetPriority(), Group: s.GetMessage().GetGroup(), Key: s.GetMessage().GetKey(), Keep: s.GetMessage().KeepS,
-			IfExists: ifExistsNames[s.GetMessage().GetIfExists()],
+			IfExists: wire.IfExistsNames[s.GetMessage().GetIfExists()],
 		},
-		Last: timestampOrNull(s.GetLastMs()), Created: timestampOf(s.GetCreatedMs()), CreatedBy: s.GetCreatedBy(),
+		Last: wire.TimestampOrNull(s.GetLastMs()), Created: wire.TimestampOf(s.GetCreatedMs()), CreatedBy: s.GetCreatedBy(),
 	}
 	out.Error, _, _ = strings.Cut(s.GetError(), ".")
 	if n := s.GetDuplicateOf(); n != 0 {
 		out.DuplicateOf = fsm.MessageID(n)
 	}
 	if !s.GetPaused() {
-		out.Next = timestampOrNull(s.GetNextMs())
+		out.Next = wire.TimestampOrNull(s.GetNextMs())
 	}
 	return out, nil
 }
@@ -132,11 +135,11 @@ func viewOfSchedule(s *fsmpb.Schedule) (scheduleView, error) {
 // scheduleIn checks the JSON of a new schedule, and returns the schedule with its first time after now.
 func scheduleIn(body []byte, now time.Time) (*fsmpb.Schedule, error) {
 	var in newSchedule
-	if err := decodeStrict(body, &in); err != nil {
+	if err := decode.Strict(body, &in); err != nil {
 		return nil, err
 	}
-	if !isQueueName(in.Name) {
-		return nil, invalid("name", "be %s", queueNameRule)
+	if !decode.IsQueueName(in.Name) {
+		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
 	}
 	schedule := &fsmpb.Schedule{Name: in.Name, TimeZone: "UTC"}
 	return schedule, in.put(schedule, now)
@@ -183,7 +186,7 @@ func (s *Server) listSchedules(ctx context.Context, r *request) (any, error) {
 
 // scheduleInPath returns the name in the path. An invalid one belongs to no schedule.
 func scheduleInPath(r *request) (string, error) {
-	if name := r.param("name"); isQueueName(name) {
+	if name := r.param("name"); decode.IsQueueName(name) {
 		return name, nil
 	}
 	return "", &fsm.Error{Code: fsm.CodeScheduleNotFound}
@@ -212,8 +215,8 @@ func (s *Server) getSchedule(ctx context.Context, r *request) (any, error) {
 // checkScheduleName also finds the schedules that the caller cannot see.
 func (s *Server) checkScheduleName(ctx context.Context, r *request) (any, error) {
 	name := r.param("name")
-	if !isQueueName(name) {
-		return nil, invalid("name", "be %s", queueNameRule)
+	if !decode.IsQueueName(name) {
+		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
 	}
 	if !s.node.HasLevel(fsm.NeedsLevel) && len(s.node.Ready()) == 0 { // a node that is catching up does not know the level
 		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
@@ -234,7 +237,7 @@ func readSchedule(ctx context.Context, read reader, name string) (*fsmpb.Schedul
 // meantime.
 func (s *Server) updateSchedule(ctx context.Context, r *request) (any, error) {
 	var in scheduleFields
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
 	// Check the request before reading the schedule, so that an invalid field gives the same error for every schedule.
@@ -285,10 +288,10 @@ func (s *Server) runSchedule(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.metrics.sent.Add(float64(result.GetSend().GetStored()))
-	var out sentMessage
+	s.metrics.Sent.Add(float64(result.GetSend().GetStored()))
+	var out wire.SentMessage
 	for _, m := range fsm.SentMessages(result.GetSend(), 1) {
-		out = sentMessageOf(m)
+		out = wire.SentMessageOf(m)
 	}
 	return out, nil
 }

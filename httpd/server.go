@@ -16,6 +16,11 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/history"
+	"github.com/fastqueue/fastqueue/httpd/internal/cert"
+	"github.com/fastqueue/fastqueue/httpd/internal/metrics"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/stream"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 	"github.com/fastqueue/fastqueue/httpd/port"
 )
 
@@ -39,21 +44,30 @@ type Config struct {
 	MetricsOpen  bool                                                     // /metrics needs no credential
 }
 
+// TLSFiles are the paths of PEM files: Certificate, Key and the optional ClientCA.
+type TLSFiles = cert.TLSFiles
+
+// Certificate is the certificate of the API. It reads its files again when they have changed.
+type Certificate = cert.Certificate
+
+// OpenCertificate reads the files. An expired certificate is no error, so that a node can restart.
+func OpenCertificate(files TLSFiles, logger hclog.Logger) (*Certificate, error) {
+	return cert.Open(files, logger, time.Now)
+}
+
 // Server serves the HTTP API of one node.
 type Server struct {
 	node      Node
 	logger    hclog.Logger
 	auth      *auth.Authenticator
-	buffers   buffers
-	bodies    *quota // bytes
-	responses *responseBudget
-	polls     *quota // long polls, subscriptions, and reads of users
-	streams   streams
+	buffers   wire.Buffers
+	bodies    *quota.Quota // bytes
+	responses *quota.ResponseBudget
+	polls     *quota.Quota // long polls, subscriptions, and reads of users
+	streams   *stream.Hub
 
-	workerIndex workerIndex
-
-	longLists    *quota // for one list of more than one page at a time
-	consolePages *quota // that are being rendered
+	longLists    *quota.Quota // for one list of more than one page at a time
+	consolePages *quota.Quota // that are being rendered
 	actions      map[string]handler
 
 	standby      bool
@@ -68,10 +82,10 @@ type Server struct {
 	certificate *Certificate
 	plainHTTP   bool
 
-	metrics      *Metrics
+	metrics      *metrics.Metrics
 	queueMetrics func(match func(queue string) bool) prometheus.Collector
 	metricsOpen  bool
-	scraping     *quota // for one request for metrics at a time
+	scraping     *quota.Quota // for one request for metrics at a time
 
 	addr     string
 	limits   Limits
@@ -86,22 +100,22 @@ func New(cfg Config, node Node) *Server { return newServer(cfg, node, routes()) 
 func newServer(cfg Config, node Node, table []route) *Server {
 	s := &Server{node: node, logger: cfg.Logger, auth: cfg.Auth, addr: cfg.Addr,
 		actions: handlersOf(actions()), failed: make(chan error, 1)}
-	s.metrics, s.queueMetrics, s.metricsOpen = cfg.Metrics, cfg.QueueMetrics, cfg.MetricsOpen
 	s.registration, s.limits, s.standby = cfg.Registration, cfg.Limits.orDefaults(), cfg.Standby
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
-	s.bodies, s.polls = newQuota(s.limits.BodyBytes), newQuota(int64(s.limits.Connections))
-	s.streams.places, s.streams.open = newQuota(int64(s.limits.Connections-s.limits.Connections/4)), map[*stream]bool{}
-	s.longLists, s.scraping = newQuota(turns), newQuota(turns)
-	s.consolePages = newQuota(maxConsolePages)
-	s.responses = newResponseBudget(s.limits.ResponseBytes)
-	if s.metrics == nil {
-		s.metrics = NewMetrics(prometheus.NewRegistry())
+	s.bodies, s.polls = quota.New(s.limits.BodyBytes), quota.New(int64(s.limits.Connections))
+	s.longLists, s.scraping = quota.New(quota.Turns), quota.New(quota.Turns)
+	s.consolePages = quota.New(maxConsolePages)
+	s.responses = quota.NewResponseBudget(s.limits.ResponseBytes)
+	if cfg.Metrics == nil {
+		cfg.Metrics = NewMetrics(prometheus.NewRegistry())
 	}
+	s.metrics, s.queueMetrics, s.metricsOpen = cfg.Metrics.counters, cfg.QueueMetrics, cfg.MetricsOpen
 	if s.logger == nil {
 		s.logger = hclog.NewNullLogger()
 	}
 	s.rejections.PerSecond = 1
-	node.ServeWorkers(s.workers)
+	s.streams = stream.NewHub(s.streamOptions())
+	node.ServeWorkers(s.streams.Workers)
 	serving := port.Config{
 		Handler:     s.engine(table, (*Server).unknownPath),
 		WhenFull:    s.engine(healthRoutes(table), (*Server).tooManyConnections),
@@ -112,7 +126,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 		Idle:        s.limits.Idle,
 		HeaderBytes: s.limits.HeaderBytes,
 		Connections: s.limits.Connections,
-		Opened:      func(by int) { s.metrics.connections.Add(float64(by)) },
+		Opened:      func(by int) { s.metrics.Connections.Add(float64(by)) },
 	}
 	if s.certificate != nil {
 		serving.TLS = s.certificate.Config
@@ -151,7 +165,7 @@ func (s *Server) Failed() <-chan error { return s.failed }
 func (s *Server) Close(ctx context.Context) error {
 	var streams sync.WaitGroup
 	defer streams.Wait()
-	streams.Go(func() { s.streams.close(ctx) })
+	streams.Go(func() { s.streams.Close(ctx) })
 	err := s.http.Shutdown(ctx)
 	if err == nil {
 		return nil

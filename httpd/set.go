@@ -7,65 +7,68 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // newSet is the JSON of POST /v1/sets.
 type newSet struct {
-	Name    string         `json:"name"`
-	Queue   string         `json:"queue"`
-	Message *messageFields `json:"message"`
+	Name    string              `json:"name"`
+	Queue   string              `json:"queue"`
+	Message *wire.MessageFields `json:"message"`
 }
 
 // command validates the request.
 func (in *newSet) command() (c *fsmpb.CreateSet, err error) {
 	c, m := &fsmpb.CreateSet{Name: in.Name, Queue: in.Queue}, in.Message
 	switch {
-	case !isQueueName(in.Name):
-		return nil, invalid("name", "be %s", queueNameRule)
-	case !isQueueName(in.Queue):
-		return nil, invalid("queue", "be the name of a queue, %s. It gets the message of the set, and its right send allows using the set", queueNameRule)
+	case !decode.IsQueueName(in.Name):
+		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
+	case !decode.IsQueueName(in.Queue):
+		return nil, apierror.Invalid("queue", "be the name of a queue, %s. It gets the message of the set, and its right send allows using the set", decode.QueueNameRule)
 	case m == nil:
 		return c, nil
-	case m.size() > fsm.MaxSetBytes:
-		return nil, invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxSetBytes, m.size())
+	case m.Size() > fsm.MaxSetBytes:
+		return nil, apierror.Invalid("message", "have at most %d bytes of MessageBody and MessageAttributes; this one has %d", fsm.MaxSetBytes, m.Size())
 	case m.Key != nil:
-		return nil, invalid("message.MessageDeduplicationId", "not be given, because a set sends its message exactly once")
+		return nil, apierror.Invalid("message.MessageDeduplicationId", "not be given, because a set sends its message exactly once")
 	case m.IfExists != nil:
-		return nil, invalid("message.IfExists", "not be given, because a set sends its message exactly once")
+		return nil, apierror.Invalid("message.IfExists", "not be given, because a set sends its message exactly once")
 	case len(m.Attributes) == fsm.MaxAttributes || slices.ContainsFunc(m.Attributes, func(a *fsmpb.Attribute) bool { return a.Name == fsm.SetAttribute }):
-		return nil, invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", fsm.MaxAttributes-1, fsm.SetAttribute)
+		return nil, apierror.Invalid("message.MessageAttributes", "have at most %d attributes and not %s, in which the set sends its counts", fsm.MaxAttributes-1, fsm.SetAttribute)
 	}
-	c.Message, err = m.encode("message.")
+	c.Message, err = m.Encode("message.")
 	return c, err
 }
 
 // setView is the JSON of a set.
 type setView struct {
-	ID        string     `json:"id"` // differs from that of an earlier set with the same name
-	Name      string     `json:"name"`
-	Queue     string     `json:"queue"`
-	Status    string     `json:"status"` // open, sealed, ended or expired
-	Sealed    bool       `json:"sealed"`
-	Total     uint64     `json:"total"`
-	Open      uint64     `json:"open"`
-	Done      uint64     `json:"done"`
-	Dead      uint64     `json:"dead"`
-	Cancelled uint64     `json:"cancelled"`
-	Expired   uint64     `json:"expired"`
-	Sends     bool       `json:"has_message"`
-	MessageID string     `json:"message_id,omitempty"` // of the message that it has sent
-	Error     string     `json:"error,omitempty"`      // why it cannot send its message
-	Created   timestamp  `json:"created"`
-	CreatedBy string     `json:"created_by"`
-	Ended     *timestamp `json:"ended"`           // null: it has not ended
-	Tasks     []string   `json:"tasks,omitempty"` // that cancel its members
+	ID        string          `json:"id"` // differs from that of an earlier set with the same name
+	Name      string          `json:"name"`
+	Queue     string          `json:"queue"`
+	Status    string          `json:"status"` // open, sealed, ended or expired
+	Sealed    bool            `json:"sealed"`
+	Total     uint64          `json:"total"`
+	Open      uint64          `json:"open"`
+	Done      uint64          `json:"done"`
+	Dead      uint64          `json:"dead"`
+	Cancelled uint64          `json:"cancelled"`
+	Expired   uint64          `json:"expired"`
+	Sends     bool            `json:"has_message"`
+	MessageID string          `json:"message_id,omitempty"` // of the message that it has sent
+	Error     string          `json:"error,omitempty"`      // why it cannot send its message
+	Created   wire.Timestamp  `json:"created"`
+	CreatedBy string          `json:"created_by"`
+	Ended     *wire.Timestamp `json:"ended"`           // null: it has not ended
+	Tasks     []string        `json:"tasks,omitempty"` // that cancel its members
 }
 
 func viewOfSet(t *fsmpb.Set) setView {
 	out := setView{
 		Name: t.GetName(), Queue: t.GetQueue(), Status: "open", Sealed: t.GetSealedMs() != 0, Total: t.GetTotal(), Open: fsm.OpenMembers(t),
 		Done: t.GetDone(), Dead: t.GetDead(), Cancelled: t.GetCancelled(), Expired: t.GetExpired(), Sends: t.GetHasMessage(),
-		Created: timestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: timestampOrNull(t.GetEndedMs()),
+		Created: wire.TimestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: wire.TimestampOrNull(t.GetEndedMs()),
 		ID: idOf(t.GetId()),
 	}
 	switch {
@@ -82,7 +85,7 @@ func viewOfSet(t *fsmpb.Set) setView {
 	for _, id := range t.GetTasks() {
 		out.Tasks = append(out.Tasks, idOf(id))
 	}
-	_, out.Error = explainRejection(fsm.ErrorOf(t.GetError()))
+	_, out.Error = apierror.ExplainRejection(fsm.ErrorOf(t.GetError()))
 	return out
 }
 
@@ -97,7 +100,7 @@ func changeSet(ctx context.Context, r *request, c *fsmpb.Command) (any, error) {
 
 func (s *Server) createSet(ctx context.Context, r *request) (any, error) {
 	var in newSet
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
 	create, err := in.command()
@@ -109,7 +112,7 @@ func (s *Server) createSet(ctx context.Context, r *request) (any, error) {
 
 // setInPath returns the name in the path. An invalid one belongs to no set.
 func setInPath(r *request) (string, error) {
-	if name := r.param("name"); isQueueName(name) {
+	if name := r.param("name"); decode.IsQueueName(name) {
 		return name, nil
 	}
 	return "", &fsm.Error{Code: fsm.CodeSetNotFound}
@@ -130,9 +133,9 @@ func (s *Server) deleteSet(ctx context.Context, r *request) (any, error) {
 	}
 	cancel := p.Get("cancel") == "true"
 	if p.Has("cancel") && !cancel && p.Get("cancel") != "false" {
-		return nil, invalid("cancel", "be true or false")
+		return nil, apierror.Invalid("cancel", "be true or false")
 	}
-	if err := decodeOptional(r.body, &struct{}{}); err != nil { // cancel in the body must not be lost
+	if err := decode.Optional(r.body, &struct{}{}); err != nil { // cancel in the body must not be lost
 		return nil, err
 	}
 	name, err := setInPath(r)
@@ -155,7 +158,7 @@ func (s *Server) getSet(ctx context.Context, r *request) (any, error) {
 	if p.Has("wait") {
 		seconds, err := strconv.ParseUint(p.Get("wait"), 10, 8)
 		if most := uint64(fsm.MaxWait.Seconds()); err != nil || seconds > most || p.Get("consistency") == stale {
-			return nil, invalid("wait", "be a whole number of seconds from 0 to %d, and not be given with consistency=stale", most)
+			return nil, apierror.Invalid("wait", "be a whole number of seconds from 0 to %d, and not be given with consistency=stale", most)
 		}
 		ctx, query.WaitMs = r.ctx, int64(seconds)*1000
 		read = func(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {

@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // wantIn sends a request and looks for texts in its response.
@@ -13,11 +16,11 @@ func (a *api) wantIn(method, path, body string, status int, texts ...string) rep
 	r := a.do(method, path, body)
 	for _, text := range texts {
 		if !strings.Contains(r.body, text) {
-			a.t.Errorf("%s: got %s, want %s in it", clip(body), clip(r.body)+r.text("detail"), text)
+			a.t.Errorf("%s: got %s, want %s in it", decode.Clip(body), decode.Clip(r.body)+r.text("detail"), text)
 		}
 	}
 	if r.status != status {
-		a.t.Errorf("%s: got %d %s, want %d", clip(body), r.status, clip(r.body), status)
+		a.t.Errorf("%s: got %d %s, want %d", decode.Clip(body), r.status, decode.Clip(r.body), status)
 	}
 	return r
 }
@@ -92,7 +95,7 @@ func TestEncodingsOfABody(t *testing.T) {
 				body = order.AppendUint16(body, unit)
 			}
 			for _, path := range []string{"/v1/queue/q", "/v1/queues", "/v1/schedules"} {
-				a.wantIn("POST", path, string(body), 400, "The body is UTF-16", codeInvalidJSON)
+				a.wantIn("POST", path, string(body), 400, "The body is UTF-16", apierror.CodeInvalidJSON)
 			}
 		}
 	}

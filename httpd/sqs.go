@@ -10,6 +10,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/sqs"
 )
 
@@ -33,15 +34,6 @@ func sqsRoute() *route {
 	return &route{path: sqsPath, access: signed, kind: write, handler: func(s *Server, ctx context.Context, r *request) (any, error) {
 		return s.serveSQS(ctx, r, &sqsCaller{s, r, upgraded})
 	}}
-}
-
-// sqsActions returns the names of the actions for metrics.
-func sqsActions() map[string]handler {
-	names := map[string]handler{}
-	for _, name := range sqs.Actions() {
-		names[name] = nil
-	}
-	return names
 }
 
 // serveSQS carries out a request of an SQS client.
@@ -73,7 +65,7 @@ func addressOf(r *http.Request) string {
 }
 
 func statusAndText(e *fsm.Error) (int, string) {
-	status, _, text := explain(e)
+	status, _, text := apierror.Explain(e)
 	return status, text
 }
 
@@ -103,8 +95,8 @@ func (c *sqsCaller) IsUpgraded() bool {
 func (c *sqsCaller) Propose(ctx context.Context, command *fsmpb.Command) (*fsmpb.Result, error) {
 	result, err := c.r.caller.Propose(ctx, command)
 	if err == nil {
-		c.s.metrics.sent.Add(float64(result.GetSend().GetStored()))
-		c.s.metrics.deletedMessages(result.GetDelete().GetErrors())
+		c.s.metrics.Sent.Add(float64(result.GetSend().GetStored()))
+		c.s.metrics.DeletedMessages(result.GetDelete().GetErrors())
 	}
 	return result, err
 }
@@ -125,6 +117,6 @@ func (c *sqsCaller) Receive(_ context.Context, command *fsmpb.Command, wait time
 		return nil, err
 	}
 	c.r.received = received
-	c.s.metrics.delivered(received.GetDeliveries())
+	c.s.metrics.Delivered(received.GetDeliveries())
 	return received, nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 func TestMembersAreRemoved(t *testing.T) {
@@ -32,7 +33,7 @@ func TestLeadershipIsTransferred(t *testing.T) {
 	a.expectError(a.do("POST", "/v1/cluster/leader", `{"name":"n4"}`), 404, cluster.CodeMemberNotFound)
 	a.expectError(a.do("POST", "/v1/cluster/leader", `{"name":"n/1"}`), 404, cluster.CodeMemberNotFound)
 	a.expectError(a.do("POST", "/v1/cluster/leader", `{"leader":"n4"}`), 400, fsm.CodeInvalid)
-	a.expectError(a.do("POST", "/v1/cluster/leader", `[]`), 400, codeInvalidJSON)
+	a.expectError(a.do("POST", "/v1/cluster/leader", `[]`), 400, apierror.CodeInvalidJSON)
 	a.node.err = errNoLeader
 	a.expectError(a.do("POST", "/v1/cluster/leader", ""), 503, cluster.CodeNoLeader)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // as runs do with another access token or API key.
@@ -131,9 +132,9 @@ func TestLogoutWithASlowClock(t *testing.T) {
 		}
 		a.node.advance(-ahead)
 		a.as(access, func() {
-			a.expectError(a.do("GET", "/v1/queues", ""), 401, codeTokenExpired)
-			a.expectError(a.do("GET", "/v1/cluster", ""), 401, codeTokenExpired)
-			a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, codeTokenExpired)
+			a.expectError(a.do("GET", "/v1/queues", ""), 401, auth.CodeTokenExpired)
+			a.expectError(a.do("GET", "/v1/cluster", ""), 401, auth.CodeTokenExpired)
+			a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, auth.CodeTokenExpired)
 		})
 	}
 	a.expectError(a.do("POST", "/v1/auth/refresh", `{"refresh_token":"`+refresh+`"}`), 401, fsm.CodeRefreshInvalid)
@@ -147,11 +148,11 @@ func TestClosedRegistration(t *testing.T) {
 		return a.do("POST", "/v1/auth/register", `{"username":"`+name+`","password":"12345678"}`)
 	}
 	a.as("", func() {
-		if r := a.expectError(register("eve"), 403, codeRegistrationClosed); !strings.Contains(r.text("detail"), "only admins") || r.text("outcome") != "not_applied" {
+		if r := a.expectError(register("eve"), 403, apierror.CodeRegistrationClosed); !strings.Contains(r.text("detail"), "only admins") || r.text("outcome") != "not_applied" {
 			t.Errorf("unauthenticated: %s", r.body)
 		}
 	})
-	a.as(bob, func() { a.expectError(register("eve"), 403, codeRegistrationClosed) })
+	a.as(bob, func() { a.expectError(register("eve"), 403, apierror.CodeRegistrationClosed) })
 	a.as("x.y.z", func() { a.expectError(register("eve"), 401, fsm.CodeUnauthenticated) })
 	a.expect("POST", "/v1/auth/register", `{"username":"eve","password":"12345678"}`, 200, `{"username":"eve"}`)
 	a.expectError(register("eve"), 409, fsm.CodeUserExists)
@@ -191,7 +192,7 @@ func TestResetPassword(t *testing.T) {
 	old := a.login()
 	a.expect("POST", "/v1/auth/reset-password", `{"username":"bob","new_password":"better horse"}`, 200, `{"username":"bob"}`)
 	a.as(old.text("access_token"), func() { a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated) })
-	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, codeInvalidCredentials)
+	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 	a.must("POST", "/v1/auth/login", `{"username":"bob","password":"better horse"}`)
 	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"eve","new_password":"better horse"}`), 404, fsm.CodeUserNotFound)
 	a.expectError(a.do("POST", "/v1/auth/reset-password", `{"username":"\u202e","new_password":"better horse"}`), 404, fsm.CodeUserNotFound)

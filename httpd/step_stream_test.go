@@ -9,6 +9,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // nextJob waits for a frame with one job, and returns that frame and the receipt handle.
@@ -54,7 +56,7 @@ func (r *rig) steps() {
 		r.t.Errorf("the second delivery: %s", frame)
 	}
 	m := r.server.metrics
-	expectCounts(r.t, map[prometheus.Counter]float64{m.stepsSaved: 1, m.waits: 1, m.signals: 1, m.failed: 0})
+	expectCounts(r.t, map[prometheus.Counter]float64{m.StepsSaved: 1, m.Waits: 1, m.Signals: 1, m.Failed: 0})
 
 	p.send(`{$T,"ReturnMessage":[{"Number":7,$Q,"ReceiptHandle":%q}]}`, h)
 	p.expect(7, "")
@@ -71,8 +73,8 @@ func TestStepSizeIsEnough(t *testing.T) {
 			Kind: fsmpb.StepKind(kind), Name: text, Value: text, Error: text, By: text, Queue: "q",
 			AtMs: 1, BeganMs: 1, VoidMs: 1, Index: math.MaxUint32, Children: make([]uint64, fsm.MaxChildren),
 		}
-		if got := len(encoded(stepsOf([]*fsmpb.Step{e}))); int64(got) > stepSize(e) {
-			t.Errorf("%s has %d bytes, and %d are reserved", e.Kind, got, stepSize(e))
+		if got := len(wire.Encoded(wire.StepsOf([]*fsmpb.Step{e}))); int64(got) > quota.StepSize(e) {
+			t.Errorf("%s has %d bytes, and %d are reserved", e.Kind, got, quota.StepSize(e))
 		}
 	}
 }

@@ -77,12 +77,12 @@ func TestJobWithEveryKindOfEntry(t *testing.T) {
 		t.Errorf("the call and its failed child are not void: %s", r.body)
 	}
 	m := a.server.metrics
-	expectCounts(t, map[prometheus.Counter]float64{m.stepsSaved: 1, m.stepsFailed: 1, m.waits: 4, m.signals: 1, m.failed: 1, m.sent: 3})
+	expectCounts(t, map[prometheus.Counter]float64{m.StepsSaved: 1, m.StepsFailed: 1, m.Waits: 4, m.Signals: 1, m.Failed: 1, m.Sent: 3})
 
 	for _, h := range slices.Repeat([]string{next()}, 2) { // only the failed child is sent again, and only once
 		a.shows(a.beginWait(h, callOf("kids", `{"MessageBody":"x"},{"MessageBody":"y"}`), ""), `{"State":"delayed"}`)
 	}
-	expectCounts(t, map[prometheus.Counter]float64{m.sent: 4})
+	expectCounts(t, map[prometheus.Counter]float64{m.Sent: 4})
 }
 
 func TestJobWithoutStepsHasNoNewFields(t *testing.T) {
@@ -156,7 +156,7 @@ func TestWrongStepsAndWaitsHaveNoEffect(t *testing.T) {
 	}
 	a.expectStored("q", 1)
 	a.expectStored("small", 1)
-	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.blocked: 1, a.server.metrics.waits: 0})
+	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.Blocked: 1, a.server.metrics.Waits: 0})
 }
 
 func TestChildrenInTheirParentsQueue(t *testing.T) {

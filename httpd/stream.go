@@ -1,330 +1,47 @@
 package httpd
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
-	"runtime/debug"
-	"strconv"
-	"strings"
-	"sync"
-	"time"
 
-	"github.com/coder/websocket"
-
-	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/stream"
 )
 
-const (
-	// maxOpenOperations is how many operations of a stream can be without a written result. The node then stops reading.
-	maxOpenOperations = 4_000
-	// closeCodeBase plus an HTTP status is the code with which the node closes a stream. It promises that every operation without a
-	// result had no effect.
-	closeCodeBase = 4000
-	// maxCloseReason is the limit of the WebSocket protocol.
-	maxCloseReason = 123
-)
-
-// errMove ends a stream whose client should connect again, to any node.
-var errMove = &fsm.Error{Code: codeMove}
-
-// stream is the WebSocket of one client (docs/stream.md). One goroutine reads it. Each subscription has a goroutine that writes its
-// jobs, and another one exists while there are results to write.
-type stream struct {
-	server  *Server
-	caller  auth.Caller
-	id      string // of the request that opened it
-	session string
-	ws      *websocket.Conn
-	socket  net.Conn
-	ctx     context.Context // ends when the stream begins to close
-	cancel  context.CancelFunc
-	handles handleDecoder // only the reading goroutine uses it
-	idle    bool          // the last frame had neither writes nor credit. Only the reading goroutine uses it
-	out     *outlet
-
-	opened    time.Time
-	firstTime time.Time // of the node, at that moment
-
-	mu            sync.Mutex
-	changed       sync.Cond // signals that open is lower, or that a subscription or the stream has ended
-	open          int       // operations without a written result, except subscriptions
-	subscriptions map[uint64]*subscription
-	held          map[string]heldJobs // for each queue of a subscription with shared slots
-	results       *bytes.Buffer       // that wait for the writer; nil: none
-	resultCount   int
-	resultMemory  holding
-	overdue       *time.Timer // not nil: the results are held back
-	unawaited     []pushedJob // the latest ones whose deletes can be patient
-	panicked      bool        // so open may never reach 0
-	writing       bool
-	ending        bool
-	lifetime      *time.Timer
-}
-
-func newStream(s *Server, r *request, ws *websocket.Conn, out *outlet, session string) *stream {
-	st := &stream{server: s, caller: r.caller, id: r.id, session: strings.Clone(session), ws: ws, socket: out.socket, out: out}
-	st.caller.Request = nil // no operation is part of the audit trail
-	st.ctx, st.cancel = context.WithCancel(cluster.WithRequestID(context.Background(), r.id))
-	st.firstTime, st.opened = s.node.Now().Round(0), time.Now()
-	st.changed.L = &st.mu
-	return st
-}
-
-// start greets the client and begins to read. A stream ends with its token, or else after some time, so that clients spread over
-// nodes that have come back.
-func (st *stream) start() {
-	life, reason := st.server.limits.StreamLife, errMove
-	life += rand.N(life)
-	if left := st.caller.Expires.Sub(st.server.node.Now()); !st.caller.Expires.IsZero() && left < life {
-		life, reason = left, &fsm.Error{Code: codeTokenExpired}
+// openStream checks a request for a stream. reply accepts it.
+func (s *Server) openStream(ctx context.Context, r *request) (any, error) {
+	p, err := r.parameters("session")
+	if err != nil {
+		return nil, err
 	}
-	st.write(fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d}`, fsm.MaxLevel))
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if !st.ending {
-		st.lifetime = time.AfterFunc(life, func() { st.end(reason) })
-		go st.read()
+	asWrite := *r.http
+	asWrite.Method = http.MethodPost
+	if err := s.crossOrigin.Check(&asWrite); err != nil {
+		return nil, &fsm.Error{Code: apierror.CodeForeignPage, Cause: err}
 	}
-}
-
-// recover lets a panic end only the stream. Defer it in each goroutine.
-func (st *stream) recover() {
-	if p := recover(); p != nil {
-		st.server.logger.Error("stream failed", "request_id", st.id, "error", fmt.Errorf("panic: %v\n%s", p, debug.Stack()))
-		st.mu.Lock()
-		st.panicked = true
-		st.changed.Broadcast()
-		st.mu.Unlock()
-		st.abort()
-	}
-}
-
-// read handles frames until the stream ends. After a frame of an idle worker, a new goroutine goes on, because its stack is small.
-func (st *stream) read() {
-	defer st.recover()
-	for st.awaitRoom() {
-		_ = st.socket.SetReadDeadline(time.Now().Add(st.server.limits.StreamSilence)) // after an error, the read fails, too
-		kind, r, err := st.ws.Reader(context.Background())
-		if err != nil {
-			st.abort()
-			return
-		}
-		if err := st.readFrame(kind, r); err != nil {
-			if e, ok := errors.AsType[*fsm.Error](err); ok {
-				st.end(e)
-			} else {
-				st.abort()
-			}
-			return
-		}
-		if st.idle {
-			go st.read()
-			return
+	// A revoked credential can still have a valid signature, or be in the cache. The state of this node may be older than a valid one.
+	if _, err := r.caller.ReadStale(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{}}}); err != nil {
+		if err := r.caller.Verify(ctx, nil); err != nil {
+			return nil, err
 		}
 	}
-}
-
-// awaitRoom waits until a full frame of operations can be open. It returns false if the stream is ending.
-func (st *stream) awaitRoom() bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for st.open > maxOpenOperations-maxFrameOperations && !st.ending {
-		st.changed.Wait()
+	admitted, err := s.streams.Admit(r.http, r.caller.ID, p.Get("session"))
+	if err != nil {
+		return nil, err // reply would accept even an empty Upgrade
 	}
-	return !st.ending
+	return admitted, nil
 }
 
-// take counts operations whose results the stream must write before it closes. It returns false if the stream is ending.
-func (st *stream) take(operations int) bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if !st.ending {
-		st.open += operations
-	}
-	return !st.ending
-}
-
-// closeOperation ends an operation whose result does not go through respond.
-func (st *stream) closeOperation() {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.open--
-	st.changed.Broadcast()
-}
-
-// Workers get the age of a lease from the differences between the times of frames. The time of a node can jump or stand still, so a
-// stream reads it once and continues on the monotonic clock.
-
-// maxStreamDrift is how far the time of a stream may be from that of its node. Writes with a much older or newer time are rejected.
-const maxStreamDrift = 2 * time.Minute
-
-func (st *stream) timeAt(moment time.Time) time.Time { return st.firstTime.Add(moment.Sub(st.opened)) }
-
-// beginFrame appends the start of a frame, which every frame of the node has.
-func (st *stream) beginFrame(b []byte) []byte { return st.beginFrameAt(b, time.Now()) }
-
-func (st *stream) beginFrameAt(b []byte, moment time.Time) []byte {
-	return strconv.AppendInt(append(b, `{"Time":`...), st.timeAt(moment).UnixMilli(), 10)
-}
-
-// hasDrifted reports whether the client needs a new stream for its writes.
-func (st *stream) hasDrifted() bool {
-	return st.server.node.Now().Sub(st.timeAt(time.Now())).Abs() > maxStreamDrift
-}
-
-// respond queues the results of count operations. add appends them, each with a comma before it. respond does not block.
-func (st *stream) respond(count int, add func(b []byte) []byte) { st.respondSoon(count, false, add) }
-
-// respondSoon is respond. With patient, nobody waits for the results.
-func (st *stream) respondSoon(count int, patient bool, add func(b []byte) []byte) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.results == nil {
-		st.results = st.server.buffers.get()
-		st.results.Write(append(st.beginFrame(st.results.AvailableBuffer()), `,"Results":`...))
-	}
-	b := add(st.results.AvailableBuffer())
-	if st.resultCount == 0 {
-		b[0] = '['
-	}
-	st.results.Write(b)
-	st.resultCount += count
-	if !st.holdResults() {
-		_ = st.socket.Close() // the writer fails, which frees the results and ends the stream
-	}
-	if patient && !st.writing && !st.ending && st.resultCount < maxUnawaited {
-		st.holdBack()
-	} else {
-		st.startWriter()
-	}
-}
-
-// startWriter writes the results that wait. The caller holds the mutex.
-func (st *stream) startWriter() {
-	if !st.writing && st.results != nil {
-		st.writing = true
-		go st.writeResults()
-	}
-}
-
-// holdResults takes memory for the results that wait, because a client may never read them. It returns false if none is left.
-func (st *stream) holdResults() bool {
-	n, held := int64(st.results.Len()), &st.resultMemory
-	if n <= max(freeResponseBytes, held.n) {
-		return true
-	}
-	from := st.server.responses.small
-	if 2*n > smallResponseBytes {
-		from = st.server.responses.large
-	}
-	held.release()
-	*held = holding{quota: from, user: st.caller.ID}
-	return held.grow(2 * n) // as the buffer does
-}
-
-// writeResults writes all results that have gathered during its last write, until there are none.
-func (st *stream) writeResults() {
-	for {
-		st.mu.Lock()
-		if st.writing = st.results != nil; !st.writing {
-			st.mu.Unlock()
-			return
-		}
-		results := st.takeResults()
-		st.mu.Unlock()
-		st.write(results.frame.Bytes())
-		st.finishResults(results)
-	}
-}
-
-// resultFrame is a complete frame with results.
-type resultFrame struct {
-	frame *bytes.Buffer
-	count int
-	held  holding
-}
-
-// takeResults returns the results that wait. The caller holds the mutex, writes the frame, and then calls finishResults.
-func (st *stream) takeResults() resultFrame {
-	if st.overdue != nil {
-		st.overdue.Stop()
-	}
-	taken := resultFrame{st.results, st.resultCount, st.resultMemory}
-	st.results, st.resultCount, st.resultMemory, st.overdue = nil, 0, holding{}, nil
-	taken.frame.WriteString("]}")
-	return taken
-}
-
-func (st *stream) finishResults(written resultFrame) {
-	st.server.buffers.put(written.frame)
-	written.held.release()
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	st.open -= written.count
-	st.changed.Broadcast()
-}
-
-// abort closes the connection at once. Open operations can still take effect.
-func (st *stream) abort() {
-	_ = st.socket.Close() // an error means that it is closed already
-	st.end(nil)
-}
-
-// end takes no more operations and ends the subscriptions. It closes the connection when all results are written. It does not block.
-func (st *stream) end(reason *fsm.Error) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	if st.ending {
-		return
-	}
-	st.ending = true
-	st.cancel()
-	st.startWriter()
-	st.changed.Broadcast()
-	go st.close(reason)
-}
-
-func (st *stream) close(reason *fsm.Error) {
-	st.mu.Lock()
-	for st.open > 0 && !st.panicked || len(st.subscriptions) > 0 {
-		st.changed.Wait()
-	}
-	if st.lifetime != nil {
-		st.lifetime.Stop()
-	}
-	st.mu.Unlock()
-	if reason != nil {
-		status, code, text := explain(reason)
-		st.server.logger.Debug("stream closed", "request_id", st.id, "error", reason)
-		if reason != errMove {
-			st.server.metrics.failedOperation(st.caller.Method, status, reason)
-		}
-		_ = st.socket.SetDeadline(time.Now().Add(closeTime))
-		_ = st.ws.Close(websocket.StatusCode(closeCodeBase+status), shorten(code+": "+text, maxCloseReason)) // the client may be gone
-	}
-	_ = st.ws.CloseNow() // frees its buffers
-	st.server.metrics.streams.Dec()
-	st.server.streams.remove(st)
-}
-
-// closeTime is how long a client can take to confirm the end of its stream.
-const closeTime = 2 * time.Second
-
-// shorten cuts a text to a number of bytes without splitting a character.
-func shorten(text string, bytes int) string {
-	return strings.ToValidUTF8(text[:min(len(text), bytes)], "")
-}
-
-// endIfRevoked ends the stream if an error says that its credential is no longer valid.
-func (st *stream) endIfRevoked(err error) {
-	if e, ok := errors.AsType[*fsm.Error](err); ok && explanations[e.PublicCode()].status == http.StatusUnauthorized {
-		st.end(e)
+// streamOptions returns what the streams of this server use.
+func (s *Server) streamOptions() stream.Options {
+	return stream.Options{
+		Node: s.node, Auth: s.auth, Peek: s.peek, ReturnUndelivered: s.returnUndelivered,
+		Logger: s.logger, Rejections: &s.rejections, Metrics: s.metrics,
+		Buffers: &s.buffers, Bodies: s.bodies, Polls: s.polls, Responses: s.responses,
+		Life: s.limits.StreamLife, Silence: s.limits.StreamSilence, WriteTime: s.limits.Response,
+		Places: quota.New(int64(s.limits.Connections - s.limits.Connections/4)),
 	}
 }

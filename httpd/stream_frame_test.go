@@ -1,38 +1,20 @@
 package httpd
 
 import (
-	"bytes"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
-	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/coder/websocket"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/streamtest"
 )
-
-func framesOfTheDocument(t testing.TB) (frames []string) {
-	page, err := os.ReadFile("../docs/stream.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, block := range regexp.MustCompile("(?s)```json\n(.*?)```").FindAllSubmatch(page, -1) {
-		frames = append(frames, string(block[1]))
-	}
-	if len(frames) < 6 {
-		t.Fatalf("only %d frames", len(frames))
-	}
-	return frames
-}
 
 // documentedFrames sends the frames of clients, and expects those of the node.
 func (r *rig) documentedFrames() {
@@ -41,7 +23,7 @@ func (r *rig) documentedFrames() {
 	number, _ := fsm.ParseMessageID(earlier.fields["MessageId"].(string))
 	p := r.dial()
 	began := p.time
-	for _, text := range framesOfTheDocument(r.t) {
+	for _, text := range streamtest.FramesOfTheDocument(r.t, "..") {
 		text = strings.ReplaceAll(text, fsm.MessageID(1), fsm.MessageID(number+1))
 		var shown map[string]any
 		noError(r.t, json.Unmarshal([]byte(text), &shown))
@@ -95,32 +77,9 @@ func includes(value, example any) bool {
 	return value == example || isText && example == "..."
 }
 
-// badFrames close a stream. Each has the beginning of its reason.
-var badFrames = [][2]string{
-	{``, "invalid_json: A frame must be one JSON object"},
-	{`null`, "invalid_json: A frame must be one JSON object"},
-	{`[]`, "invalid_json: A frame must be one JSON object"},
-	{`{}{}`, "invalid_json: A frame must be one JSON object, with nothing after it"},
-	{`{"Time":}`, "invalid_json: The frame is not valid JSON"},
-	{`{$T,"SendMessage":[{"Number":1,$Q,"MessageBody":"x"}`, "invalid_json: "},
-	{`{$T,"SendMessage":[{"Number":1,$Q,"MessageBody":"x"},{}]}`, "invalid: Each element of SendMessage must be an object with a Number"},
-	{`{"Time":"now"}`, "invalid: Time must"},
-	{`{"LowestOpen":-1}`, "invalid: LowestOpen must"},
-	{`{"Action":"SendMessage"}`, "invalid: Action is neither"},
-	{`{"` + strings.Repeat("ä\xff", 200) + `":1}`, "invalid: ä"},
-	{`{"Heartbeat":[null]}`, "invalid: Each element"},
-	{`{"Heartbeat":[{"Number":0}]}`, "invalid: Each element"},
-	{`{"Heartbeat":[{"Number":1.5}]}`, "invalid: Each element"},
-	{`{"Heartbeat":[{"Number":9007199254740992}]}`, "invalid: Each element"},
-	{`{"SetCredit":[{"Number":1}]}`, "invalid: Credit must be given"},
-	{`{"SetCredit":[{"Number":1,"Credit":1,"Ahead":-1}]}`, "invalid: Ahead must"},
-	{`{$T,"SendMessage":[{"Number":2,$Q,"MessageBody":"x"}],"SetCredit":[{"Number":1,"Credit":"x"}]}`, "invalid: Credit must"},
-	{`{"Unsubscribe":[{"Number":1,"Now":true}]}`, "invalid: Now is not a field"},
-}
-
 func (r *rig) invalidFrames() {
 	other := r.dial()
-	for _, test := range append(badFrames[:len(badFrames):len(badFrames)], [][2]string{
+	for _, test := range append(streamtest.BadFrames[:len(streamtest.BadFrames):len(streamtest.BadFrames)], [][2]string{
 		{`{"Heartbeat":[` + numbers(1, 1000, `{"Number":#}`) + `],"Unsubscribe":[{"Number":1}]}`, "invalid: A frame must have at most 1000 operations"},
 		{`{"Heartbeat":[{"Number":1,` + numbers(1, 39_999, `"#":0`) + `}]}`, "invalid: A frame must have at most 40000 fields"},
 		{`{"Heartbeat":[` + strings.Repeat("[", 100_000), "invalid_json: "},
@@ -128,7 +87,7 @@ func (r *rig) invalidFrames() {
 		p := r.dial()
 		p.send("%s", test[0])
 		if p.expectClose(4400, test[1]); len(p.results) > 0 {
-			r.t.Errorf("%s has results: %v", clip(test[0]), p.results)
+			r.t.Errorf("%s has results: %v", decode.Clip(test[0]), p.results)
 		}
 	}
 	p := r.dial()
@@ -144,53 +103,18 @@ func (r *rig) invalidFrames() {
 	r.expectMessages(0)
 }
 
-// badOperations fail alone. Each has its list, its fields, and the code and a part of the text of its error.
-var badOperations = [][4]string{
-	{"PurgeQueue", `$Q`, "invalid", "PurgeQueue is not an operation"},
-	{"SendMessage", `$Q,"MessageBody":"x","Colour":1`, "invalid", "Colour is not a field"},
-	{"SendMessage", `$Q,"MessageBody":"x","MessageBody":"y"`, "invalid_json", "only once"},
-	{"SendMessage", "$Q,\"MessageBody\":\"\xff\"", "invalid_json", "UTF-8"},
-	{"SendMessage", `$Q,"MessageBody":"x","Priority":10`, "invalid", "Priority"},
-	{"SendMessage", `$Q,"MessageBody":"x","Repeat":"yes"`, "invalid", "Repeat must be a whole number"},
-	{"SendMessage", `$Q,"MessageBody":"x","Repeat":-1`, "invalid", "Repeat must be a whole number"},
-	{"SendMessage", `$Q,"MessageBody":"x","IdempotencyKey":""`, "invalid", "Idempotency"},
-	{"SendMessage", `"MessageBody":"x"`, "invalid", "QueueName"},
-	{"SendMessage", `"QueueName":"a/b","MessageBody":"x"`, "queue_not_found", ""},
-	{"DeleteMessage", `$Q`, "invalid", "ReceiptHandle"},
-	{"DeleteMessage", `$Q,"MessageId":"00000000-0000-0000-0000-000000000001"`, "invalid", "MessageId is not a field"},
-	{"DeleteMessage", `$Q,"ReceiptHandle":"x","Send":[{"MessageBody":"x"}]`, "invalid", "Send[0].Queue"},
-	{"ReturnMessage", `$Q,"MessageId":"00000000-0000-0000-0000-000000000001"`, "invalid", "ReceiptHandle must"},
-	{"RenewLease", `$Q,"ReceiptHandle":"x"`, "invalid", "VisibilityTimeout"},
-	{"RenewLease", `$Q,"ReceiptHandle":"x","VisibilityTimeout":1,"Progress":"` + strings.Repeat("p", 1025) + `"`, "invalid", "Progress must be at most"},
-	{"SendMessage", `$Q,"MessageBody":"x","KeepSeconds":-1`, "invalid", "KeepSeconds must"},
-	{"SendMessage", `$Q,"MessageBody":"x","Set":"a\"b"`, "invalid", "Set must"},
-	{"DeleteMessage", `$Q,"Result":"r"`, "invalid", "ReceiptHandle"},
-	{"PeekMessage", `$Q`, "invalid", "MessageId must be given"},
-	{"PeekMessage", `"MessageId":"1"`, "invalid", "QueueName"},
-	{"PeekMessage", `$Q,"Filter":{"State":"any"}`, "invalid", "Filter is not a field"},
-	{"PeekMessage", `$Q,"MessageId":"1","WaitTimeSeconds":21`, "invalid", "WaitTimeSeconds must"},
-	{"PeekMessage", `$Q,"MessageId":"ffff","WaitTimeSeconds":1`, "message_not_found", ""},
-	{"Subscribe", `$Q`, "invalid", "VisibilityTimeout"},
-	{"Subscribe", `$Q,"VisibilityTimeout":0`, "invalid", "VisibilityTimeout"},
-	{"Subscribe", `$Q,"VisibilityTimeout":1,"Slots":0`, "invalid", "Slots"},
-	{"Subscribe", `$Q,"VisibilityTimeout":1,"Worker":"` + strings.Repeat("w", 129) + `"`, "invalid", "Worker"},
-	{"Subscribe", `"QueueName":"missing","VisibilityTimeout":1`, "queue_not_found", ""},
-	{"Heartbeat", `"ReceiptHandles":["x"]`, "invalid", "QueueName"},
-	{"Heartbeat", `$Q,"ReceiptHandles":[` + numbers(1, 1001, `""`) + `]`, "invalid", "at most 1000"},
-}
-
 func (r *rig) invalidOperations() {
 	p := r.dial()
-	for i, test := range badOperations {
+	for i, test := range streamtest.BadOperations {
 		p.send(`{$T,%q:[{"Number":%d,%s}]}`, test[0], 10+i, test[1])
 		if e := p.result(10 + i).Error; e.Code != test[2] || e.Outcome != "not_applied" || e.Status < 400 || !strings.Contains(e.Detail, test[3]) {
-			r.t.Errorf("%s %s: %+v", test[0], clip(test[1]), e)
+			r.t.Errorf("%s %s: %+v", test[0], decode.Clip(test[1]), e)
 		}
 	}
 	p.send(`{"SendMessage":[{"Number":1,$Q,"MessageBody":"no time"}]}`)
 	p.expect(1, "invalid")
 	p.send(`{$T,"SendMessage":[{"Number":2,$Q,"MessageBody":%q},{"Number":3,$Q,"MessageBody":"x"}]}`, strings.Repeat("x", 1<<20+1))
-	p.expect(2, codeMessageTooLong)
+	p.expect(2, fsm.CodeMessageTooLong)
 	p.expect(3, "")
 	r.expectMessages(1)
 }
@@ -267,10 +191,7 @@ func (r *rig) memoryForFrames() {
 	for i := range 7 {
 		p.send(`{$T,"SendMessage":[{"Number":%d,$Q,"MessageBody":%q}]}`, 1+i, strings.Repeat("x", 120<<10))
 	}
-	r.until("the end of the stream", func() (ending bool) {
-		r.server.streams.each(func(st *stream) { ending = ending || st.ctx.Err() != nil })
-		return ending
-	})
+	r.until("the end of the stream", func() bool { return isRunning("close(") })
 	other.roundTrip()
 	resume()
 	p.expectClose(4503, "overloaded: ")
@@ -307,64 +228,14 @@ func (r *rig) countedOperations() {
 		p.jobs[0].ReceiptHandle, p.jobs[1].ReceiptHandle)
 	p.expect(6, "")
 	p.expect(7, "invalid")
-	r.until("received jobs", func() bool { return testutil.ToFloat64(m.received) == 2 })
+	r.until("received jobs", func() bool { return testutil.ToFloat64(m.Received) == 2 })
 	page := r.must("GET", "/metrics", "").body
 	for _, line := range []string{"streams 1", "subscriptions 1", "stream_operations_total 8", `stream_errors_total{code="400"} 1`} {
 		if !strings.Contains(page+"\n", "\nfastqueue_"+line+"\n") {
 			r.t.Errorf("no metric %s", line)
 		}
 	}
-	if got := fmt.Sprint(testutil.ToFloat64(m.sent), testutil.ToFloat64(m.deleted), testutil.ToFloat64(m.failed)); got != "3 1 1" {
+	if got := fmt.Sprint(testutil.ToFloat64(m.Sent), testutil.ToFloat64(m.Deleted), testutil.ToFloat64(m.Failed)); got != "3 1 1" {
 		r.t.Errorf("sent, deleted and failed: %s", got)
 	}
-}
-
-// FuzzFrame decodes frames and validates their operations. Each gets a clear error or becomes part of a command.
-func FuzzFrame(f *testing.F) {
-	for _, text := range framesOfTheDocument(f) {
-		f.Add([]byte(text))
-	}
-	fields := strings.NewReplacer("$T", `"Time":1`, "$Q", `"QueueName":"q"`)
-	for _, test := range badFrames {
-		f.Add([]byte(fields.Replace(test[0])))
-	}
-	for _, test := range badOperations[:len(badOperations)-1] {
-		f.Add([]byte(fields.Replace(fmt.Sprintf(`{$T,%q:[{"Number":1,%s}]}`, test[0], test[1]))))
-	}
-	a := newAPI(f)
-	st := &stream{server: a.server, ctx: f.Context()}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		isClear := func(err error) {
-			e, ok := errors.AsType[*fsm.Error](err)
-			if !ok {
-				t.Fatalf("an error without a code: %v", err)
-			}
-			if status, _, detail := explain(e); status/100 != 4 || detail == "" || len(detail) > 1000 || !utf8.ValidString(shorten(detail, maxCloseReason)) {
-				t.Fatalf("%d %q", status, detail)
-			}
-		}
-		var in frame
-		if err := in.decode(bytes.NewBuffer(bytes.Clone(text))); err != nil {
-			isClear(err)
-			return
-		}
-		if !json.Valid(text) || len(in.operations) > maxFrameOperations {
-			t.Fatal("the frame was accepted")
-		}
-		w := writes{st: st, frame: &in, deadline: time.Now().Add(time.Hour)}
-		for _, o := range in.operations {
-			if o.number < 1 || o.number > maxOperationNumber || (o.fields == nil) == (o.err == nil) {
-				t.Fatalf("operation %+v", o)
-			}
-			switch fields := o.fields.(type) {
-			case streamWrite:
-				o.err = fields.encode(&w, &fsmpb.Operation{})
-			case *subscribe:
-				_, o.err = fields.subscription(st)
-			}
-			if o.err != nil {
-				isClear(o.err)
-			}
-		}
-	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 )
 
 // expectHandshake asks for a stream. changes are names and values of headers, or of the session.
@@ -37,7 +38,7 @@ func (r *rig) expectHandshake(status int, code string, changes ...string) {
 	response, err := transport.RoundTrip(request)
 	noError(r.t, err)
 	defer response.Body.Close()
-	var body errorBody
+	var body apierror.Body
 	if response.StatusCode != http.StatusSwitchingProtocols {
 		err = json.NewDecoder(response.Body).Decode(&body)
 	}
@@ -72,7 +73,7 @@ func (r *rig) handshakes() {
 
 func (r *rig) https() {
 	authority, files := newAuthority(r.t), filesIn(r.t.TempDir())
-	files.write(r.t, authority.issue(time.Now().Add(time.Hour)))
+	writeTLSFiles(r.t, files, authority.issue(time.Now().Add(time.Hour)))
 	certificate, err := OpenCertificate(files, hclog.NewNullLogger())
 	noError(r.t, err)
 	r.serve(Config{Certificate: certificate})
@@ -153,9 +154,8 @@ func (r *rig) numberOfStreams() {
 	r.dial()
 }
 
-func (r *rig) openStreams() (n int) {
-	r.server.streams.each(func(*stream) { n++ })
-	return n
+func (r *rig) openStreams() int {
+	return int(usedOf(r.server.streams.Places))
 }
 
 func (r *rig) silence() {
@@ -226,5 +226,5 @@ func (r *rig) panics() {
 	p.expectClose(0, "")
 	r.node.broken.Store(false)
 	other.roundTrip()
-	r.until("the end of the stream", func() bool { return testutil.ToFloat64(r.server.metrics.streams) == 1 })
+	r.until("the end of the stream", func() bool { return testutil.ToFloat64(r.server.metrics.Streams) == 1 })
 }

@@ -3,13 +3,9 @@ package httpd
 import (
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
-
-	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 func (r *rig) credit() {
@@ -163,23 +159,14 @@ func (r *rig) unreadJobs() {
 	p, m := r.dial(), r.server.metrics
 	p.send(`{"Subscribe":[{"Number":1,$Q,"VisibilityTimeout":600,"Slots":100}]}`)
 	sent := 0
-	for ; testutil.ToFloat64(m.slowClients) == 0 && sent < 8; sent++ { // more than the kernel accepts. Each byte takes six in JSON
+	for ; testutil.ToFloat64(m.SlowClients) == 0 && sent < 8; sent++ { // more than the kernel accepts. Each byte takes six in JSON
 		r.act(`{"Action":"SendMessage","MessageBody":"` + strings.Repeat(`\u0001`, 400<<10) + `"}`)
 	}
 	r.until("the end of the stream", func() bool { return r.openStreams() == 0 })
-	if slow, returned := testutil.ToFloat64(m.slowClients), testutil.ToFloat64(m.undelivered); slow != 1 || returned == 0 {
+	if slow, returned := testutil.ToFloat64(m.SlowClients), testutil.ToFloat64(m.Undelivered); slow != 1 || returned == 0 {
 		r.t.Errorf("%v slow clients, %v returned jobs", slow, returned)
 	}
 	if ready := r.act(`{"Action":"ReceiveMessage"}`).fields["Messages"].([]any); len(ready) == 0 {
 		r.t.Error("no job is ready")
-	}
-}
-
-// A delivery has no message if its queue was purged before the leader read the content.
-func TestPurgedJobsAreNotPushed(t *testing.T) {
-	received := &fsmpb.ReceiveResult{Deliveries: []*fsmpb.Delivery{{Number: 1}, {Number: 2, Message: &fsmpb.Message{}}}}
-	text, err := appendJobs(nil, withoutPurged(received), fsm.NewReceipts(make([]byte, 32)))
-	if err != nil || strings.Count(string(text), "MessageId") != 1 || !strings.Contains(string(text), `[{"MessageId":"`+fsm.MessageID(2)) {
-		t.Errorf("%s, %v", text, err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
-	"runtime"
+	"runtime/pprof"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +19,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 )
 
 const (
@@ -236,24 +237,28 @@ func (r *rig) serve(cfg Config) {
 		go func() { closed <- s.Close(context.Background()) }()
 		r.until("the end of Close", func() bool { return len(closed) == 1 })
 		noError(r.t, <-closed)
-		for name, q := range map[string]*quota{"bodies": s.bodies, "polls": s.polls, "streams": s.streams.places, "small": s.responses.small, "large": s.responses.large} {
+		for name, q := range map[string]*quota.Quota{"bodies": s.bodies, "polls": s.polls, "streams": s.streams.Places, "small": s.responses.Small, "large": s.responses.Large} {
 			r.until("the release of "+name, func() bool { return usersOf(q) == 0 })
 		}
 		r.until("gauges of 0", func() bool {
-			return testutil.ToFloat64(s.metrics.streams) == 0 && testutil.ToFloat64(s.metrics.subscriptions) == 0 && testutil.ToFloat64(s.metrics.connections) == 0
+			return testutil.ToFloat64(s.metrics.Streams) == 0 && testutil.ToFloat64(s.metrics.Subscriptions) == 0 && testutil.ToFloat64(s.metrics.Connections) == 0
 		})
-		if stacks := make([]byte, 1<<20); isFirst {
-			r.until("the end of all goroutines", func() bool {
-				return !bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("httpd.(*stream)"))
-			})
+		if isFirst {
+			r.until("the end of all goroutines", func() bool { return !isRunning("") })
 		}
 	})
 }
 
-func usersOf(q *quota) int {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.users)
+func usersOf(q *quota.Quota) int {
+	users, _ := q.Usage()
+	return users
+}
+
+// isRunning reports whether a goroutine is in a method of a stream whose name has this prefix.
+func isRunning(prefix string) bool {
+	var stacks bytes.Buffer
+	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2) // writes to a buffer never fail
+	return bytes.Contains(stacks.Bytes(), []byte("stream.(*stream)."+prefix))
 }
 
 func (r *rig) until(what string, condition func() bool) {

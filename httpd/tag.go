@@ -10,6 +10,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -20,9 +22,9 @@ type tags []*fsmpb.Tag
 func (l *tags) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	*l = nil
 	field := d.StackPointer()
-	err := readObject(d, func() error {
+	err := decode.ReadObject(d, func() error {
 		if len(*l) == fsm.MaxTags {
-			return &fieldError{field, fmt.Sprintf("have at most %d elements", fsm.MaxTags)}
+			return &decode.FieldError{Field: field, Allowed: fmt.Sprintf("have at most %d elements", fsm.MaxTags)}
 		}
 		name, err := d.ReadToken()
 		if err != nil {
@@ -33,7 +35,7 @@ func (l *tags) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 			if err := d.SkipValue(); err != nil {
 				return err
 			}
-			return &fieldError{d.StackPointer(), "be a string"}
+			return &decode.FieldError{Field: d.StackPointer(), Allowed: "be a string"}
 		}
 		value, err := d.ReadToken()
 		t.Value = value.String()
@@ -77,10 +79,10 @@ func isTagValue(s string) bool {
 func checkTags(all tags) error {
 	for _, t := range all {
 		if !isTagName(t.GetName()) {
-			return invalid("tags", "have names of 1 to %d bytes without = and control characters", fsm.MaxTagNameBytes)
+			return apierror.Invalid("tags", "have names of 1 to %d bytes without = and control characters", fsm.MaxTagNameBytes)
 		}
 		if !isTagValue(t.GetValue()) {
-			return invalid("tags."+clip(t.GetName()), "be at most %d bytes without control characters", fsm.MaxTagValueBytes)
+			return apierror.Invalid("tags."+decode.Clip(t.GetName()), "be at most %d bytes without control characters", fsm.MaxTagValueBytes)
 		}
 	}
 	return nil

@@ -9,49 +9,10 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
-
-// maxTaskRate limits the messages in each second of a task.
-const maxTaskRate = 1_000_000
-
-// selection has the fields with which ReturnMessage and DeleteMessage start a task for many messages.
-type selection struct {
-	Filter *messageFilter `json:"Filter"`
-	Rate   integer        `json:"PerSecond"`
-	Max    integer        `json:"MaxNumberOfMessages"`
-}
-
-// task returns the task that a request starts, or nil if it names one message instead.
-func (in *selection) task(name messageName) (*fsmpb.CreateTask, error) {
-	rate, err := in.Rate.between("PerSecond", 0, maxTaskRate, 0)
-	if err != nil {
-		return nil, err
-	}
-	most, err := in.Max.between("MaxNumberOfMessages", 1, fsm.QueueSettingOf("max_length").Max, 0)
-	if err != nil {
-		return nil, err
-	}
-	switch {
-	case in.Filter == nil && (in.Rate.given || in.Max.given):
-		return nil, invalid("Filter", "be given, because a rate and a maximum are for requests that select many messages")
-	case name.Group != "" && name == messageName{Group: name.Group}:
-		return nil, invalid("MessageGroupId", "be part of Filter to select a group, or be given with MessageDeduplicationId")
-	case in.Filter == nil && name == messageName{}:
-		return nil, invalid("ReceiptHandle", "be given, or instead MessageId or MessageDeduplicationId, or Filter for many messages")
-	case in.Filter == nil:
-		return nil, nil
-	case name != messageName{}:
-		return nil, invalid("Filter", "not be given with ReceiptHandle, MessageId or MessageDeduplicationId. Use one of them")
-	}
-	filter, err := in.Filter.encode()
-	if err != nil {
-		return nil, err
-	}
-	if size := proto.Size(filter); size > fsm.MaxTaskFilterBytes {
-		return nil, invalid("Filter", "have at most %d bytes; this one has %d", fsm.MaxTaskFilterBytes, size)
-	}
-	return &fsmpb.CreateTask{Filter: filter, PerSecond: uint32(rate), Max: uint64(most)}, nil
-}
 
 // startedTask is the response to a request that starts a task. Its status is 202.
 type startedTask struct {
@@ -71,15 +32,15 @@ func (s *Server) startTask(ctx context.Context, r *request, task *fsmpb.CreateTa
 }
 
 // startReturns starts a task that returns messages.
-func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.CreateTask, m *messageReturn) (any, error) {
+func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.CreateTask, m *wire.MessageReturn) (any, error) {
 	if m.Error != "" {
-		return nil, invalid("Error", "not be given with Filter, because only the consumer of a message can fail an attempt. Filter.Error selects messages by their error")
+		return nil, apierror.Invalid("Error", "not be given with Filter, because only the consumer of a message can fail an attempt. Filter.Error selects messages by their error")
 	}
 	if task.Filter.GetState() > fsmpb.MessageState_DEAD {
-		return nil, invalid("Filter.State", "not be %s, because finished jobs cannot be returned. Send them again", stateName(task.Filter.GetState()))
+		return nil, apierror.Invalid("Filter.State", "not be %s, because finished jobs cannot be returned. Send them again", wire.StateName(task.Filter.GetState()))
 	}
 	var err error
-	if task.Return, err = m.options(func(name string) string { return name }, s.node); err != nil {
+	if task.Return, err = m.Options(func(name string) string { return name }, s.node); err != nil {
 		return nil, err
 	}
 	return s.startTask(ctx, r, task)
@@ -87,34 +48,34 @@ func (s *Server) startReturns(ctx context.Context, r *request, task *fsmpb.Creat
 
 // taskView is the JSON of a task.
 type taskView struct {
-	ID        string     `json:"id"`
-	Queue     string     `json:"queue"`
-	Action    string     `json:"action"` // return or delete
-	Status    string     `json:"status"`
-	PerSecond uint32     `json:"per_second"` // 0: no limit
-	Total     uint64     `json:"total"`
-	Done      uint64     `json:"done"`
-	Skipped   uint64     `json:"skipped"`
-	Filter    filterView `json:"filter"`
-	Created   timestamp  `json:"created"`
-	CreatedBy string     `json:"created_by"`
-	Ended     *timestamp `json:"ended"`           // null: it has not ended
-	Error     string     `json:"error,omitempty"` // why the cluster has cancelled it
+	ID        string          `json:"id"`
+	Queue     string          `json:"queue"`
+	Action    string          `json:"action"` // return or delete
+	Status    string          `json:"status"`
+	PerSecond uint32          `json:"per_second"` // 0: no limit
+	Total     uint64          `json:"total"`
+	Done      uint64          `json:"done"`
+	Skipped   uint64          `json:"skipped"`
+	Filter    filterView      `json:"filter"`
+	Created   wire.Timestamp  `json:"created"`
+	CreatedBy string          `json:"created_by"`
+	Ended     *wire.Timestamp `json:"ended"`           // null: it has not ended
+	Error     string          `json:"error,omitempty"` // why the cluster has cancelled it
 }
 
 // filterView is the JSON of a filter in a response.
 type filterView struct {
-	State       string     `json:"State,omitempty"`
-	Group       string     `json:"MessageGroupId,omitempty"`
-	Worker      string     `json:"Worker,omitempty"`
-	Error       string     `json:"Error,omitempty"`
-	Attributes  attributes `json:"Attributes,omitempty"`
-	Text        string     `json:"Text,omitempty"`
-	MinAttempts uint32     `json:"MinAttempts,omitzero"`
-	SentBefore  *timestamp `json:"SentBefore,omitempty"`
-	SentAfter   *timestamp `json:"SentAfter,omitempty"`
-	Set         string     `json:"Set,omitempty"`
-	WaitName    string     `json:"WaitName,omitempty"`
+	State       string          `json:"State,omitempty"`
+	Group       string          `json:"MessageGroupId,omitempty"`
+	Worker      string          `json:"Worker,omitempty"`
+	Error       string          `json:"Error,omitempty"`
+	Attributes  wire.Attributes `json:"Attributes,omitempty"`
+	Text        string          `json:"Text,omitempty"`
+	MinAttempts uint32          `json:"MinAttempts,omitzero"`
+	SentBefore  *wire.Timestamp `json:"SentBefore,omitempty"`
+	SentAfter   *wire.Timestamp `json:"SentAfter,omitempty"`
+	Set         string          `json:"Set,omitempty"`
+	WaitName    string          `json:"WaitName,omitempty"`
 }
 
 func viewOfTask(t *fsmpb.Task) taskView {
@@ -124,18 +85,18 @@ func viewOfTask(t *fsmpb.Task) taskView {
 	}
 	f := t.GetCreate().GetFilter()
 	filter := filterView{
-		State: anyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
-		MinAttempts: f.GetMinAttempts(), SentBefore: timestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
-		SentAfter: timestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(),
+		State: wire.AnyState, Group: f.GetGroup(), Worker: f.GetWorker(), Error: f.GetError(), Attributes: f.GetAttributes(), Text: f.GetText(),
+		MinAttempts: f.GetMinAttempts(), SentBefore: wire.TimestampOrNull(f.GetSentBeforeMs()), Set: f.GetSet(),
+		SentAfter: wire.TimestampOrNull(f.GetSentAfterMs()), WaitName: f.GetWaitName(),
 	}
 	if f != nil && f.State != nil {
-		filter.State = stateName(f.GetState())
+		filter.State = wire.StateName(f.GetState())
 	}
-	_, reason := explainRejection(fsm.ErrorOf(t.GetError()))
+	_, reason := apierror.ExplainRejection(fsm.ErrorOf(t.GetError()))
 	return taskView{
 		ID: idOf(t.GetId()), Queue: t.GetCreate().GetQueue(), Action: action, Status: strings.ToLower(t.GetStatus().String()),
 		PerSecond: t.GetCreate().GetPerSecond(), Total: t.GetTotal(), Done: t.GetDone(), Skipped: t.GetSkipped(), Filter: filter,
-		Created: timestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: timestampOrNull(t.GetEndedMs()), Error: reason,
+		Created: wire.TimestampOf(t.GetCreatedMs()), CreatedBy: t.GetCreatedBy(), Ended: wire.TimestampOrNull(t.GetEndedMs()), Error: reason,
 	}
 }
 
@@ -150,7 +111,7 @@ func (s *Server) listTasks(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	if _, ok := parseID(at.after); !ok && at.after != "" {
-		return nil, invalid("after", "be the id that ended the page before, a whole number")
+		return nil, apierror.Invalid("after", "be the id that ended the page before, a whole number")
 	}
 	tasks, next, err := collect(ctx, at, func(ctx context.Context, after string, limit uint32) ([]*fsmpb.Task, bool, error) {
 		id, _ := parseID(after)
@@ -169,16 +130,16 @@ func (s *Server) listTasks(ctx context.Context, r *request) (any, error) {
 
 // taskChange is the JSON of PATCH /v1/tasks/{id}.
 type taskChange struct {
-	Paused    *bool   `json:"paused"`
-	PerSecond integer `json:"per_second"`
+	Paused    *bool          `json:"paused"`
+	PerSecond decode.Integer `json:"per_second"`
 }
 
 func (s *Server) updateTask(ctx context.Context, r *request) (any, error) {
 	var in taskChange
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
-	rate, err := in.PerSecond.between("per_second", 0, maxTaskRate, 0)
+	rate, err := in.PerSecond.Between("per_second", 0, wire.MaxTaskRate, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +148,7 @@ func (s *Server) updateTask(ctx context.Context, r *request) (any, error) {
 		return nil, &fsm.Error{Code: fsm.CodeTaskNotFound}
 	}
 	update := &fsmpb.UpdateTask{Id: id, Paused: in.Paused}
-	if in.PerSecond.given {
+	if in.PerSecond.Given {
 		update.PerSecond = proto.Uint32(uint32(rate))
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_UpdateTask{UpdateTask: update}})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 func TestTaskIsStartedListedAndChanged(t *testing.T) {
@@ -53,7 +54,7 @@ func TestTaskRejectsUnclearRequests(t *testing.T) {
 		for _, action := range []string{"ReturnMessage", "DeleteMessage"} {
 			r := a.expectError(a.do("POST", "/v1/queue/q", `{"Action":"`+action+`",`+fields+`}`), 400, fsm.CodeInvalid)
 			if !strings.Contains(r.text("detail"), says) {
-				t.Errorf("%s with %s: %s", action, clip(fields), r.body)
+				t.Errorf("%s with %s: %s", action, decode.Clip(fields), r.body)
 			}
 		}
 	}

@@ -16,10 +16,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/cert"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // authority signs certificates for tests.
@@ -89,7 +94,7 @@ func writePEM(t *testing.T, path, kind string, der []byte) {
 	}
 }
 
-func (f TLSFiles) write(t *testing.T, c tls.Certificate) {
+func writeTLSFiles(t *testing.T, f TLSFiles, c tls.Certificate) {
 	t.Helper()
 	key, err := x509.MarshalPKCS8PrivateKey(c.PrivateKey)
 	if err != nil {
@@ -101,10 +106,10 @@ func (f TLSFiles) write(t *testing.T, c tls.Certificate) {
 
 // serveTLS serves the API with a certificate of the authority. If clients is not nil, other machines
 // need a certificate of that authority.
-func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *Certificate) {
+func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *servedCertificate) {
 	t.Helper()
 	files := filesIn(t.TempDir())
-	files.write(t, a.issue(time.Now().Add(time.Hour)))
+	writeTLSFiles(t, files, a.issue(time.Now().Add(time.Hour)))
 	if clients != nil {
 		files.ClientCA = filepath.Join(t.TempDir(), "ca.pem")
 		writePEM(t, files.ClientCA, "CERTIFICATE", clients.cert.Raw)
@@ -113,12 +118,14 @@ func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *Certifica
 	if logger == nil {
 		logger = hclog.NewNullLogger()
 	}
-	c, err := OpenCertificate(files, logger)
+	c := &servedCertificate{files: files}
+	var err error
+	c.Certificate, err = cert.Open(files, logger, c.now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	api := newAPI(t)
-	cfg.Addr, cfg.Certificate = "127.0.0.1:0", c
+	cfg.Addr, cfg.Certificate = "127.0.0.1:0", c.Certificate
 	api.server = serverFor(cfg, api.node, routes())
 	if err := api.server.Open(); err != nil {
 		t.Fatal(err)
@@ -169,21 +176,21 @@ func TestOtherMachinesNeedHTTPS(t *testing.T) {
 		status     int
 		code       string
 	}{
-		{"HTTP", a, "/v1/queues", "n1:9080", nil, 403, codeHTTPSRequired},
-		{"HTTP to an unknown path", a, "/x", "n1:9080", nil, 403, codeHTTPSRequired},
+		{"HTTP", a, "/v1/queues", "n1:9080", nil, 403, apierror.CodeHTTPSRequired},
+		{"HTTP to an unknown path", a, "/x", "n1:9080", nil, 403, apierror.CodeHTTPSRequired},
 		{"HTTPS", a, "/v1/queues", "n1:9080", config, 401, ""},
 		{"HTTP of this machine", a, "/v1/queues", "localhost", nil, 401, ""},
 		{"health over HTTP", a, "/livez", "n1:9080", nil, 200, ""},
 		{"readiness over HTTP", a, "/readyz", "n1:9080", nil, 200, ""},
-		{"metrics over HTTP", a, "/metrics", "n1:9080", nil, 403, codeHTTPSRequired},
+		{"metrics over HTTP", a, "/metrics", "n1:9080", nil, 403, apierror.CodeHTTPSRequired},
 		{"metrics over HTTPS", a, "/metrics", "n1:9080", config, 401, ""},
 		{"metrics of this machine", a, "/metrics", "localhost", nil, 200, "fastqueue_http_certificate_expiry_timestamp_seconds 1"},
 		{"open metrics over HTTP", open, "/metrics", "n1:9080", nil, 200, ""},
-		{"HTTP with open metrics", open, "/v1/queues", "n1:9080", nil, 403, codeHTTPSRequired},
+		{"HTTP with open metrics", open, "/v1/queues", "n1:9080", nil, 403, apierror.CodeHTTPSRequired},
 	} {
 		status, body, err := test.api.get(test.path, test.host, test.config)
 		if err != nil || status != test.status || !strings.Contains(body, test.code) {
-			t.Errorf("%s: %d %s, %v; want %d %s", test.name, status, clip(body), err, test.status, test.code)
+			t.Errorf("%s: %d %s, %v; want %d %s", test.name, status, decode.Clip(body), err, test.status, test.code)
 		}
 	}
 }
@@ -191,7 +198,7 @@ func TestOtherMachinesNeedHTTPS(t *testing.T) {
 func TestNodeWithoutCertificateServesItsOwnMachine(t *testing.T) {
 	a := newAPI(t)
 	a.server.plainHTTP = false
-	r := a.expectError(a.do("GET", "/v1/queues", ""), 403, codeHTTPSRequired) // httptest sends another address
+	r := a.expectError(a.do("GET", "/v1/queues", ""), 403, apierror.CodeHTTPSRequired) // httptest sends another address
 	if !strings.Contains(r.text("detail"), "--tls-cert") {
 		t.Errorf("no advice in %s", r.body)
 	}
@@ -234,12 +241,17 @@ func TestHandshakes(t *testing.T) {
 	}
 }
 
-// checkNow makes the next connection read changed files.
-func (c *Certificate) checkNow() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.checked = time.Time{}
+// servedCertificate is a certificate whose clock a test can advance.
+type servedCertificate struct {
+	*Certificate
+	files TLSFiles
+	ahead atomic.Int64
 }
+
+func (c *servedCertificate) now() time.Time { return time.Now().Add(time.Duration(c.ahead.Load())) }
+
+// checkNow makes the next connection read changed files.
+func (c *servedCertificate) checkNow() { c.ahead.Add(int64(time.Minute)) }
 
 func TestChangedCertificatesNeedNoRestart(t *testing.T) {
 	var log bytes.Buffer
@@ -262,9 +274,9 @@ func TestChangedCertificatesNeedNoRestart(t *testing.T) {
 	if n := strings.Count(log.String(), "[ERROR]"); n != 1 {
 		t.Errorf("%d errors for one problem:\n%s", n, log.String())
 	}
-	c.files.write(t, next.issue(time.Now().Add(-time.Minute)))
+	writeTLSFiles(t, c.files, next.issue(time.Now().Add(-time.Minute)))
 	expect("expired", old)
-	c.files.write(t, valid)
+	writeTLSFiles(t, c.files, valid)
 	expect("valid", next)
 	if !c.Expires().Equal(valid.Leaf.NotAfter) {
 		t.Errorf("expires %s, want %s", c.Expires(), valid.Leaf.NotAfter)
@@ -284,7 +296,7 @@ func TestInvalidTLSFiles(t *testing.T) {
 	if _, err := OpenCertificate(files, hclog.NewNullLogger()); err == nil {
 		t.Error("missing files were accepted")
 	}
-	files.write(t, a.issue(time.Now().Add(-time.Minute)))
+	writeTLSFiles(t, files, a.issue(time.Now().Add(-time.Minute)))
 	if _, err := OpenCertificate(files, hclog.NewNullLogger()); err != nil {
 		t.Errorf("a node with an expired certificate does not start: %v", err)
 	}

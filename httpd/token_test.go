@@ -11,6 +11,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 const bobsCredentials = `{"username":"bob","password":"correct horse"}`
@@ -59,12 +60,12 @@ func TestWrongCredentials(t *testing.T) {
 		`{"username":" no name\n","password":"correct horse"}`,
 	} {
 		for _, path := range []string{"/v1/auth/login", "/v1/auth/delete"} {
-			if r := a.expectError(a.do("POST", path, body), 401, codeInvalidCredentials); r.text("detail") != "Wrong username or password." {
+			if r := a.expectError(a.do("POST", path, body), 401, auth.CodeInvalidCredentials); r.text("detail") != "Wrong username or password." {
 				t.Errorf("%s %s: %s", path, body, r.body)
 			}
 		}
 		change := strings.Replace(body, "password", "old_password", 1)
-		a.expectError(a.do("POST", "/v1/auth/change-password", strings.Replace(change, "}", `,"new_password":"12345678"}`, 1)), 401, codeInvalidCredentials)
+		a.expectError(a.do("POST", "/v1/auth/change-password", strings.Replace(change, "}", `,"new_password":"12345678"}`, 1)), 401, auth.CodeInvalidCredentials)
 		a.node.advance(auth.WrongPasswordMemory)
 	}
 	if _, ok := a.node.users["bob"]; !ok || a.node.users["bob"].Version != 1 {
@@ -105,7 +106,7 @@ func TestChangePasswordRevokesTokens(t *testing.T) {
 	a.token = old
 	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
 	a.expectError(a.do("POST", "/v1/queues", `{"name":"q"}`), 401, fsm.CodeUnauthenticated)
-	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, codeInvalidCredentials)
+	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 	a.must("POST", "/v1/auth/login", `{"username":"bob","password":"better horse"}`)
 }
 
@@ -114,7 +115,7 @@ func TestDeleteUserRevokesTokens(t *testing.T) {
 	a.token = a.login().text("access_token")
 	a.expect("POST", "/v1/auth/delete", bobsCredentials, 200, `{"message":"User deleted successfully"}`)
 	a.expectError(a.do("GET", "/v1/queues", ""), 401, fsm.CodeUnauthenticated)
-	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, codeInvalidCredentials)
+	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 401, auth.CodeInvalidCredentials)
 }
 
 func TestAuthorizationHeader(t *testing.T) {
@@ -127,7 +128,7 @@ func TestAuthorizationHeader(t *testing.T) {
 		r.Header.Set("Authorization", header)
 		got := a.send(r)
 		if ok && got.status != 200 {
-			t.Errorf("%q: %d %s", clip(header), got.status, got.body)
+			t.Errorf("%q: %d %s", decode.Clip(header), got.status, got.body)
 		}
 		if !ok {
 			a.expectError(got, 401, fsm.CodeUnauthenticated)
@@ -142,7 +143,7 @@ func TestTokenExpires(t *testing.T) {
 	a.node.advance(fsm.AccessTokenLife - time.Second)
 	a.must("GET", "/v1/queues", "")
 	a.node.advance(time.Second)
-	a.expectError(a.do("GET", "/v1/queues", ""), 401, codeTokenExpired)
+	a.expectError(a.do("GET", "/v1/queues", ""), 401, auth.CodeTokenExpired)
 }
 
 // A node with old keys, or none, must not reject a valid token.
@@ -176,7 +177,7 @@ func TestLoginWithoutSigningKey(t *testing.T) {
 	a := register(t)
 	a.node.keys, a.node.leader = &fsmpb.Keys{}, &fsmpb.Keys{}
 	before := len(a.node.commands)
-	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 500, codeInternal)
+	a.expectError(a.do("POST", "/v1/auth/login", bobsCredentials), 500, auth.CodeInternal)
 	if len(a.node.commands) != before {
 		t.Error("a login was proposed without a signing key")
 	}

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 )
 
 // topicList returns the topics of a request, or nil if it leaves them as they are.
@@ -15,8 +17,8 @@ func (q *queueSettings) topicList() *fsmpb.TopicList {
 }
 
 func checkQueueNames(field string, names []string) error {
-	if slices.ContainsFunc(names, func(name string) bool { return !isQueueName(name) }) {
-		return invalid(field, "be a list of the names of queues, each %s", queueNameRule)
+	if slices.ContainsFunc(names, func(name string) bool { return !decode.IsQueueName(name) }) {
+		return apierror.Invalid(field, "be a list of the names of queues, each %s", decode.QueueNameRule)
 	}
 	return nil
 }

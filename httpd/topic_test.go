@@ -11,6 +11,8 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // newTopicAPI has the topic t, the paused subscriber all, the subscriber one with room for one message, and the queue q.
@@ -72,7 +74,7 @@ func TestNobodyGetsWhatABlockingSubscriberRejects(t *testing.T) {
 	_, h := a.startJob("q", "")
 	const finish = `"ReceiptHandle":%q,"Overflow":%t,"Send":[{"Queue":"t","MessageBody":"x"}]`
 	a.rejectsWith(a.action("q", "DeleteMessage", finish, h, false), 429, fsm.CodeQueueFull, "Send[0] cannot be sent. The subscriber one")
-	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.blocked: 1, a.server.metrics.sent: 2})
+	expectCounts(t, map[prometheus.Counter]float64{a.server.metrics.Blocked: 1, a.server.metrics.Sent: 2})
 	a.expectStored("q", 1)
 	a.expectStored("all", 1)
 	a.shows(a.action("q", "DeleteMessage", finish, h, true), `{"Sent":[{}]}`)
@@ -194,10 +196,10 @@ func TestSizeOfACopyCountsItsTopic(t *testing.T) {
 	noError(t, err)
 	slack := func(topic string) int64 {
 		received := &fsmpb.ReceiveResult{Deliveries: []*fsmpb.Delivery{{Message: &fsmpb.Message{Content: content, Topic: topic}}}}
-		response, err := receivedResponse([]byte("key"), received, nil)
+		response, err := wire.ReceivedResponse([]byte("key"), received, nil)
 		noError(t, err)
-		estimate, _ := jsonSize(received, nil)
-		return estimate - int64(len(encoded(response)))
+		estimate, _ := quota.JSONSize(received, nil)
+		return estimate - int64(len(wire.Encoded(response)))
 	}
 	if plain, copied := slack(""), slack(strings.Repeat("t", fsm.MaxQueueNameBytes)); copied < plain {
 		t.Errorf("the estimate leaves %d bytes for a copy, and %d for another message", copied, plain)
@@ -234,7 +236,7 @@ func (r *rig) topics() {
 	const finish = `{$T,"DeleteMessage":[{"Number":%d,"QueueName":"one","ReceiptHandle":%q,"Send":[%s]}]}`
 	worker.send(finish, 3, h, event+","+event)
 	worker.expect(3, fsm.CodeQueueFull)
-	expectCounts(r.t, map[prometheus.Counter]float64{r.server.metrics.blocked: 1, r.server.metrics.sent: 1})
+	expectCounts(r.t, map[prometheus.Counter]float64{r.server.metrics.Blocked: 1, r.server.metrics.Sent: 1})
 	r.shows(r.do("GET", "/v1/queues/all", ""), `{"ready":1}`)
 	worker.send(finish, 4, h, event) // the job makes room for its own follow-up
 	worker.expect(4, "")

@@ -7,6 +7,9 @@ import (
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
 )
 
 // newUser is the JSON of register.
@@ -37,10 +40,10 @@ func (s *Server) registerUser(ctx context.Context, r *request) (any, error) {
 	if err := r.decode(&in); err != nil {
 		return nil, err
 	}
-	if err := checkUserName(in.Username); err != nil {
+	if err := decode.CheckUserName(in.Username); err != nil {
 		return nil, err
 	}
-	if err := checkNewPassword("password", in.Password); err != nil {
+	if err := decode.CheckNewPassword("password", in.Password); err != nil {
 		return nil, err
 	}
 	register := &fsmpb.RegisterUser{Name: in.Username, Can: in.Can, ByAdmin: in.Can != nil || !s.registration.isOpenTo(r)}
@@ -87,7 +90,7 @@ func (s *Server) registrationError(r *request, err error) error {
 	if !fsm.HasCode(err, fsm.CodeForbidden) || s.registration.isOpenTo(r) {
 		return err
 	}
-	return &fsm.Error{Code: codeRegistrationClosed, Cause: errors.Unwrap(err),
+	return &fsm.Error{Code: apierror.CodeRegistrationClosed, Cause: errors.Unwrap(err),
 		Detail: "Registration is closed: only admins create users. Ask one, or send an admin's credential with the request."}
 }
 
@@ -98,9 +101,9 @@ type userList struct {
 
 // userView is the JSON of a user.
 type userView struct {
-	Username string     `json:"username"`
-	Can      rights     `json:"can"`
-	Created  *timestamp `json:"created"` // null: unknown
+	Username string          `json:"username"`
+	Can      rights          `json:"can"`
+	Created  *wire.Timestamp `json:"created"` // null: unknown
 
 	Role    string `json:"role"` // see deprecated.go
 	APIKeys uint32 `json:"api_keys"`
@@ -123,7 +126,7 @@ func (s *Server) listUsers(ctx context.Context, r *request) (any, error) {
 	out := userList{Users: make([]userView, 0, len(users))}
 	for _, u := range users {
 		out.Users = append(out.Users, userView{
-			Username: u.GetName(), Can: u.GetCan(), Created: timestampOrNull(u.GetCreatedMs()), Role: roleOf(u.GetCan()), APIKeys: u.GetApiKeys(),
+			Username: u.GetName(), Can: u.GetCan(), Created: wire.TimestampOrNull(u.GetCreatedMs()), Role: roleOf(u.GetCan()), APIKeys: u.GetApiKeys(),
 		})
 	}
 	return pageOf(r, p, out, next), nil
@@ -145,17 +148,17 @@ type rightsOf struct {
 // setRights replaces the rights of a user.
 func (s *Server) setRights(ctx context.Context, r *request) (any, error) {
 	var in userChange
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
 	if in.Role != nil {
 		return setRole(ctx, r, in)
 	}
 	if in.Can == nil {
-		return nil, invalid("can", "be given: an array with all rights of the user")
+		return nil, apierror.Invalid("can", "be given: an array with all rights of the user")
 	}
 	name := r.param("name")
-	if !isUserName(name) {
+	if !decode.IsUserName(name) {
 		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
 	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{
@@ -170,7 +173,7 @@ func (s *Server) setRights(ctx context.Context, r *request) (any, error) {
 // removeUser deletes a user without the password. deleteUser needs it instead of an admin.
 func (s *Server) removeUser(ctx context.Context, r *request) (any, error) {
 	name := r.param("name")
-	if !isUserName(name) {
+	if !decode.IsUserName(name) {
 		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
 	}
 	_, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteUser{DeleteUser: &fsmpb.DeleteUser{Name: name}}})
@@ -207,13 +210,13 @@ type passwordChange struct {
 }
 
 func (c *passwordChange) check() error {
-	if err := required("username", c.Username); err != nil {
+	if err := decode.Required("username", c.Username); err != nil {
 		return err
 	}
-	if err := required("old_password", c.Old); err != nil {
+	if err := decode.Required("old_password", c.Old); err != nil {
 		return err
 	}
-	return checkNewPassword("new_password", c.New)
+	return decode.CheckNewPassword("new_password", c.New)
 }
 
 func (s *Server) changePassword(ctx context.Context, r *request) (any, error) {
@@ -248,16 +251,16 @@ type passwordReset struct {
 // node.
 func (s *Server) resetPassword(ctx context.Context, r *request) (any, error) {
 	var in passwordReset
-	if err := decodeStrict(r.body, &in); err != nil {
+	if err := decode.Strict(r.body, &in); err != nil {
 		return nil, err
 	}
-	if err := required("username", in.Username); err != nil {
+	if err := decode.Required("username", in.Username); err != nil {
 		return nil, err
 	}
-	if err := checkNewPassword("new_password", in.New); err != nil {
+	if err := decode.CheckNewPassword("new_password", in.New); err != nil {
 		return nil, err
 	}
-	if !isUserName(in.Username) {
+	if !decode.IsUserName(in.Username) {
 		return nil, &fsm.Error{Code: fsm.CodeUserNotFound}
 	}
 	reset := &fsmpb.ResetPassword{Name: in.Username}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/httpd/internal/stream"
 )
 
 func TestWaits(t *testing.T) {
@@ -205,7 +206,7 @@ func (r *rig) numberOfWaits() {
 	r.serve(Config{Limits: Limits{Connections: 8_000}})
 	p := r.dial()
 	for i := range 5 { // more than a stream can have open operations
-		p.wait(1+i*maxFrameOperations, maxFrameOperations, id)
+		p.wait(1+i*stream.MaxFrameOperations, stream.MaxFrameOperations, id)
 	}
 	if len(p.results) > 0 {
 		r.t.Errorf("%d waits have ended", len(p.results))

@@ -34,12 +34,12 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 		{"/v1/auth/delete", wrongLogin},
 		{"/v1/auth/change-password", `{"username":"bob","old_password":"wrong horse","new_password":"better horse"}`},
 	} {
-		a.expectError(a.from(attacker, guess.path, guess.body), 401, codeInvalidCredentials)
+		a.expectError(a.from(attacker, guess.path, guess.body), 401, auth.CodeInvalidCredentials)
 	}
 	read := len(a.node.queries)
 	for _, path := range []string{"/v1/auth/login", "/v1/auth/delete"} {
 		for _, body := range []string{wrongLogin, bobsCredentials} {
-			r := a.expectError(a.from(attacker, path, body), 429, codeTooManyAttempts)
+			r := a.expectError(a.from(attacker, path, body), 429, auth.CodeTooManyAttempts)
 			if r.header.Get("Retry-After") != "900" || !strings.Contains(r.text("detail"), "15m0s") {
 				t.Errorf("%s: Retry-After %q, %s; want 900 seconds", path, r.header.Get("Retry-After"), r.body)
 			}
@@ -63,9 +63,9 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 func TestWrongPasswordsOfUnknownUsersAreLimited(t *testing.T) {
 	a := newAPI(t)
 	for range auth.MaxWrongPasswords {
-		a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin), 401, codeInvalidCredentials)
+		a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin), 401, auth.CodeInvalidCredentials)
 	}
-	a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin), 429, codeTooManyAttempts)
+	a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin), 429, auth.CodeTooManyAttempts)
 }
 
 // Clients of a trusted proxy have separate limits and cannot choose their address.
@@ -75,10 +75,10 @@ func TestWrongPasswordsBehindAProxy(t *testing.T) {
 	const proxy = "10.0.0.1:80"
 	for i := range auth.MaxWrongPasswords {
 		claimed := netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}).String()
-		a.expectError(a.from(proxy, "/v1/auth/login", wrongLogin, claimed, "203.0.113.9"), 401, codeInvalidCredentials)
+		a.expectError(a.from(proxy, "/v1/auth/login", wrongLogin, claimed, "203.0.113.9"), 401, auth.CodeInvalidCredentials)
 	}
-	a.expectError(a.from(proxy, "/v1/auth/login", wrongLogin, "198.51.100.77", "203.0.113.9"), 429, codeTooManyAttempts)
-	a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin, "198.51.100.77"), 429, codeTooManyAttempts)
+	a.expectError(a.from(proxy, "/v1/auth/login", wrongLogin, "198.51.100.77", "203.0.113.9"), 429, auth.CodeTooManyAttempts)
+	a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin, "198.51.100.77"), 429, auth.CodeTooManyAttempts)
 	if r := a.from(proxy, "/v1/auth/login", bobsCredentials, "192.0.2.7"); r.status != 200 {
 		t.Errorf("a login of another client of the proxy: %d %s", r.status, r.body)
 	}

@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:command licenses layout:name layout:package layout:short layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -17,11 +17,11 @@ declare -A expected=(
   [imports:auth]='auth must not import .*/client'
   [imports:raft]='fastqueue/cluster must not import github.com/hashicorp/raft'
   [imports:sqs]='httpd/console must not import .*/httpd/sqs'
+  [imports:wire]='internal/wire must not import .*/internal/metrics'
   [imports:command]='fastqueue/worker must not import .*/fastqueue/node'
   [licenses]='coder/websocket .* has a license that'
   [layout:name]='fsm: no file name begins with queue'
   [layout:package]='cmd/fastqueue: [0-9]+ source lines'
-  [layout:short]='fsm/mistake\.go: 1 lines'
   [layout:long]='fsm/mistake\.go: 401 lines'
   [layout:raft]='cluster/raft_mistake\.go: the first line must name raft v'
   [layout:error]='message Error must not contain text'
@@ -62,11 +62,11 @@ mistake_staticcheck() { printf 'package client\n\nfunc mistake() {}\n' >client/m
 mistake_imports:auth() { printf 'package auth\n\nimport _ "github.com/fastqueue/fastqueue/client"\n' >auth/mistake.go; }
 mistake_imports:raft() { printf 'package cluster\n\nimport _ "github.com/hashicorp/raft"\n' >cluster/mistake.go; }
 mistake_imports:sqs() { printf 'package console\n\nimport _ "github.com/fastqueue/fastqueue/httpd/sqs"\n' >httpd/console/mistake.go; }
+mistake_imports:wire() { printf 'package wire\n\nimport _ "github.com/fastqueue/fastqueue/httpd/internal/metrics"\n' >httpd/internal/wire/mistake.go; }
 mistake_imports:command() { printf 'package worker\n\nimport _ "github.com/fastqueue/fastqueue/cmd/fastqueue/node"\n' >cmd/fastqueue/worker/mistake.go; }
 mistake_licenses() { sed -i '/echo ISC/d' scripts/licenses.sh; }
 mistake_layout:name() { rm fsm/queue*.go; }
 mistake_layout:package() { for name in one two; do { echo 'package main'; seq --format='// %g' 399; } >"cmd/fastqueue/$name.go"; done; }
-mistake_layout:short() { echo 'package fsm' >fsm/mistake.go; }
 mistake_layout:long() { { echo 'package fsm'; seq --format='// %g' 400; } >fsm/mistake.go; }
 mistake_layout:raft() { { echo '// Works around a bug in raft.'; seq --format='// %g' 50; } >cluster/raft_mistake.go; }
 mistake_layout:error() { sed -i 's/^message Error {/&\n  string detail = 9;/' fsm/fsmpb/*.proto; }

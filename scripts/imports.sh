@@ -25,10 +25,17 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       commands["worker"] = "job queue"
       commands["dev"] = "node"
 
+      # package below httpd/internal -> the others there that it may import
+      parts["apierror"] = parts["cert"] = parts["quota"] = parts["streamtest"] = ""
+      parts["decode"] = parts["metrics"] = "apierror"
+      parts["wire"] = "apierror decode quota"
+      parts["stream"] = "apierror decode metrics quota wire"
+
       # package -> other imports that it must not have
       forbidden["fsm"] = "^(net|net/.*|os|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["fsm/store"] = "^(net|net/.*|os/.*|math/rand.*|crypto/rand|github.com/gin-gonic/gin)$"
       forbidden["cluster"] = "^github.com/hashicorp/raft$" # cluster/replica uses it
+      forbidden["httpd"] = "/streamtest$" # only for tests
       forbidden["httpd/sqs"] = "/httpd/console$"
       forbidden["httpd/console"] = "/httpd/sqs$"
     }
@@ -49,6 +56,15 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
         else if (index($2, module "/cmd/fastqueue/") == 1) {
           to = substr($2, length(module "/cmd/fastqueue/") + 1)
           if (index(" cli " commands[command] " ", " " to " ") == 0) reject($1 " must not import " $2)
+        }
+      }
+      if (from ~ "^httpd/internal/") {
+        part = substr(from, length("httpd/internal/") + 1)
+        if (!(part in parts)) reject(from " has no rule in scripts/imports.sh")
+        else if (index($2, module "/httpd") == 1) {
+          to = $2
+          sub(".*/httpd/internal/", "", to)
+          if (index(" " parts[part] " ", " " to " ") == 0) reject($1 " must not import " $2)
         }
       }
       if (from in forbidden && $2 ~ forbidden[from]) reject($1 " must not import " $2)

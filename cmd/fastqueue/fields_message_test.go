@@ -201,7 +201,7 @@ func (f fieldTest) receive() {
 	f.wantMessage(&got, m)
 }
 
-// idempotency changes one field at a time. If requestHash in httpd lacks it, the node takes the request for a retry.
+// idempotency changes one field at a time. If requestHash in httpd/internal/wire lacks it, the node takes the request for a retry.
 func (f fieldTest) idempotency() {
 	f.createQueue()
 	key := client.IdempotencyKey("one")

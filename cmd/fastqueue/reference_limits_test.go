@@ -66,11 +66,11 @@ var limitRows = map[string]string{
 	"Logins":                    "MaxLoginsPerUser",
 	"Access token":              "AccessTokenLife RefreshTokenLife",
 	"Repeating a refresh":       "RefreshGrace",
-	"Body of a request":         "maxBodyBytes maxSmallBodyBytes maxPublicBodyBytes",
-	"Fields":                    "maxBodyFields",
+	"Body of a request":         "MaxBodyBytes MaxSmallBodyBytes MaxPublicBodyBytes",
+	"Fields":                    "MaxBodyFields",
 	"Header":                    "HeaderBytes maxHeaderLines",
 	"Requests at once":          "maxLargeHeaders smallHeader",
-	"Time of the cluster":       "requestTime operateTime",
+	"Time of the cluster":       "RequestTime operateTime",
 	"Sending the header":        "ReadHeader Read",
 	"Reading a response":        "Response Write",
 	"Downloading":               "Download downloadChunk",
@@ -81,7 +81,7 @@ var limitRows = map[string]string{
 
 // streamLimitRows is the same for some rows of docs/stream.md.
 var streamLimitRows = map[string]string{
-	"Frame":                     "maxBodyBytes maxFrameOperations maxBodyFields",
+	"Frame":                     "MaxBodyBytes MaxFrameOperations MaxBodyFields",
 	"Length of `session`":       "minSessionBytes MaxClientSessionBytes",
 	"Distance":                  "MaxOpenNumbers",
 	"Subscriptions of a stream": "maxSubscriptions",
@@ -163,16 +163,16 @@ func limitValues(t *testing.T) (values map[string]int64, public []string) {
 	values["MaxAPIKeyDays"] *= figureUnits["days"]
 	values["MaxJoinKeySeconds"] *= figureUnits["s"]
 	for path, names := range map[string]string{
-		"httpd/backup.go":              "downloadChunk",
-		"httpd/body.go":                "maxBodyBytes maxSmallBodyBytes maxPublicBodyBytes maxBodyFields",
-		"httpd/cluster.go":             "operateTime",
-		"httpd/limits.go":              "ownFiles",
-		"httpd/port/header.go":         "maxHeaderLines maxLargeHeaders smallHeader",
-		"httpd/request.go":             "requestTime",
-		"httpd/stream_frame.go":        "maxFrameOperations",
-		"httpd/stream_open.go":         "minSessionBytes",
-		"httpd/stream_subscription.go": "maxSubscriptions",
-		"cluster/replica/coalesce.go":  "maxQueuedBytes",
+		"httpd/backup.go":                       "downloadChunk",
+		"httpd/internal/wire/body.go":           "MaxBodyBytes MaxSmallBodyBytes MaxPublicBodyBytes MaxBodyFields",
+		"httpd/cluster.go":                      "operateTime",
+		"httpd/limits.go":                       "ownFiles",
+		"httpd/port/header.go":                  "maxHeaderLines maxLargeHeaders smallHeader",
+		"httpd/internal/wire/value.go":          "RequestTime",
+		"httpd/internal/stream/frame.go":        "MaxFrameOperations",
+		"httpd/internal/stream/hub.go":          "minSessionBytes",
+		"httpd/internal/stream/subscription.go": "maxSubscriptions",
+		"cluster/replica/coalesce.go":           "maxQueuedBytes",
 	} {
 		constants := fixture.ConstantsOf(t, path)
 		for name := range strings.FieldsSeq(names) {

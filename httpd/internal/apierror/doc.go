@@ -1,0 +1,2 @@
+// Package apierror has the HTTP status, the text and the JSON of each error code (error.go).
+package apierror

@@ -1,0 +1,330 @@
+package apierror
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+)
+
+// Error codes of the HTTP API. The packages auth, cluster and fsm have others.
+const (
+	CodeInvalidJSON          = "invalid_json"
+	CodeRegistrationClosed   = "registration_closed"
+	CodeBodyTooLarge         = "body_too_large"
+	CodeBodyUnreadable       = "body_unreadable"
+	CodeUnsupportedEncoding  = "unsupported_encoding"
+	CodeNotFound             = "not_found"
+	CodeMethodNotAllowed     = "method_not_allowed"
+	CodeForeignPage          = "foreign_page"
+	CodeHTTPSRequired        = "https_required"
+	CodeCertificateRequired  = "certificate_required"
+	CodeNoWebSocket          = "websocket_required"
+	CodeMove                 = "move"
+	CodeTooManySubscriptions = "limit_reached.subscriptions"
+	CodeChildrenBlocked      = "queue_full.children"
+	CodeChildrenNoQueue      = "queue_not_found.children"
+	CodeNoJobToSignal        = "message_not_found.signal"
+)
+
+// explanation is what a client reads about an error code.
+type explanation struct {
+	Status int
+	Text   string // with the values of the error in braces
+}
+
+// Explanations has every error code. The texts of queue_not_found and queue_exists belong to the original API.
+var Explanations = map[string]explanation{
+	fsm.CodeInvalid: {http.StatusBadRequest, "A field or a parameter is missing or invalid."},
+	fsm.CodeDeadLetterCircle: {http.StatusBadRequest, "dead_letter_queue must not lead back to the same queue, not even through other queues. " +
+		"Dead letters can pass through at most 100 queues."},
+	fsm.CodeTemporaryLetters: {http.StatusBadRequest, "dead_letter_queue must not be the temporary queue {name}, because dead letters would be deleted with it. " +
+		"Use a queue without delete_when_idle."},
+	fsm.CodeOnlyFIFO: {http.StatusBadRequest, "deduplicate_content and deduplicate_per_group must be false, because the queue is not a FIFO queue. " +
+		"Only a new queue can become one, with fifo true."},
+	fsm.CodeKeyWithoutGroup:   {http.StatusBadRequest, "MessageGroupId must be given with MessageDeduplicationId, because the keys of this queue belong to groups."},
+	fsm.CodeGroupMissing:      {http.StatusBadRequest, "The queue is a FIFO queue, so each message needs a MessageGroupId."},
+	fsm.CodeIfExistsNeedsKey:  {http.StatusBadRequest, "IfExists compares the keys of jobs, but this message has none. Give it a MessageDeduplicationId."},
+	fsm.CodeReplaceInFIFO:     {http.StatusBadRequest, "The queue is a FIFO queue, so IfExists can only be ignore: a replacement would change the order of a group."},
+	fsm.CodeNeverFits:         {http.StatusBadRequest, "The queue {name} can never take these follow-up jobs, because they are more than {limit}, which is twice its max_length. Raise max_length."},
+	fsm.CodeNotInFIFO:         {http.StatusBadRequest, "The queue is a FIFO queue, so its messages cannot have Priority, DelaySeconds or ReadyAt. Use the delay of the queue, or another queue."},
+	fsm.CodeOtherOrder:        {http.StatusBadRequest, "Messages cannot move to the queue {name}, because only one of the two queues is a FIFO queue."},
+	fsm.CodeMessageTooLong:    {http.StatusBadRequest, "The message has {count} bytes, and max_message_bytes of the queue is {limit}. Send a shorter message, or raise max_message_bytes."},
+	fsm.CodeQueueDelayTooLong: {http.StatusBadRequest, "delay must be shorter than retention. The queue would have a delay of {count} and a retention of {limit} seconds."},
+	fsm.CodeFIFOWaitTooLong:   {http.StatusBadRequest, "The message would wait {count} seconds for older ones, but the retention of the queue is {limit}. Raise the retention, or retry later."},
+	fsm.CodeKeyMissing:        {http.StatusBadRequest, "Each message needs a MessageDeduplicationId."},
+	fsm.CodeKeyHasOwner:       {http.StatusBadRequest, "This API key has the rights of its owner. Change those, or create a key with its own rights."},
+	fsm.CodeDelayTooLong:      {http.StatusBadRequest, "DelaySeconds or the seconds until ReadyAt must be less than {limit}, the retention of the queue; this is {count}. The message would expire before it is ready."},
+	fsm.CodeNotKept:           {http.StatusBadRequest, "Nobody can wait for this job, because it is not kept after its end. Send jobs with KeepSeconds, or set keep_finished of the queue."},
+	fsm.CodeIsTopic:           {http.StatusBadRequest, "{name} is a topic, so it stores no messages and only takes sends. Use a queue that subscribes to it with the setting topics."},
+	fsm.CodeNotATopic:         {http.StatusBadRequest, "{name} is a queue and not a topic. Only a new queue can become one, with topic true."},
+	fsm.CodeTopicSetting:      {http.StatusBadRequest, "A topic stores no messages, so {name} would have no effect. Set it on the queues that subscribe."},
+	fsm.CodeTopicWindow:       {http.StatusBadRequest, "deduplication_window of a topic must be above 0, because it has no messages that could hold their keys."},
+	fsm.CodeNotInTopic:        {http.StatusBadRequest, "The queue is a topic, so its messages cannot have IfExists, KeepSeconds or Set, and nobody can wait for them. Each subscriber has its own keep_finished."},
+	fsm.CodeTopicOrder:        {http.StatusBadRequest, "The queue cannot subscribe to {name}, because only one of the two is FIFO."},
+	fsm.CodeCopyTooLate:       {http.StatusBadRequest, "The message would wait {count} seconds in the subscriber {name}, whose retention is {limit}. No subscriber got it."},
+	fsm.CodeCopyTooLong:       {http.StatusBadRequest, "The message has {count} bytes, and max_message_bytes of the subscriber {name} is {limit}. No subscriber got it."},
+	fsm.CodeCopiesTooLarge:    {http.StatusBadRequest, "The copies for all subscribers would have {count} bytes, and the limit is {limit}. Each counts for at least 1,024. Send less, or use fewer subscribers."},
+	CodeInvalidJSON:           {http.StatusBadRequest, "The body must be one valid JSON object."},
+	CodeBodyUnreadable:        {http.StatusBadRequest, "The body did not arrive completely. Send the request again."},
+
+	fsm.CodeUnauthenticated:     {http.StatusUnauthorized, "The access token is no longer valid. Log in again."},
+	fsm.CodeAPIKeyInvalid:       {http.StatusUnauthorized, "The API key does not exist, or it has expired. Ask an admin for another one."},
+	auth.CodeTokenExpired:       {http.StatusUnauthorized, "The access token has expired. Refresh it or log in again."},
+	auth.CodeInvalidCredentials: {http.StatusUnauthorized, "Wrong username or password."},
+	fsm.CodeUserChanged:         {http.StatusUnauthorized, "The user was changed or deleted during this request. Retry with the current password."},
+	fsm.CodeRefreshInvalid:      {http.StatusUnauthorized, "The refresh token is no longer valid. Log in again."},
+	fsm.CodeRefreshReused:       {http.StatusUnauthorized, "The refresh token was used before, so all tokens of this login were revoked. Log in again."},
+	fsm.CodeForbidden: {http.StatusForbidden, "You need the right \"{name}\". Admins grant it to users with \"fastqueue auth rights\", and to API keys with \"fastqueue auth api-key update\". " +
+		"GET /v1/auth/me shows your rights."},
+	CodeRegistrationClosed: {http.StatusForbidden, "Registration is closed, so only admins create users. Ask an admin."},
+	CodeForeignPage:        {http.StatusForbidden, "A web page of another origin sent this request. Nodes accept writes only from programs and from their own pages."},
+
+	CodeHTTPSRequired: {http.StatusForbidden, "The request was not encrypted, so it was not processed. Use https:// in the address of the node. " +
+		"If the request contained a password or an API key, replace it."},
+	CodeCertificateRequired: {http.StatusForbidden, "This node accepts requests of other machines only with a client certificate. Send one, or ask the operator of the node for one."},
+
+	fsm.CodeTopicNotFound:   {http.StatusNotFound, "The topic {name} does not exist. Create it first, with topic true."},
+	fsm.CodeQueueNotFound:   {http.StatusNotFound, "Queue not found."},
+	fsm.CodeTargetNotFound:  {http.StatusNotFound, "The message was not moved, because there is no queue {name}. Create it, or choose another one."},
+	fsm.CodeNoSource:        {http.StatusNotFound, "The message was not moved, because it did not die in a queue that still exists. Name a queue."},
+	fsm.CodeMessageNotFound: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue."},
+	fsm.CodeKeyNotTaken: {http.StatusNotFound, "No message has this MessageDeduplicationId now. Its job has ended or moved, or was never sent. " +
+		"With Ended (--ended in commands), a key also finds a dead or kept job."},
+	fsm.CodeReceiptInvalid: {http.StatusNotFound, fmt.Sprintf("This cluster has not created this ReceiptHandle. "+
+		"Use the one from the response to ReceiveMessage, which has %d characters.", fsm.ReceiptHandleBytes)},
+	fsm.CodeReceiptSuperseded:  {http.StatusNotFound, "The message was received again or returned by its ID. Use the newest receipt handle."},
+	fsm.CodeUserNotFound:       {http.StatusNotFound, "There is no user with this name."},
+	fsm.CodeAPIKeyNotFound:     {http.StatusNotFound, "There is no API key with this ID."},
+	fsm.CodeJoinTokenNotFound:  {http.StatusNotFound, "There is no join token with this ID."},
+	cluster.CodeMemberNotFound: {http.StatusNotFound, "There is no member with this name. GET /v1/cluster lists the members."},
+	cluster.CodeNoSuchMember:   {http.StatusNotFound, "There is no member {name}. The members are: {others}."},
+	fsm.CodeScheduleNoQueue:    {http.StatusNotFound, "The schedule cannot send its message, because there is no queue {name}. Create it, or choose another one."},
+	fsm.CodeIssuerNotFound:     {http.StatusNotFound, "There is no trusted issuer with this name. GET /v1/auth/issuers lists them."},
+	fsm.CodeNoRule:             {http.StatusUnauthorized, "The trusted issuer or the rule that admitted this token was removed, or the login was revoked."},
+	auth.CodeIssuerUnavailable: {http.StatusServiceUnavailable, "This node cannot get the key of the token from its issuer now. Its log has the reason. Retry later."},
+	fsm.CodeScheduleNotFound:   {http.StatusNotFound, "There is no schedule with this name. GET /v1/schedules lists the schedules."},
+	fsm.CodeSetNotFound:        {http.StatusNotFound, "There is no set with this name. Create it first. GET /v1/sets lists the sets."},
+	fsm.CodeSetNoQueue:         {http.StatusNotFound, "The set needs the queue {name}, which does not exist. Create the queue."},
+	fsm.CodeTaskNotFound:       {http.StatusNotFound, "There is no task with this ID. GET /v1/tasks lists the tasks."},
+	CodeNotFound:               {http.StatusNotFound, "There is nothing at this path."},
+	CodeMethodNotAllowed:       {http.StatusMethodNotAllowed, "This path does not accept this method."},
+
+	fsm.CodeQueueNotEmpty:      {http.StatusConflict, "The queue was not deleted, because it is not empty. Its message_count is {count}."},
+	fsm.CodeHasSubscribers:     {http.StatusConflict, "The topic has {count} subscribers. End their subscriptions first, with remove_subscribers or their setting topics."},
+	fsm.CodeQueueInUse:         {http.StatusConflict, "The queue was not deleted, because another queue, a schedule, a set or a task sends to it. Its field needed_by counts them."},
+	fsm.CodeQueueExists:        {http.StatusConflict, "Queue with the given name already exists."},
+	fsm.CodeKeyReused:          {http.StatusConflict, "The Idempotency-Key was used for another request to this queue. Use a new key for each request."},
+	fsm.CodeMessageNotLeased:   {http.StatusConflict, "The message was returned or is dead, so its lease cannot be renewed. Receive the message again."},
+	fsm.CodeLeaseExpired:       {http.StatusConflict, "The lease has expired, and in a FIFO queue this receipt is then no longer valid. Receive the message again."},
+	fsm.CodeKeyTaken:           {http.StatusConflict, "The message was not returned, because the message {name} has taken its MessageDeduplicationId. Wait until that one is done, or delete one of them."},
+	fsm.CodeTaskRunning:        {http.StatusConflict, "The queue has a task that has not ended. Wait for it, or cancel it. GET /v1/tasks lists the tasks."},
+	fsm.CodeTaskEnded:          {http.StatusConflict, "The task has ended, so it cannot be changed. Start another one."},
+	fsm.CodeScheduleExists:     {http.StatusConflict, "A schedule with this name already exists. Update it, or choose another name."},
+	fsm.CodeScheduleChanged:    {http.StatusConflict, "Another request has changed the schedule at the same time. Retry the request."},
+	fsm.CodeSetExists:          {http.StatusConflict, "A set with this name already exists. Delete it, or choose another name."},
+	fsm.CodeSetSealed:          {http.StatusConflict, "The set is sealed, so only follow-up jobs and children of its members can join it. Use another set."},
+	fsm.CodeSetExpired:         {http.StatusConflict, "The set has expired, because it got neither a member nor its seal for a day. Use another set."},
+	fsm.CodeTooManySets:        {http.StatusConflict, "The cluster has {count} sets that have not ended, and the limit is {limit}. Seal or delete a set first."},
+	fsm.CodeTooManyOwnSets:     {http.StatusConflict, "You have {count} sets that have not ended, and the limit for one caller is {limit}. Seal or delete one of them first."},
+	fsm.CodeTooManyWaits:       {http.StatusConflict, "{count} callers are waiting for jobs and sets, and the limit is {limit}. Retry later, or ask without waiting."},
+	fsm.CodeTooManyIssuers:     {http.StatusConflict, "The cluster has {count} trusted issuers, and the limit is {limit}. Delete one first."},
+	fsm.CodeTooManySchedules:   {http.StatusConflict, "The cluster has {count} schedules, and the limit is {limit}. Delete a schedule first."},
+	fsm.CodeTooManyTasks:       {http.StatusConflict, "The cluster has {count} tasks that have not ended, and the limit is {limit}. Cancel a task first."},
+	fsm.CodeUserExists:         {http.StatusConflict, "A user with this name already exists. Choose another name."},
+	fsm.CodeLastAdmin:          {http.StatusConflict, "This is the last admin. Give another user the right admin first."},
+	fsm.CodeTooManyUsers:       {http.StatusConflict, "The cluster has {count} users, and the limit is {limit}. Delete a user first."},
+	fsm.CodeTooManyAPIKeys:     {http.StatusConflict, "The cluster has {count} API keys, and the limit is {limit}. Delete a key first."},
+	fsm.CodeTooManyOwnKeys:     {http.StatusConflict, "You have {count} API keys, and the limit is {limit}. Delete a key first."},
+	fsm.CodeTooManyJoinTokens:  {http.StatusConflict, "The cluster has {count} join tokens, and the limit is {limit}. Revoke a token first."},
+	fsm.CodeTooManyQueues:      {http.StatusConflict, "The cluster has {count} queues, and the limit is {limit}. Delete a queue first."},
+	fsm.CodeTooManyTopics:      {http.StatusConflict, "The queue would subscribe to {count} topics, and the limit is {limit}."},
+	fsm.CodeTooManySubscribers: {http.StatusConflict, "The topic {name} has {count} subscribers, and the limit is {limit}. End a subscription, or use several topics."},
+	fsm.CodeTooManyTags:        {http.StatusConflict, "The queue would have {count} tags, and the limit is {limit}. Remove other tags first."},
+	fsm.CodeTagsTooLong:        {http.StatusConflict, "The names and values of the tags would have {count} bytes together, and the limit is {limit}. Use shorter ones."},
+	fsm.CodeAttributesTooLong:  {http.StatusConflict, "sqs_attributes would have {count} bytes, and the limit is {limit}. Use shorter values."},
+	fsm.CodeTooManyLongPolls:   {http.StatusConflict, "{count} receives are waiting for messages, and the limit is {limit}. Receive with WaitTimeSeconds 0, or use fewer workers."},
+	fsm.CodeSessionExpired:     {http.StatusConflict, "The Time of the operation is not within ten minutes of the time of the cluster, so it cannot be applied or repeated."},
+	fsm.CodeSessionsFull:       {http.StatusConflict, "The cluster has reached its limit for the sessions of streams. Use plain requests, or retry later."},
+	fsm.CodeNumberTooHigh:      {http.StatusConflict, "The Number is {count} above LowestOpen, and must be less than {limit} above it. Wait for the results of older operations."},
+	fsm.CodeNumberClosed:       {http.StatusBadRequest, "The Number is below the LowestOpen of this or an earlier frame. Give each write of a session a new number."},
+	fsm.CodeOutOfOrder:         {http.StatusConflict, "A later send of this session is already stored in the same group of a FIFO queue, so this one was not."},
+	CodeTooManySubscriptions:   {http.StatusConflict, "A stream can have at most {limit} subscriptions. Open another stream."},
+	CodeNoWebSocket:            {http.StatusUpgradeRequired, "This path needs the upgrade to a WebSocket. If the client has asked for it, a proxy has removed the header Upgrade."},
+	CodeMove:                   {http.StatusServiceUnavailable, "This node wants its clients to connect again, to any node."},
+	fsm.CodeUpgradeUnfinished:  {http.StatusConflict, "Some nodes run an older version that does not know this request. Install the same version on all nodes."},
+	cluster.CodeMajorityAtRisk: {http.StatusConflict, "This change could leave the cluster without a majority."},
+	cluster.CodeOnlyVoter:      {http.StatusConflict, "{name} is the only voter, and a cluster needs one. Add another node first, or stop this one to end the cluster."},
+	cluster.CodeVotersDown:     {http.StatusConflict, "Without {name}, the cluster needs {limit} voters, and only {count} would be up. Start these first: {others}."},
+	cluster.CodeNoOtherVoter:   {http.StatusConflict, "No other voter can become the leader. Start one or add a node."},
+	cluster.CodeTargetNotVoter: {http.StatusConflict, "{name} is not a voter yet, so it cannot lead. Wait until it has caught up, or choose another member."},
+	cluster.CodeTargetStandby:  {http.StatusConflict, "{name} is a standby, so it never leads. Choose a voter. To move the cluster to its site, follow docs/standby.md."},
+	cluster.CodeTargetDown:     {http.StatusConflict, "{name} does not respond, so it cannot lead. Start it, or choose another member."},
+	cluster.CodeTargetStopping: {http.StatusConflict, "{name} is stopping, so it cannot lead. Choose another member."},
+	cluster.CodeTargetDiskLow:  {http.StatusConflict, "The disk of {name} is low: {count} MiB are free, and its reserve is {limit} MiB. Free some space, or choose another member."},
+
+	fsm.CodeStepNameTaken: {http.StatusBadRequest, "The job already has a step or a call with this name. Give each one its own name."},
+	fsm.CodeTooManySteps: {http.StatusBadRequest, "The job would have {count} entries for steps, waits and children, and the limit is {limit}. " +
+		"Continue a long loop in a follow-up job."},
+	fsm.CodeStepsTooLarge: {http.StatusBadRequest, "The entries of the job would have {count} bytes, and the limit is {limit}. " +
+		"Store large values elsewhere, and save their addresses."},
+	fsm.CodeOtherItems: {http.StatusBadRequest, "The call has {count} items, but had {limit} before the retry. " +
+		"Compute the items in a step, so that each run has the same ones."},
+	fsm.CodeRetryTooLarge: {http.StatusBadRequest, "The dead children of the call have {count} bytes with their steps, and a retry " +
+		"can continue {limit}. Delete some of them, which then begin again, or delete this job and retry the children."},
+	fsm.CodeChildInOwnGroup: {http.StatusBadRequest, "The child is in the FIFO group of its parent, so each would wait for the other. " +
+		"Use another group or queue."},
+	fsm.CodeChildrenNeverFit: {http.StatusBadRequest, "The queue {name} can never take these {count} children, because it holds at most {limit} jobs, " +
+		"which is twice its max_length. Raise max_length."},
+	fsm.CodeOwnQueueFull: {http.StatusBadRequest, "With these children, the job's own queue {name} would have {count} messages, and the limit is " +
+		"{limit}, which is 1,000 times its max_length. Check that the recursion ends, or raise max_length."},
+	CodeChildrenNoQueue: {http.StatusNotFound, "No child was sent, because there is no queue {name}. Create it, or choose another one."},
+	CodeChildrenBlocked: {http.StatusTooManyRequests, "No child was sent, because the queue {name} has {count} messages, and children can fill it " +
+		"to {limit}, which is twice its max_length. Receive and delete messages there, or raise max_length."},
+	CodeNoJobToSignal: {http.StatusNotFound, "The signal was not stored, because the queue has no unfinished job with this ID or key. " +
+		"The job has ended or moved, or was not sent yet."},
+	fsm.CodeTooManySignals: {http.StatusConflict, "The job would have {count} signals, and the limit is {limit}. Send further signals to another job."},
+	fsm.CodeSignalsTooLarge: {http.StatusConflict, "The signals of the job would have {count} bytes, and the limit is {limit}. " +
+		"Store large values elsewhere, and send their addresses."},
+	fsm.CodeKeyHasSteps: {http.StatusConflict, "The job {name} has this MessageDeduplicationId, and cannot be replaced, because it has steps or signals. " +
+		"Send it a signal, cancel it, or wait until it is done."},
+	fsm.CodeJobWaits: {http.StatusConflict, "The job waits for a time or a signal, and a task does not end a wait. Return the job by its ID or key."},
+	fsm.CodeHasChildren: {http.StatusConflict, "The job waits for {count} of its children, so it cannot be returned or moved. " +
+		"Wait for them, or cancel them or the job."},
+	fsm.CodeHasParent: {http.StatusConflict, "The job is a child, and its parent {name} already knows that it has failed. " +
+		"Retry the parent, which sends its failed children again."},
+
+	CodeBodyTooLarge:         {http.StatusRequestEntityTooLarge, "The body is too large."},
+	CodeUnsupportedEncoding:  {http.StatusUnsupportedMediaType, "The body must not be compressed. Send it without Content-Encoding."},
+	fsm.CodeQueueFull:        {http.StatusTooManyRequests, "The queue has {count} messages, and its max_length is {limit}. Receive and delete messages, or raise max_length."},
+	fsm.CodeTargetFull:       {http.StatusTooManyRequests, "The message was not moved, because the queue {name} has {count} messages, and its max_length is {limit}. Receive and delete messages there, or raise max_length."},
+	fsm.CodeSubscriberFull:   {http.StatusTooManyRequests, "The subscriber {name} has {count} messages, and its limit is {limit}. No subscriber got the message. Drain that queue, raise its max_length, or end its subscription."},
+	fsm.CodeTooManyCopies:    {http.StatusTooManyRequests, "Topics are storing too many copies at the moment. Retry later."},
+	fsm.CodeTooManyMoves:     {http.StatusTooManyRequests, "Too many messages are moving at the moment. Retry later."},
+	auth.CodeBusy:            {http.StatusTooManyRequests, "Too many requests of this kind are waiting. Retry later."},
+	auth.CodeTooManyAttempts: {http.StatusTooManyRequests, "Too many wrong passwords came from this address. Retry later."},
+
+	cluster.CodeBackupRunning: {http.StatusTooManyRequests, "This node is writing another backup. Retry later or use another node."},
+
+	cluster.CodeNoLeader:        {http.StatusServiceUnavailable, "No leader accepted the request ({reason}). A leader needs a majority of the voters. Retry later."},
+	cluster.CodeNoLeaderToRead:  {http.StatusServiceUnavailable, "No leader accepted the request ({reason}). Retry later, or add ?consistency=stale to read without one."},
+	cluster.CodeNodeRemoved:     {http.StatusServiceUnavailable, "This node was removed from the cluster. Use another node."},
+	cluster.CodeStandby:         {http.StatusServiceUnavailable, "This node is a standby, so it serves no clients. Use a voter. If they are lost, follow docs/standby.md."},
+	cluster.CodeOverloaded:      {http.StatusServiceUnavailable, "Too many requests are waiting for the leader. Send less at once and retry later."},
+	cluster.CodeTimeout:         {http.StatusServiceUnavailable, "The cluster did not respond in time. Retry the request."},
+	cluster.CodeOutcomeUnknown:  {http.StatusServiceUnavailable, "It is not known whether the request took effect ({reason}). Check before you repeat it."},
+	cluster.CodeExpired:         {http.StatusServiceUnavailable, "The leader could not accept the command in time, and nothing was changed. Retry later, or send less at once."},
+	cluster.CodeNotTransferred:  {http.StatusServiceUnavailable, "The leadership was not transferred to {name} ({reason}). Retry, or choose another member."},
+	cluster.CodeTransferUnknown: {http.StatusServiceUnavailable, "It is not known whether {name} becomes the leader ({reason}). Check GET /v1/cluster before you retry."},
+	cluster.CodeDiskLow: {http.StatusInsufficientStorage, "The disks of most nodes are almost full, so the cluster rejects new messages. " +
+		"It also rejects other writes that need space. Retry later, after you purge a queue, or free or add disk space on the nodes that GET /v1/cluster lists as disk_low."},
+
+	auth.CodeInternal: {http.StatusInternalServerError, "Internal error. Search the log of the node for this request ID."},
+}
+
+// Explain returns the status, the public code and the text of an error. An unknown code is a bug, so only the log has its text.
+func Explain(e *fsm.Error) (status int, code, text string) {
+	if e.FollowUp > 0 {
+		reason := *e
+		reason.FollowUp = 0
+		if e.Code == fsm.CodeQueueFull {
+			reason.Detail = fmt.Sprintf("Its queue would have more than %d messages, which is max_length, or twice that with Overflow. "+
+				"Receive and delete messages there, or raise max_length.", e.Limit)
+		}
+		status, code, text = Explain(&reason)
+		return status, code, fmt.Sprintf("Nothing was changed, because Send[%d] cannot be sent. %s", e.FollowUp-1, text)
+	}
+	code = e.PublicCode()
+	x, ok := Explanations[e.Code]
+	if !ok {
+		x, ok = Explanations[code]
+	}
+	switch {
+	case !ok || code == auth.CodeInternal:
+		x = Explanations[auth.CodeInternal]
+		return x.Status, auth.CodeInternal, x.Text
+	case e.Detail != "":
+		return x.Status, code, e.Detail
+	}
+	name, others, reason := "", "", "no details"
+	if len(e.Names) > 0 {
+		name, others = e.Names[0], strings.Join(e.Names[1:], ", ")
+	}
+	if e.Cause != nil {
+		reason = e.Cause.Error()
+	}
+	values := strings.NewReplacer("{count}", strconv.FormatUint(e.Count, 10), "{limit}", strconv.FormatUint(e.Limit, 10),
+		"{name}", name, "{others}", others, "{reason}", reason)
+	return x.Status, code, values.Replace(x.Text)
+}
+
+// Invalid rejects a field. allowed completes the sentence "<field> must ...".
+func Invalid(field, allowed string, args ...any) *fsm.Error {
+	return &fsm.Error{Code: fsm.CodeInvalid, Detail: field + " must " + fmt.Sprintf(allowed, args...) + "."}
+}
+
+// MayRetry reports whether a retry can succeed. The response then has a Retry-After header.
+func MayRetry(status int) bool {
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || status == http.StatusInsufficientStorage
+}
+
+// ExplainRejection returns the public code and the text for a part of a request that the state machine has rejected.
+func ExplainRejection(err error) (code, text string) {
+	rejection, ok := errors.AsType[*fsm.Error](err)
+	if !ok {
+		return "", ""
+	}
+	_, code, text = Explain(rejection)
+	return code, text
+}
+
+// CheckResults returns an error if the cluster has not returned one result for each request.
+func CheckResults(results, requests int) error {
+	if results == requests {
+		return nil
+	}
+	return &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("%d results for %d requests", results, requests)}
+}
+
+// Outcomes of a failed write.
+const (
+	OutcomeNotApplied = "not_applied"
+	OutcomeUnknown    = "unknown"
+)
+
+// Body is the JSON of every error.
+type Body struct {
+	Detail    string `json:"detail"`
+	Code      string `json:"code"`
+	Right     string `json:"right,omitempty"` // the missing one, only if the code is forbidden
+	RequestID string `json:"request_id"`
+	Outcome   string `json:"outcome,omitempty"` // only for writes
+}
+
+// Response builds the response to a failed request. The text of an unexpected error is only
+// for the log.
+func Response(err error, requestID string, isWrite bool) (status int, retryAfter time.Duration, body Body) {
+	e := &fsm.Error{Code: auth.CodeInternal, Unknown: true}
+	errors.As(err, &e)
+	status, code, detail := Explain(e)
+	body = Body{Detail: detail, Code: code, RequestID: requestID}
+	if code == fsm.CodeForbidden && len(e.Names) > 0 {
+		body.Right = e.Names[0]
+	}
+	if isWrite {
+		body.Outcome = OutcomeNotApplied
+		if e.Unknown {
+			body.Outcome = OutcomeUnknown
+		}
+	}
+	if MayRetry(status) {
+		retryAfter = max(e.RetryAfter, time.Second)
+	}
+	return status, retryAfter, body
+}

@@ -1,0 +1,16 @@
+// Package stream serves the WebSocket protocol of docs/stream.md. Most of its tests need a whole
+// server, so they are in package httpd.
+//
+//	hub.go            Hub, its Options and the handshake; start here
+//	stream.go         one connection, from its greeting to its close
+//	frame.go          reads a frame and starts its operations
+//	quick.go          a faster decoder for the usual frames
+//	write.go          validates each write as its request would be, and proposes it
+//	subscription.go   keeps one long poll while a worker has credit, and pushes the jobs
+//	heartbeat.go      tells a worker which jobs it has lost
+//	peek.go           reads a message or waits for it
+//	patient.go        delays deletes that nobody waits for, so that they share a log entry
+//	result.go         encodes results and jobs
+//	outlet.go         writes several frames with one system call
+//	worker.go         lists the connected workers
+package stream

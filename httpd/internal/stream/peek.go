@@ -1,0 +1,65 @@
+package stream
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+// streamPeek is the JSON of PeekMessage on a stream, which reads one message.
+type streamPeek struct {
+	numbered
+	Queue string `json:"QueueName"`
+	wire.OnePeek
+}
+
+// peek starts to read a message or to wait for it. Like a subscription, it is not an open operation, and has no result if the stream ends
+// first.
+func (st *stream) peek(in *streamPeek) {
+	query, err := in.Single(in.Queue)
+	switch polls := st.hub.Polls; {
+	case !decode.IsQueueName(in.Queue):
+		err = invalidQueueName(in.Queue)
+	case err == nil && !polls.TryTake(st.caller.ID, 1):
+		err = &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+			"This node has reached its limit of waits and long polls: %d for all users, and %d for one. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
+	}
+	if err != nil {
+		st.fail(in.Number, err)
+		return
+	}
+	st.closeOperation()
+	go st.awaitPeek(in.Number, query)
+}
+
+func (st *stream) awaitPeek(number uint64, query *fsmpb.Query) {
+	defer st.recover()
+	defer st.hub.Polls.Release(st.caller.ID, 1)
+	var held quota.HeldMemory
+	defer held.Release()
+	var found wire.PeekResponse
+	result, err := st.hub.Peek(st.ctx, &st.caller, query)
+	if err == nil {
+		found, err = wire.Peeked(st.ctx, st.hub.Responses, st.caller.ID, result, &held)
+	}
+	if !st.take(1) {
+		return
+	}
+	if err != nil {
+		st.fail(number, err)
+		return
+	}
+	defer st.closeOperation()
+	b := append(st.beginFrame(make([]byte, 0, held.Text+80)), `,"Results":[{"Number":`...)
+	b = append(append(strconv.AppendUint(b, number, 10), `,"Messages":`...), wire.Encoded(found.Messages)...)
+	st.write(append(b, "}]}"...))
+	if st.hub.Node.Draining() { // its next wait would end at once, too
+		st.end(errMove)
+	}
+}

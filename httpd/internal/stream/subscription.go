@@ -1,0 +1,381 @@
+package stream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/fastqueue/fastqueue/auth"
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+	"github.com/fastqueue/fastqueue/httpd/internal/quota"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+const (
+	maxSubscriptions = 1_000 // of a stream
+	maxSlots         = 100_000
+	maxPoolBytes     = 64
+	// aheadLife is how long Ahead applies. A worker that has not set its credit since then is idle or frozen.
+	aheadLife = 500 * time.Millisecond
+	// pollGrace is how long a receive goes on after a lower credit. In a busy queue, it has its jobs by then.
+	pollGrace = 10 * time.Millisecond
+)
+
+// subscribe is the JSON of Subscribe.
+type subscribe struct {
+	numbered
+	Queue             string         `json:"QueueName"`
+	Worker            string         `json:"Worker"`
+	Slots             decode.Integer `json:"Slots"`
+	Pool              string         `json:"Pool"`
+	PoolSlots         decode.Integer `json:"PoolSlots"`
+	VisibilityTimeout decode.Integer `json:"VisibilityTimeout"`
+	Steps             bool           `json:"Steps"`
+	Patient           bool           `json:"Patient"`
+	credit
+}
+
+// credit says how many jobs a worker wants.
+type credit struct {
+	Credit decode.Integer `json:"Credit"` // the jobs that it has got from the subscription, plus its slots, minus the jobs that it holds
+	Ahead  decode.Integer `json:"Ahead"`  // how many more it can begin soon
+}
+
+func (c *credit) values(otherwise int64) (credit, ahead int64, err error) {
+	credit, err = c.Credit.Between("Credit", -maxOperationNumber, maxOperationNumber, otherwise)
+	if err == nil {
+		ahead, err = c.Ahead.Between("Ahead", 0, maxSlots, 0)
+	}
+	return credit, ahead, err
+}
+
+// setCredit is the JSON of SetCredit. Its number is that of the subscription.
+type setCredit struct {
+	numbered
+	credit
+}
+
+// unsubscribe is the JSON of Unsubscribe. Its number is that of the subscription.
+type unsubscribe struct{ numbered }
+
+// subscription pushes the jobs of a queue to a worker. It has one long poll while the worker has credit.
+type subscription struct {
+	st            *stream
+	number        uint64
+	queue, worker string
+	slots         int64
+	pool          string // names the subscriptions of a process that share poolSlots; empty: it shares none
+	poolSlots     int64
+	visibility    uint32 // seconds
+	steps         bool   // the worker wants MaxAttempts
+	patient       bool   // the worker does not wait for the results of its deletes
+	since         time.Time
+	cancel        context.CancelCauseFunc
+	more          chan struct{} // holds a token after a change of the credit
+	lease         cluster.Lease // of the latest receive
+
+	// The mutex of the stream guards these fields.
+	credit, ahead, pushed int64
+	aheadUntil            time.Time
+	lowered               bool               // the credit, since the current receive began
+	endPoll               context.CancelFunc // of that receive
+}
+
+// errUnsubscribed ends a subscription at the wish of its client.
+var errUnsubscribed = errors.New("unsubscribed")
+
+func (in *subscribe) subscription(st *stream) (*subscription, error) {
+	u := &subscription{st: st, number: in.Number, queue: in.Queue, worker: in.Worker, since: st.hub.Node.Now(), more: make(chan struct{}, 1)}
+	longest := int64(fsm.MaxVisibilityTimeout.Seconds())
+	switch {
+	case !decode.IsQueueName(in.Queue):
+		return nil, invalidQueueName(in.Queue)
+	case len(in.Worker) > fsm.MaxWorkerBytes:
+		return nil, apierror.Invalid("Worker", "be at most %d bytes", fsm.MaxWorkerBytes)
+	case len(in.Pool) > maxPoolBytes || (in.Pool != "") != in.PoolSlots.Given:
+		return nil, apierror.Invalid("Pool", "be 1 to %d bytes, and be given together with PoolSlots", maxPoolBytes)
+	case !in.VisibilityTimeout.Given:
+		return nil, apierror.Invalid("VisibilityTimeout", "be given: a whole number of seconds from 1 to %d", longest)
+	}
+	visibility, err := in.VisibilityTimeout.Between("VisibilityTimeout", 1, longest, 0)
+	if err != nil {
+		return nil, err
+	}
+	u.visibility = uint32(visibility)
+	if u.slots, err = in.Slots.Between("Slots", 1, maxSlots, 1); err != nil {
+		return nil, err
+	}
+	if u.poolSlots, err = in.PoolSlots.Between("PoolSlots", 1, maxSlots, 0); err != nil {
+		return nil, err
+	}
+	u.pool, u.steps, u.patient = in.Pool, in.Steps, in.Patient
+	u.credit, u.ahead, err = in.values(u.slots)
+	u.aheadUntil = time.Now().Add(aheadLife)
+	return u, err
+}
+
+// subscribe starts a subscription. Its result comes at its end, after its last job.
+func (st *stream) subscribe(in *subscribe) {
+	u, err := in.subscription(st)
+	if err != nil {
+		st.fail(in.Number, err)
+		return
+	}
+	var ctx context.Context
+	ctx, u.cancel = context.WithCancelCause(st.ctx)
+	if err := st.addSubscription(u); err != nil {
+		u.cancel(nil)
+		st.fail(in.Number, err)
+		return
+	}
+	st.hub.workerIndex.add(u)
+	go func() {
+		err := error(&fsm.Error{Code: auth.CodeInternal})
+		defer func() { u.end(ctx, err) }()
+		defer st.recover()
+		err = u.run(ctx)
+	}()
+}
+
+func (st *stream) addSubscription(u *subscription) error {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	polls := st.hub.Polls
+	switch {
+	case st.subscriptions[u.number] != nil:
+		return apierror.Invalid("Number", "differ from that of every other subscription")
+	case len(st.subscriptions) == maxSubscriptions:
+		return &fsm.Error{Code: apierror.CodeTooManySubscriptions, Limit: maxSubscriptions}
+	case !polls.TryTake(st.caller.ID, 1):
+		return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
+			"This node has reached its limit of subscriptions and long polls: %d for all users, and %d for one. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
+	case st.subscriptions == nil:
+		st.subscriptions = map[uint64]*subscription{}
+	}
+	st.subscriptions[u.number] = u
+	if u.pool != "" {
+		st.watchHeld(u.queue)
+	}
+	st.open--
+	st.hub.Metrics.Subscriptions.Inc()
+	return nil
+}
+
+// end removes a subscription and writes its result. If it ends with its stream, it has none.
+func (u *subscription) end(ctx context.Context, err error) {
+	st, cause := u.st, context.Cause(ctx)
+	u.cancel(nil)
+	st.hub.workerIndex.remove(u)
+	hasResult := cause == nil || cause == errUnsubscribed
+	st.hub.Polls.Release(st.caller.ID, 1)
+	st.hub.Metrics.Subscriptions.Dec()
+	st.mu.Lock()
+	delete(st.subscriptions, u.number)
+	if u.pool != "" {
+		st.watchHeld(u.queue)
+	}
+	if hasResult {
+		st.open++
+	}
+	st.changed.Broadcast()
+	st.mu.Unlock()
+	if cause == nil {
+		st.fail(u.number, err)
+	} else if hasResult {
+		st.succeed(u.number)
+	}
+}
+
+// withSubscription calls f unless the subscription has ended. The operation has no result of its own.
+func (st *stream) withSubscription(number uint64, f func(*subscription)) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if st.open--; st.ending {
+		st.changed.Broadcast()
+	}
+	if u := st.subscriptions[number]; u != nil {
+		f(u)
+	}
+}
+
+func (st *stream) unsubscribe(in *unsubscribe) {
+	st.withSubscription(in.Number, func(u *subscription) { u.cancel(errUnsubscribed) })
+}
+
+func (in *setCredit) validate() error {
+	if !in.Credit.Given {
+		return apierror.Invalid("Credit", "be given")
+	}
+	_, _, err := in.values(0)
+	return err
+}
+
+func (st *stream) setCredit(in *setCredit) {
+	st.withSubscription(in.Number, func(u *subscription) {
+		if !u.lowered && in.Credit.Value < u.credit && u.endPoll != nil { // it would lease jobs that the worker does not take
+			u.lowered = true
+			time.AfterFunc(pollGrace, u.endPoll)
+		}
+		u.credit, u.ahead, u.aheadUntil = in.Credit.Value, in.Ahead.Value, time.Now().Add(aheadLife)
+		select {
+		case u.more <- struct{}{}:
+		default:
+		}
+	})
+}
+
+// run pushes jobs until ctx ends or a receive fails.
+func (u *subscription) run(ctx context.Context) error {
+	if err := u.authorize(ctx); err != nil {
+		return err
+	}
+	ctx = cluster.WithLease(ctx, &u.lease)
+	limited := true // until a receive says otherwise
+	idle, emptied := true, false
+	for {
+		poll, endPoll := context.WithCancel(ctx)
+		most, valid := u.awaitCredit(ctx, limited, endPoll)
+		if most == 0 {
+			endPoll()
+			return ctx.Err()
+		}
+		if emptied {
+			poll = cluster.AfterEmptying(poll)
+		}
+		received, err := u.receive(poll, most, min(valid, pollTime(idle)))
+		ended := poll.Err() != nil && ctx.Err() == nil
+		if endPoll(); err != nil && ended {
+			continue
+		} else if err != nil {
+			return err
+		}
+		emptied = !received.GetLimited() && len(received.GetDeliveries()) < int(most)
+		if idle = len(received.GetDeliveries()) == 0; !idle {
+			limited, err = received.GetLimited(), u.push(ctx, received)
+		}
+		if u.st.hub.Node.Draining() {
+			u.st.end(errMove)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// awaitCredit returns how many jobs the worker wants and for how long, or 0 if ctx ends first.
+func (u *subscription) awaitCredit(ctx context.Context, limited bool, endPoll context.CancelFunc) (uint32, time.Duration) {
+	for ctx.Err() == nil {
+		u.st.mu.Lock()
+		u.lowered = false
+		most, valid := u.credit-u.pushed, fsm.MaxSubscriptionWait
+		if left := time.Until(u.aheadUntil); !limited && u.ahead > 0 && left > 0 {
+			most, valid = most+u.ahead, left
+		}
+		if u.endPoll = nil; most > 0 {
+			u.endPoll = endPoll
+		}
+		u.st.mu.Unlock()
+		if most > 0 {
+			return uint32(min(most, fsm.MaxReceive)), valid
+		}
+		select {
+		case <-u.more:
+		case <-ctx.Done():
+		}
+	}
+	return 0, 0
+}
+
+// pollTime returns the length of a long poll. An idle subscription waits longer than a request can, and the node then saves memory at
+// the cost of CPU time.
+func pollTime(idle bool) time.Duration {
+	if idle {
+		return fsm.MaxSubscriptionWait - rand.N(fsm.MaxSubscriptionWait/4) // so that the polls of many workers do not end together
+	}
+	return fsm.MaxWait
+}
+
+// receive waits for jobs.
+func (u *subscription) receive(ctx context.Context, most uint32, wait time.Duration) (*fsmpb.ReceiveResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait+wire.RequestTime)
+	defer cancel()
+	result, err := u.st.caller.Receive(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
+		Queue: u.queue, Max: most, Worker: u.worker, VisibilityTimeoutS: &u.visibility, Pushed: true,
+	}}}, wait)
+	return withoutPurged(result.GetReceive()), err
+}
+
+// errNoCredit means that the worker has lowered its credit during a receive.
+var errNoCredit = errors.New("no credit")
+
+// spend counts jobs as pushed, unless the worker no longer wants so many.
+func (u *subscription) spend(jobs []*fsmpb.Delivery) bool {
+	u.st.mu.Lock()
+	defer u.st.mu.Unlock()
+	if u.lowered && u.pushed+int64(len(jobs)) > u.credit {
+		return false
+	}
+	if u.pushed += int64(len(jobs)); u.patient {
+		u.st.noteUnawaited(jobs)
+	}
+	return true
+}
+
+// push writes jobs. If they have certainly not left this node, they are ready again.
+func (u *subscription) push(ctx context.Context, received *fsmpb.ReceiveResult) error {
+	h := u.st.hub
+	err := u.write(ctx, received)
+	if err == nil {
+		h.Metrics.Delivered(received.GetDeliveries())
+		return nil
+	}
+	h.ReturnUndelivered(ctx, u.st.id, received)
+	if err == errNoCredit || err == wire.ErrLate {
+		return nil
+	}
+	return err
+}
+
+func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult) error {
+	st, h := u.st, u.st.hub
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	keys, err := h.Auth.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	text, memory := quota.JSONSize(received, nil)
+	var held quota.HeldMemory
+	if err := h.Responses.Reserve(ctx, st.caller.ID, &held, memory); err != nil {
+		return err
+	}
+	defer held.Release()
+	leased := time.Now().Add(-u.lease.Age())
+	if u.lease.IsHalfOver() {
+		return wire.ErrLate
+	}
+	buffer := h.Buffers.Sized(int(text))
+	defer h.Buffers.Put(buffer)
+	b := strconv.AppendUint(append(st.beginFrameAt(buffer.AvailableBuffer(), leased), `,"Subscription":`...), u.number, 10)
+	if u.steps && received.MaxAttempts != nil {
+		b = strconv.AppendUint(append(b, `,"MaxAttempts":`...), uint64(*received.MaxAttempts), 10)
+	}
+	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
+		return err
+	}
+	if !u.spend(received.GetDeliveries()) {
+		return errNoCredit
+	}
+	if !st.writeWithResults(append(b, '}')) {
+		return context.Canceled
+	}
+	return nil
+}

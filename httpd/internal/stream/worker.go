@@ -1,0 +1,158 @@
+package stream
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/fastqueue/fastqueue/cluster"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/wire"
+)
+
+// workerIndex has the subscriptions of this node by queue. The leader asks for the
+// workers of each idle temporary queue, so that question must not cost a walk over all streams.
+// The zero value is ready to use.
+type workerIndex struct {
+	mu      sync.Mutex
+	byQueue map[string]map[*subscription]bool
+}
+
+func (x *workerIndex) add(u *subscription) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.byQueue == nil {
+		x.byQueue = map[string]map[*subscription]bool{}
+	}
+	if x.byQueue[u.queue] == nil {
+		x.byQueue[u.queue] = map[*subscription]bool{}
+	}
+	x.byQueue[u.queue][u] = true
+}
+
+func (x *workerIndex) remove(u *subscription) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.byQueue[u.queue], u)
+	if len(x.byQueue[u.queue]) == 0 {
+		delete(x.byQueue, u.queue)
+	}
+}
+
+// list returns the subscriptions to a queue, or all of them for an empty name.
+func (x *workerIndex) list(queue string) (all []*subscription) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if queue != "" {
+		return slices.Collect(maps.Keys(x.byQueue[queue]))
+	}
+	for _, subscriptions := range x.byQueue {
+		all = slices.AppendSeq(all, maps.Keys(subscriptions))
+	}
+	return all
+}
+
+// workerSeed makes the IDs of workers differ between nodes.
+var workerSeed = maphash.MakeSeed()
+
+// Workers returns the subscriptions to a queue at this node. For an empty name, it returns all, each with its process.
+func (h *Hub) Workers(queue string) (all []*cluster.Worker) {
+	for _, u := range h.workerIndex.list(queue) {
+		if fsm.HasCode(u.checkRight(u.st.ctx, u.st.caller.ReadStale), fsm.CodeForbidden) { // it can lose the right while it has no credit
+			continue
+		}
+		w := &cluster.Worker{
+			Id:   fmt.Sprintf("%016x", maphash.Comparable(workerSeed, u)), // of its address, which no client can choose
+			Name: u.worker, Slots: u.slots, SinceMs: u.since.UnixMilli(),
+		}
+		u.st.mu.Lock()
+		w.Running = u.running()
+		if queue == "" {
+			w.Id, w.Queue, w.Pool, w.PoolSlots = u.processID()+"/"+w.Id, u.queue, u.pool, u.poolSlots
+		}
+		u.st.mu.Unlock()
+		all = append(all, w)
+	}
+	return all
+}
+
+// authorize checks that a subscriber may receive. A receive checks that too, but a subscription
+// without credit makes none. This node may not know a new right yet, so only the leader rejects.
+func (u *subscription) authorize(ctx context.Context) error {
+	if u.checkRight(ctx, u.st.caller.ReadStale) == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, wire.RequestTime)
+	defer cancel()
+	return u.checkRight(ctx, u.st.caller.Read)
+}
+
+func (u *subscription) checkRight(ctx context.Context, read func(context.Context, *fsmpb.Query) (*fsmpb.QueryResult, error)) error {
+	check := &fsmpb.CheckPrincipal{Right: &fsmpb.Right{Verb: fsmpb.Verb_RECEIVE, Pattern: u.queue}}
+	_, err := read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: check}})
+	return err
+}
+
+// heldLife is how long the jobs of a heartbeat count. A worker that still has jobs sends the next one after a second.
+const heldLife = 2 * time.Second
+
+// heldJobs counts the jobs that the latest heartbeats have named for a queue.
+type heldJobs struct {
+	count int64
+	at    time.Time
+}
+
+// running returns the slots in use. The credit shows them, unless other queues can use it up. Hold the mutex of the stream.
+func (u *subscription) running() int64 {
+	used := min(max(0, u.slots-(u.credit-u.pushed)), u.slots)
+	switch held := u.st.held[u.queue]; {
+	case u.pool == "":
+		return used
+	case time.Since(held.at) < heldLife:
+		return min(used, held.count)
+	}
+	return 0
+}
+
+// noteHeld records the jobs of a heartbeat if the queue shares slots. Several heartbeats of one frame add up.
+func (st *stream) noteHeld(queue string, jobs int, frameTime time.Time) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	held, shares := st.held[queue]
+	if !shares {
+		return
+	}
+	if !held.at.Equal(frameTime) {
+		held = heldJobs{at: frameTime}
+	}
+	held.count += int64(jobs)
+	st.held[queue] = held
+}
+
+// watchHeld begins or ends the counting for a queue, after a subscription with shared slots has begun or ended. Hold the mutex.
+func (st *stream) watchHeld(queue string) {
+	for _, u := range st.subscriptions {
+		if u.queue == queue && u.pool != "" {
+			if st.held == nil {
+				st.held = map[string]heldJobs{}
+			}
+			st.held[queue] = heldJobs{}
+			return
+		}
+	}
+	delete(st.held, queue)
+}
+
+// processID identifies the process of a subscription, and is the same on all nodes. A process can have several sessions, so its
+// name counts if it has one. The caller counts, too, so that no client can add to the process of another one.
+func (u *subscription) processID() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %t %s", u.st.caller.ID, u.worker == "", cmp.Or(u.worker, u.st.session)))
+	return fmt.Sprintf("%x", sum[:8])
+}

@@ -1,0 +1,79 @@
+package wire
+
+import (
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+)
+
+// FollowUp is a message that DeleteMessage sends in the same step.
+type FollowUp struct {
+	Queue string `json:"Queue"`
+	SendFields
+}
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom. It rejects unknown fields, although DeleteMessage ignores them elsewhere.
+func (f *FollowUp) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	type fields FollowUp
+	return json.UnmarshalDecode(d, (*fields)(f), decode.Strictly)
+}
+
+// FollowUps is a JSON array of at most fsm.MaxFollowUps elements.
+type FollowUps []FollowUp
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (l *FollowUps) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return decode.ReadList(d, (*[]FollowUp)(l), fsm.MaxFollowUps)
+}
+
+// Positions is a JSON array with positions of signals among the entries of a job.
+type Positions []uint32
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (l *Positions) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return decode.ReadList(d, (*[]uint32)(l), fsm.MaxSteps)
+}
+
+// Encode validates the jobs that follow the message with this name and result.
+func (l FollowUps) Encode(name MessageName, result string, clock Clock) (*Outgoing, error) {
+	o, size := &Outgoing{}, 0
+	for i, f := range l {
+		field := fmt.Sprintf("Send[%d].", i)
+		if !decode.IsQueueName(f.Queue) {
+			return nil, apierror.Invalid(field+"Queue", "be the name of a queue, %s", decode.QueueNameRule)
+		}
+		if err := o.Add(&f.SendFields, field, clock); err != nil {
+			return nil, err
+		}
+		o.IDs = append(o.IDs, f.Queue+" "+name.Handle+name.MessageID) // the same key must not stand for another message or another queue
+		size += f.Size()
+	}
+	if result != "" { // or for another result
+		o.IDs[0] += " " + result
+	}
+	return o, CheckSize(size)
+}
+
+// Queued returns the encoded jobs with their queues.
+func (l FollowUps) Queued(o *Outgoing) []*fsmpb.QueuedMessage {
+	send := make([]*fsmpb.QueuedMessage, len(l))
+	for i, f := range l {
+		send[i] = &fsmpb.QueuedMessage{Queue: f.Queue, Message: o.Messages[i]}
+	}
+	return send
+}
+
+func SentFollowUps(sent []*fsmpb.SendResult) (out []SentMessage) {
+	for _, one := range sent {
+		for _, m := range fsm.SentMessages(one, 1) {
+			out = append(out, SentMessageOf(m))
+		}
+	}
+	return out
+}

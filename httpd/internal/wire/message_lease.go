@@ -1,0 +1,81 @@
+package wire
+
+import (
+	"slices"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+)
+
+// VisibilityChange sets when a lease expires.
+type VisibilityChange struct {
+	Handle            string         `json:"ReceiptHandle"`
+	VisibilityTimeout decode.Integer `json:"VisibilityTimeout"`
+	Progress          *string        `json:"Progress"`
+	Step              *SavedStep     `json:"Step"`
+}
+
+// Change validates the request. The receipt is added later. field returns the name of a field for error messages.
+func (c *VisibilityChange) Change(field func(name string) string) (*fsmpb.VisibilityChange, error) {
+	most := int64(fsm.MaxVisibilityTimeout.Seconds())
+	if !c.VisibilityTimeout.Given {
+		return nil, apierror.Invalid(field("VisibilityTimeout"), "be given: a whole number of seconds from 0 to %d", most)
+	}
+	if c.Progress != nil && len(*c.Progress) > fsm.MaxProgressBytes {
+		return nil, apierror.Invalid(field("Progress"), "be at most %d bytes; this one has %d", fsm.MaxProgressBytes, len(*c.Progress))
+	}
+	seconds, err := c.VisibilityTimeout.Between(field("VisibilityTimeout"), 0, most, 0)
+	out := &fsmpb.VisibilityChange{VisibilityTimeoutS: uint32(seconds), Progress: c.Progress}
+	if err == nil && c.Step != nil {
+		out.Step, err = c.Step.encode(field("Step."))
+	}
+	return out, err
+}
+
+// VisibilityRequest is the JSON of ChangeMessageVisibility.
+type VisibilityRequest struct {
+	Action string `json:"Action"`
+	VisibilityChange
+}
+
+type VisibilityEntry struct {
+	entry
+	VisibilityChange
+}
+
+// Deletion is the JSON of DeleteMessage.
+type Deletion struct {
+	ActionRequest
+	MessageName
+	selection
+	JobResult
+	Send     FollowUps `json:"Send"`
+	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
+	Unread   Positions `json:"UnreadSignals,case:strict"`
+}
+
+// JobResult is what a worker stores with a job that it deletes.
+type JobResult struct {
+	Result string `json:"Result,case:strict"`
+}
+
+// CheckResult validates the result of the message with this name. prefix precedes field names in error messages.
+func (j JobResult) CheckResult(prefix string, name MessageName) error {
+	switch {
+	case j.Result != "" && name.Handle == "":
+		return apierror.Invalid(prefix+"Result", "be given only with ReceiptHandle, because only the worker of a job has its result")
+	case len(j.Result) > fsm.MaxResultBytes:
+		return apierror.Invalid(prefix+"Result", "be at most %d bytes; this one has %d. Store a large result elsewhere, and return its address", fsm.MaxResultBytes, len(j.Result))
+	}
+	return nil
+}
+
+// ResultsOf returns the field results of a command. It is empty if all of them are, so that such commands work at every level.
+func ResultsOf(results ...string) []string {
+	if !slices.ContainsFunc(results, func(r string) bool { return r != "" }) {
+		return nil
+	}
+	return results
+}

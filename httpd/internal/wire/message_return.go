@@ -1,0 +1,97 @@
+package wire
+
+import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+)
+
+// MessageReturn ends an attempt whose work is not done. By its ID, a message also returns from other states.
+type MessageReturn struct {
+	MessageName
+	Error decode.FreeText `json:"Error"`
+	Delay decode.Integer  `json:"DelaySeconds"`
+	Dead  bool            `json:"Dead"`
+	Queue string          `json:"Queue"` // moves the message
+
+	Wait         *JobWait       `json:"Wait"`
+	FailedStep   *string        `json:"FailedStep"`   // name of the entry of which the job dies
+	FailedSignal decode.Integer `json:"FailedSignal"` // position of that entry if it is a signal, counted from 1
+	NotBegun     bool           `json:"NotBegun"`     // the delivery does not count for a rate
+}
+
+// ReturnRequest is the JSON of ReturnMessage.
+type ReturnRequest struct {
+	Action string `json:"Action"`
+	MessageReturn
+	selection
+}
+
+// ReturnedMessage is the response to ReturnMessage.
+type ReturnedMessage struct {
+	State string     `json:"State"`
+	Until *Timestamp `json:"Until,omitempty"` // end of the delay
+	Queue string     `json:"Queue,omitempty"` // where the message is now, if it has moved
+}
+
+func ReturnedMessageOf(m *fsmpb.ReturnedMessage) ReturnedMessage {
+	return ReturnedMessage{State: strings.ToLower(m.GetState().String()), Until: TimestampOrNull(m.GetUntilMs()), Queue: m.GetQueue()}
+}
+
+type ReturnEntry struct {
+	entry
+	MessageReturn
+}
+
+// Encode validates the return. The receipt is added later.
+func (m *MessageReturn) Encode(field func(name string) string, clock Clock) (*fsmpb.MessageReturn, error) {
+	if err := m.Check(field); err != nil {
+		return nil, err
+	}
+	if m.Error != "" && m.Handle == "" {
+		return nil, apierror.Invalid(field("Error"), "be given only with ReceiptHandle, because only the consumer of a message can fail an attempt")
+	}
+	return m.Options(field, clock)
+}
+
+// Options validates the fields that do not name the message.
+func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*fsmpb.MessageReturn, error) {
+	reason, err := m.Error.Within(field("Error"), fsm.MaxErrorBytes)
+	if err != nil {
+		return nil, err
+	}
+	delay, err := m.Delay.Between(field("DelaySeconds"), 0, int64(fsm.MaxDelay.Seconds()), 0)
+	if err != nil {
+		return nil, err
+	}
+	if m.Dead && m.Delay.Given {
+		return nil, apierror.Invalid(field("DelaySeconds"), "not be given with Dead, because consumers do not receive dead messages")
+	}
+	if m.Queue != "" && m.Dead {
+		return nil, apierror.Invalid(field("Queue"), "not be given with Dead, because moved messages are ready")
+	}
+	if m.Queue != "" && !decode.IsQueueName(m.Queue) {
+		return nil, apierror.Invalid(field("Queue"), "be the name of a queue, %s", decode.QueueNameRule)
+	}
+	if m.NotBegun && (m.Handle == "" || m.Error != "" || m.Dead || m.Queue != "" || m.Wait != nil) {
+		return nil, apierror.Invalid(field("NotBegun"), "be given only with ReceiptHandle, and not with Error, Dead, Queue or Wait")
+	}
+	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue, NotBegun: m.NotBegun}
+	if m.Delay.Given {
+		out.DelayS = proto.Uint32(uint32(delay))
+	}
+	return out, m.addSteps(out, field, clock)
+}
+
+// Failure returns the error in the result of the return, or nil.
+func (m *MessageReturn) Failure(rejected *fsmpb.Error) error {
+	if m.Wait != nil && len(m.Wait.Children) > 0 {
+		return CallError(fsm.ErrorOf(rejected))
+	}
+	return fsm.ErrorOf(rejected)
+}

@@ -1,0 +1,190 @@
+package wire
+
+import (
+	"crypto/sha256"
+	"errors"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
+	"github.com/fastqueue/fastqueue/httpd/internal/decode"
+)
+
+// SavedStep is the outcome of a step, which a worker saves when it renews its lease.
+type SavedStep struct {
+	Name  string           `json:"Name"`
+	Value *string          `json:"Value"`
+	Error *decode.FreeText `json:"Error"`
+}
+
+// encode validates the step. prefix precedes field names in error messages.
+func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
+	out := &fsmpb.Step{Name: in.Name}
+	if err := checkStepName(prefix+"Name", in.Name); err != nil {
+		return nil, err
+	}
+	if in.Value != nil {
+		out.Value = *in.Value
+	}
+	if in.Error != nil {
+		var err error
+		if out.Error, err = in.Error.Within(prefix+"Error", fsm.MaxErrorBytes); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case out.Error != "" && out.Value != "":
+		return nil, apierror.Invalid(prefix+"Error", "not be given with Value, because a step either succeeds or fails")
+	case in.Error != nil && in.Value == nil && out.Error == "":
+		return nil, apierror.Invalid(prefix+"Error", "not be empty, because the step would then count as successful")
+	}
+	return out, checkStepValue(prefix+"Value", out.Value)
+}
+
+// checkStepName validates the name of a step, a wait or a signal.
+func checkStepName(field, name string) error {
+	if name == "" || len(name) > fsm.MaxStepNameBytes {
+		return apierror.Invalid(field, "be 1 to %d bytes; this one has %d", fsm.MaxStepNameBytes, len(name))
+	}
+	return nil
+}
+
+// checkStepValue validates the value of a step or a signal.
+func checkStepValue(field, value string) error {
+	if len(value) > fsm.MaxStepBytes {
+		return apierror.Invalid(field, "be at most %d bytes; this one has %d. Store a large value elsewhere, and pass its address",
+			fsm.MaxStepBytes, len(value))
+	}
+	return nil
+}
+
+// StepView is the JSON of an entry of a job.
+type StepView struct {
+	Kind   string     `json:"Kind"`
+	Name   string     `json:"Name"`
+	Time   Timestamp  `json:"Time"`
+	Value  string     `json:"Value,omitempty"`
+	Error  string     `json:"Error,omitempty"`
+	Voided *Timestamp `json:"Voided,omitempty"`
+	Began  *Timestamp `json:"Began,omitempty"` // of a sleep or a timeout
+	By     string     `json:"By,omitempty"`
+
+	// Of a call.
+	Queue    string   `json:"Queue,omitempty"`
+	Children []string `json:"Children,omitempty"`
+
+	// Of a child.
+	Index *uint32 `json:"Index,omitzero"`
+	ID    string  `json:"MessageId,omitempty"`
+}
+
+// stepKindNames are the values of Kind, in the order of fsmpb.StepKind.
+var stepKindNames = func() []string {
+	names := make([]string, len(fsmpb.StepKind_name))
+	for kind, name := range fsmpb.StepKind_name {
+		names[kind] = strings.ToLower(name)
+	}
+	return names
+}()
+
+func StepsOf(all []*fsmpb.Step) []StepView {
+	if len(all) == 0 {
+		return nil
+	}
+	out := make([]StepView, len(all))
+	for i, e := range all {
+		out[i] = StepView{
+			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
+			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue,
+		}
+		for _, number := range e.Children {
+			out[i].Children = append(out[i].Children, fsm.MessageID(number))
+		}
+		if e.Kind == fsmpb.StepKind_CHILD {
+			out[i].Index, out[i].ID = &e.Index, fsm.MessageID(e.Child)
+		}
+	}
+	return out
+}
+
+// WaitingView is the JSON of what a job waits for.
+type WaitingView struct {
+	Kind     string `json:"Kind"`
+	Name     string `json:"Name"`
+	Children uint32 `json:"Children,omitzero"`
+	Open     uint32 `json:"Open,omitzero"` // children that have not ended
+}
+
+func waitingOf(w *fsmpb.Waiting) *WaitingView {
+	if w == nil {
+		return nil
+	}
+	return &WaitingView{Kind: stepKindNames[w.Kind], Name: w.Name, Children: w.Children, Open: w.Open}
+}
+
+// ParentView is the JSON of the job that has sent a child.
+type ParentView struct {
+	Queue string `json:"Queue"`
+	ID    string `json:"MessageId"`
+	Index uint32 `json:"Index"`
+}
+
+func parentOf(p *fsmpb.Parent) *ParentView {
+	if p == nil {
+		return nil
+	}
+	return &ParentView{Queue: p.Queue, ID: fsm.MessageID(p.Number), Index: p.Index}
+}
+
+// SignalFields are the fields of a signal, in a request and on a stream.
+type SignalFields struct {
+	ID    string `json:"MessageId"`
+	Key   string `json:"MessageDeduplicationId"`
+	Group string `json:"MessageGroupId"` // of the key, if keys belong to groups
+	Name  string `json:"Name"`
+	Value string `json:"Value"`
+}
+
+// Encode validates the signal. given are the idempotency keys of the request.
+func (in *SignalFields) Encode(given []string) (*fsmpb.SignalMessage, error) {
+	if in.ID == "" && in.Key == "" {
+		return nil, apierror.Invalid("MessageId", "be given, or instead MessageDeduplicationId")
+	}
+	name := MessageName{MessageID: in.ID, Key: in.Key, Group: in.Group}
+	if err := name.Check(func(name string) string { return name }); err != nil {
+		return nil, err
+	}
+	if err := checkStepName("Name", in.Name); err != nil {
+		return nil, err
+	}
+	if err := checkStepValue("Value", in.Value); err != nil {
+		return nil, err
+	}
+	out := &fsmpb.SignalMessage{Job: &fsmpb.Receipt{Key: in.Key, Group: in.Group}, Name: in.Name, Value: in.Value}
+	out.Job.Number, _ = fsm.ParseMessageID(in.ID)
+	key, err := idempotencyKey(given, "SignalMessage", nil, nil)
+	if key != nil {
+		h := sha256.New()
+		AddToHash(h, key.RequestHash)
+		for _, part := range []string{idOrNothing(out.Job.Number), in.Key, in.Group, in.Name, in.Value} {
+			AddToHash(h, []byte(part))
+		}
+		key.RequestHash, out.IdempotencyKey = h.Sum(nil), key
+	}
+	return out, err
+}
+
+// SignalRequest is the JSON of SignalMessage.
+type SignalRequest struct {
+	Action string `json:"Action"`
+	SignalFields
+}
+
+// SignalError gives a missing job its own sentence, because the usual ones suggest fields that a signal does not have.
+func SignalError(err error) error {
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.PublicCode() == fsm.CodeMessageNotFound {
+		e.Code = apierror.CodeNoJobToSignal
+	}
+	return err
+}
