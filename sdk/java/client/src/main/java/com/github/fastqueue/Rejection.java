@@ -17,12 +17,12 @@ record Rejection(Ending ending, FastQueueException error) {
     return !error.isInDoubt() && (error.is("queue_full") || error.status == 507);
   }
 
-  /** Reports whether a follow-up job lacks a queue or a right, which a deployment may soon add. */
+  /** Reports whether a follow-up job lacks a queue, set or right that may soon be added. */
   boolean needsQueue() {
     boolean hasFollowUps = ending.waitName() == null && !ending.sends().isEmpty();
     return hasFollowUps
         && !error.isInDoubt()
-        && (error.is("queue_not_found") || error.is("forbidden"));
+        && (error.is("queue_not_found") || error.is("set_not_found") || error.is("forbidden"));
   }
 
   /** Reports whether the worker should keep the lease, and repeat the operation. */

@@ -506,7 +506,7 @@ final class Slots {
       note(lease, "must end, because " + why);
       lease.leased = Clock.NEVER;
       lease.renewAt = Clock.NEVER;
-      lease.end(JobCancelled.LEASE_LOST, Clock.now() + HANG_TIME);
+      lease.end(JobCancelled.LEASE_LOST, options.keepSlot ? Clock.NEVER : Clock.now() + HANG_TIME);
     }
   }
 

@@ -14,6 +14,7 @@ public final class WorkOptions {
   double timeLimit = Clock.NEVER;
   double drainTime = 30;
   boolean untilEmpty;
+  boolean keepSlot;
   ThreadFactory threadFactory;
   Runnable beforeStep = () -> {};
   Middleware aroundStep = (job, next) -> next.call();
@@ -64,6 +65,16 @@ public final class WorkOptions {
    */
   public WorkOptions drainTime(Duration time) {
     drainTime = Checks.seconds("drainTime", time);
+    return this;
+  }
+
+  /**
+   * Lets a job that was cancelled or has lost its lease count towards the concurrency until its
+   * handler returns or reaches the time limit. Use it if the concurrency protects a resource, such
+   * as a GPU. By default, another job gets the slot after two seconds.
+   */
+  public WorkOptions keepSlot() {
+    keepSlot = true;
     return this;
   }
 

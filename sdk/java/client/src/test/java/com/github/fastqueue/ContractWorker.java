@@ -58,6 +58,9 @@ final class ContractWorker {
             if (!flags.contains("shared")) {
               o.concurrency(slots);
             }
+            if (flags.contains("keep-slot")) {
+              o.keepSlot();
+            }
             List<Consumer<Duration>> options =
                 List.of(o::visibilityTimeout, o::timeLimit, o::drainTime);
             IntStream.range(0, 3)
