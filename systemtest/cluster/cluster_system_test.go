@@ -145,7 +145,7 @@ func firstMinute(ctx context.Context, c *harness.Cluster, round int) error {
 
 // TestSystemThousandUsersOnDifferentNodes does the same for many users at the same time.
 func TestSystemThousandUsersOnDifferentNodes(t *testing.T) {
-	t.Parallel()
+	// Runs alone, because its password hashes take all CPUs, and it allows no request to time out.
 	c := harness.StartCluster(t, 3)
 	var next atomic.Int64
 	var workers sync.WaitGroup
