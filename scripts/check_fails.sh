@@ -8,7 +8,7 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 
 # Each case is a step and, after a colon, one of its rules. The value is a pattern for the step's error message.
-cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated test test:setting test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
+cases=(gofmt shellcheck vet staticcheck imports:auth imports:raft imports:sqs imports:wire imports:command licenses layout:name layout:package layout:long layout:raft layout:error determinism generated generated:setting test test:module model race python:lint python:types python:test typescript:lint typescript:types typescript:test java:format java:lint java:test system system:hidden system:level system:client system:flag system:python system:typescript system:helm kubernetes relay seeded_bugs fuzz)
 declare -A expected=(
   [gofmt]='client/mistake\.go'
   [shellcheck]='mistake\.sh'
@@ -28,7 +28,7 @@ declare -A expected=(
   [determinism]='fsm/mistake\.go'
   [generated]='run scripts/generate\.sh'
   [test]='FAIL: TestMistake'
-  [test:setting]='setting max_length: docs/api.md does not describe it'
+  [generated:setting]='queue_setting_gen\.go'
   [test:module]='FAIL: TestMistake'
   [model]='FAIL: TestStateMachineMatchesModel'
   [race]='DATA RACE'
@@ -72,15 +72,12 @@ mistake_layout:raft() { { echo '// Works around a bug in raft.'; seq --format='/
 mistake_layout:error() { sed -i 's/^message Error {/&\n  string detail = 9;/' fsm/fsmpb/*.proto; }
 mistake_determinism() { printf 'package fsm\n\nimport "time"\n\nfunc Mistake() time.Time { return time.Now() }\n' >fsm/mistake.go; }
 mistake_generated() { for file in fsm/fsmpb/*.proto; do echo 'message Mistake {}' >>"$file"; break; done; }
+mistake_generated:setting() { sed -i 's/The number of messages that/How many messages/' scripts/settings/settings.yaml; }
 # The steps that run tests get only one test, because all others would take minutes.
 delete_tests() { find . -name '*_test.go' -delete; }
 mistake_test() {
   delete_tests
   printf 'package client\n\nimport "testing"\n\nfunc TestMistake(t *testing.T) { t.Error("mistake") }\n' >client/mistake_test.go
-}
-mistake_test:setting() {
-  find . -name '*_test.go' ! -name queue_setting_test.go -delete
-  sed -i 's/`max_length`/`maximum`/' docs/api.md
 }
 mistake_test:module() {
   delete_tests
