@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/harness"
 	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
@@ -44,7 +45,12 @@ func runPytest(t *testing.T, r suiteRun) []testResult {
 	// Only the library in r.source may be found.
 	must(t, os.RemoveAll(filepath.Join(dir, "src")))
 	report := filepath.Join(dir, "report.xml")
-	cmd := python(t, r.source, "-m", "pytest", "--quiet", "--tb=short", "--junit-xml="+report,
+	const pkg = "sdk/python/src/fastqueue"
+	source := harness.Shared(t, "aliases of "+r.source, func(root string) {
+		must(t, os.CopyFS(filepath.Join(root, pkg), os.DirFS(filepath.Join(r.source, pkg))))
+		aliasPythonModules(t, filepath.Join(root, pkg))
+	})
+	cmd := python(t, source, "-m", "pytest", "--quiet", "--tb=short", "--junit-xml="+report,
 		"--continue-on-collection-errors")
 	cmd.Dir = dir
 	for _, file := range r.files {

@@ -28,6 +28,7 @@ func runVitest(t *testing.T, r suiteRun) []testResult {
 	// Only the library in r.source may be found.
 	must(t, os.RemoveAll(filepath.Join(dir, "src")))
 	output(t, typeScriptPackage(t, r.source), "cp", "-R", "dist", "package.json", dir)
+	aliasTypeScriptModules(t, filepath.Join(dir, "dist"))
 	must(t, os.Symlink(nodeModules(t), filepath.Join(dir, "node_modules")))
 
 	report := filepath.Join(dir, "report.xml")
