@@ -12,7 +12,7 @@ from conftest import PATIENCE
 from pydantic import AfterValidator, BaseModel, Field, PlainSerializer, SecretStr, create_model
 
 from fastqueue import Client, InvalidError, JobFailedError
-from fastqueue._codec import Codec
+from fastqueue._values._codec import Codec
 from fastqueue.testing import run, working
 
 ID = UUID(int=7)

@@ -9,7 +9,7 @@ import pytest
 from conftest import PATIENCE
 
 from fastqueue import AsyncClient
-from fastqueue._lanes import WIDTH
+from fastqueue._net._lanes import WIDTH
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")

@@ -6,8 +6,8 @@ from conftest import PATIENCE, eventually
 from test_worker import reason_of
 
 from fastqueue import Client, GiveUp, Job, RetryAfter, Worker
+from fastqueue._engine._follow_ups import WaitingDelete, after_rejection, explained
 from fastqueue._errors import from_fields
-from fastqueue._follow_ups import WaitingDelete, after_rejection, explained
 from fastqueue._outcome import Outcome
 from fastqueue.testing import working
 
@@ -15,7 +15,7 @@ from fastqueue.testing import working
 @pytest.fixture(autouse=True)
 def short_wait_for_missing_queues(monkeypatch):
     """The contract tests check the real time."""
-    monkeypatch.setattr("fastqueue._follow_ups._LATE_TARGET_TIME", 0.3)
+    monkeypatch.setattr("fastqueue._engine._follow_ups._LATE_TARGET_TIME", 0.3)
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_job_waits_for_room_and_runs_once(queue, full, caplog):
 
 
 def test_waiting_job_names_the_full_queue_again_and_again(fastqueue_client, queue, full, caplog, monkeypatch):
-    monkeypatch.setattr("fastqueue._follow_ups._LOG_PAUSE", 0.1, raising=False)
+    monkeypatch.setattr("fastqueue._engine._follow_ups._LOG_PAUSE", 0.1, raising=False)
     second = fastqueue_client.queue("second").create(max_length=1)
     second.send("first")
     job = queue.send(1)

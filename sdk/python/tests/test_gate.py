@@ -6,8 +6,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from fastqueue import Job, _gate
-from fastqueue._lease import Lease
+from fastqueue import Job
+from fastqueue._engine import _gate
+from fastqueue._engine._lease import Lease
 
 
 @pytest.mark.parametrize(("job_time", "lone", "seconds", "runs"), [(9999, 400, 100, 0), (60, 1, 3600, 1), (1, 20, 3600, 20)])

@@ -3,7 +3,7 @@
 import pytest
 
 from fastqueue import Client, InvalidError
-from fastqueue._http import Request, _Exchange
+from fastqueue._net._http import Request, _Exchange
 from fastqueue._settings import Address
 
 OK = b"HTTP/1.1 200 OK\r\n"

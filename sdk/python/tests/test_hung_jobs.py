@@ -5,13 +5,14 @@ import threading
 
 from conftest import PATIENCE
 
-from fastqueue import _event_loop
+from fastqueue._engine import _event_loop
 from fastqueue.testing import working
 
 HANGS = """
 import asyncio, contextlib, threading, time
 import fastqueue
-from fastqueue import _event_loop, _worker
+from fastqueue._engine import _event_loop
+from fastqueue import _worker
 
 _event_loop._CLEANUP_TIME = _worker._DRAINED_HANG_TIME = 0.01
 worker, client = fastqueue.Worker(), fastqueue.Client()

@@ -18,7 +18,7 @@ Start = Callable[[str, str], subprocess.Popen[str]]
 
 HEAD = """
 import asyncio, contextlib, enum, logging, multiprocessing, os, signal, sys, threading, time
-import fastqueue._pool
+import fastqueue._children._pool
 from fastqueue import Client
 sys.modules.pop("__mp_main__") if __name__ == "__main__" else None  # as in a program without multiprocessing
 """
@@ -144,6 +144,6 @@ def test_job_cannot_close_the_event_loop_of_its_child(queue: Queue[Any, Any], st
 
 
 def test_worker_reports_threads_that_it_kills_with_a_child(queue: Queue[Any, Any], start: Start) -> None:
-    code = "fastqueue._pool._EXIT_TIME = 0.2\ndef handle(job): threading.Thread(target=time.sleep, args=[100]).start()"
+    code = "fastqueue._children._pool._EXIT_TIME = 0.2\ndef handle(job): threading.Thread(target=time.sleep, args=[100]).start()"
     queue.send(1)
     assert "was killed, because" in start(code, "processes=1, until_empty=True").communicate(timeout=PATIENCE)[1]

@@ -220,10 +220,10 @@ def test_signal_handler_can_interrupt_a_long_log_record(queue, python, tmp_path)
 def test_running_worker_outlasts_imports_that_fail(queue, python, tmp_path):
     fails = "if 0 < os.path.getsize('starts') < 7: open('starts', 'a').write('.'); 1 / 0\n"
     breaks = "def handle(job): return open('starts', 'a').write('.')\n"
-    run = "fastqueue._pool._LONGEST_PAUSE = 0; q.work(handle, processes=1, jobs_per_process=1, until_empty=True)"
+    run = "fastqueue._children._pool._LONGEST_PAUSE = 0; q.work(handle, processes=1, jobs_per_process=1, until_empty=True)"
     (tmp_path / "starts").touch()
     (tmp_path / "app.py").write_text(HANDLER + fails + breaks)
-    (tmp_path / "main.py").write_text(f"import fastqueue._pool\nfrom app import *\nif __name__ == '__main__': {run}")
+    (tmp_path / "main.py").write_text(f"import fastqueue._children._pool\nfrom app import *\nif __name__ == '__main__': {run}")
     jobs, worker = queue.send_many(range(2)), python("main.py")
     logged = worker.communicate(timeout=3 * PATIENCE)[1]
     assert (worker.returncode, logged.count("will try again"), [job.result(0) for job in jobs]) == (0, 6, [1, 1])

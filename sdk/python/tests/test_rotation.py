@@ -9,8 +9,8 @@ from conftest import PATIENCE, eventually
 from websockets.sync.server import serve
 
 from fastqueue import AuthError, Client
-from fastqueue._calls import Api
-from fastqueue._http import Response
+from fastqueue._net._calls import Api
+from fastqueue._net._http import Response
 from fastqueue._settings import Settings
 from fastqueue.testing import working
 

@@ -39,7 +39,7 @@ def test_queues_together_use_the_slots_and_no_more(queues):
 
 @pytest.mark.parametrize(("order", "wanted"), [("turns", "acacac"), ("added", "aaaccc")])
 def test_order_without_fetching_for_a_slot_that_is_taken(queues, order, wanted, monkeypatch):
-    monkeypatch.setattr("fastqueue._share._SOON", 0.2)  # also a busy machine delivers in time
+    monkeypatch.setattr("fastqueue._engine._share._SOON", 0.2)  # also a busy machine delivers in time
     ran, leased = [], []
 
     def handle(job):

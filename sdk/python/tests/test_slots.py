@@ -8,7 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from fastqueue import _gate, _slots
+from fastqueue._engine import _gate, _slots
 from fastqueue._errors import from_fields
 from fastqueue._outcome import DELETE
 

@@ -93,7 +93,7 @@ def test_job_returns_after_the_machine_has_slept(scripted, monkeypatch):
         node = connection()
         subscription = node.hears("Subscribe")
         clocks = SimpleNamespace(monotonic=time.monotonic, time=lambda: time.time() + 400)
-        monkeypatch.setattr("fastqueue._link_clock.time", clocks)
+        monkeypatch.setattr("fastqueue._net._link_clock.time", clocks)
         node.push(subscription, "old")
         node.say(Results=[{"Number": node.hears("ReturnMessage")}])
     assert runs == []

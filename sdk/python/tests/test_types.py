@@ -12,7 +12,7 @@ import typing_extensions
 from conftest import PATIENCE
 
 from fastqueue import InvalidError, JobFailedError
-from fastqueue._codec import Codec
+from fastqueue._values._codec import Codec
 from fastqueue.testing import working
 
 

@@ -264,7 +264,7 @@ def test_long_progress_is_cut(queue):
 
 @pytest.mark.parametrize(("by_signal", "state"), [(True, "ready"), (False, "dead")])
 def test_error_just_after_a_stop_signal_uses_no_attempt(queue, styled, by_signal, state, monkeypatch):
-    monkeypatch.setattr("fastqueue._signals._NEAR", PATIENCE)
+    monkeypatch.setattr("fastqueue._engine._signals._NEAR", PATIENCE)
     worker, job = Worker(), queue.send(1)
 
     def fail(job):

@@ -5,9 +5,9 @@ from collections.abc import AsyncIterator, Iterable, Sequence
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
-from ._awaiting import WatchedSend, dropped_sends
-from ._calls import Api
+from ._engine._awaiting import WatchedSend, dropped_sends
 from ._message import Message, SendOptions
+from ._net._calls import Api
 from ._newest_last import newest_last
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
 from ._queue_settings import QueueSettings, QueueUpdate

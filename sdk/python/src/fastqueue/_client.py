@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Literal, Self, Unpack, overload
 
-from ._calls import Api
 from ._message import Message, SendOptions
+from ._net._calls import Api
 from ._operations import In, JobCalls, Out, QueueCalls, Timeout
 from ._queue_settings import QueueSettings, QueueUpdate
 from ._search import Members, find

@@ -10,12 +10,12 @@ from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ._calls import log
-from ._codec import Codec
 from ._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed
 from ._errors import InvalidError, too_old
+from ._net._calls import log
 from ._outcome import Outcome, failure
 from ._reason import chains, decision_of, describe
+from ._values._codec import Codec
 
 if TYPE_CHECKING:
     from ._job import Job

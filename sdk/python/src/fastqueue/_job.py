@@ -9,7 +9,6 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, Literal, TypeVar, TypeVarTuple, Unpack, overload
 
 from . import _step, _tracing, _waits
-from ._codec import Codec
 from ._endings import ChildFailed, GiveUp, JobCancelled
 from ._errors import InvalidError, invalid
 from ._flow import Flow
@@ -18,6 +17,7 @@ from ._operations import QueueCalls, checked_name
 from ._outcome import Outcome
 from ._sets import note_follow_up
 from ._status import SetCounts
+from ._values._codec import Codec
 from ._warnings import warn_once
 
 In = TypeVar("In")

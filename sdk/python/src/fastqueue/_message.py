@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Generic, Literal, Protocol, TypedDict, TypeVar, Unpack, get_args
 
-from ._codec import utf8_size
 from ._errors import invalid
 from ._settings import check_names
+from ._values._codec import utf8_size
 
 In = TypeVar("In")
 

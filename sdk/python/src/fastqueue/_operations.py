@@ -10,8 +10,6 @@ from urllib.parse import quote
 
 from . import _clock as time
 from . import _tracing
-from ._calls import IN_DOUBT, Api, Call, log
-from ._codec import Codec, utf8_size
 from ._errors import (
     AuthError,
     BatchError,
@@ -25,12 +23,14 @@ from ._errors import (
     is_temporary,
     too_old,
 )
-from ._lanes import Lane
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
+from ._net._calls import IN_DOUBT, Api, Call, log
+from ._net._lanes import Lane
 from ._option_names import with_position
 from ._queue_settings import SETTING_LEVELS, QueueSettings, QueueUpdate
 from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
+from ._values._codec import Codec, utf8_size
 from ._warnings import warn_once
 
 In = TypeVar("In")

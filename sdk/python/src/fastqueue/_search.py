@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Generic
 from urllib.parse import urlencode
 
-from ._calls import Api, Call
-from ._codec import Codec
 from ._errors import FastQueueError, InvalidError, invalid, too_old
+from ._net._calls import Api, Call
 from ._operations import Out, QueueCalls
 from ._sets import SetCalls
 from ._status import FoundJob, JobStatus
+from ._values._codec import Codec
 
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _QUEUES_PER_PAGE = 100

@@ -4,9 +4,9 @@ from collections.abc import Mapping
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
-from ._calls import Api, Call, log
 from ._errors import ConflictError, FastQueueError, NotFoundError, invalid
 from ._message import SendOptions
+from ._net._calls import Api, Call, log
 from ._operations import QueueCalls, Timeout, checked_name, deleted, wait_for
 from ._status import SetStatus
 

@@ -8,15 +8,15 @@ from collections.abc import Callable, Coroutine
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypedDict
 
 from . import _tracing
-from ._awaiting import check_sends
-from ._calls import log
-from ._codec import utf8_size
 from ._endings import LEASE_LOST, TIME_LIMIT, GiveUp, JobCancelled, StepFailed
+from ._engine._awaiting import check_sends
 from ._errors import InvalidError
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
 from ._forks import EndsForks
+from ._net._calls import log
 from ._outcome import UNUSED, Failed, shortened
 from ._reason import decision_of, describe
+from ._values._codec import utf8_size
 
 if TYPE_CHECKING:
     from ._job import Job

@@ -7,17 +7,17 @@ from dataclasses import dataclass, field
 from typing import Any, TypedDict, Unpack
 
 from . import _clock as time
-from ._awaiting import explain_surplus_await
-from ._codec import Codec
+from ._engine._awaiting import explain_surplus_await
+from ._engine._handler import Handler, Handling, Middleware, Wait, checked_middleware
+from ._engine._runners import waiting_in
 from ._errors import invalid
-from ._handler import Handler, Handling, Middleware, Wait, checked_middleware
 from ._job import Job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
-from ._runners import waiting_in
 from ._settings import check_names
 from ._status import StepEntry
 from ._test_steps import Rehearsal, Signals
+from ._values._codec import Codec
 from ._work_options import count
 
 

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
-from ._codec import Codec
 from ._errors import invalid
 from ._flow import Entry
 from ._job import Job
 from ._step import Saved
+from ._values._codec import Codec
 
 Signals = Mapping[str, Any] | Iterable[tuple[str, Any]]
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
-from ._calls import log
 from ._message import MAX_MESSAGE_BYTES, size
+from ._net._calls import log
 from ._reason import decision_of
 
 

@@ -7,7 +7,6 @@ from typing import Any, NoReturn
 
 from . import _clock as time
 from . import _tracing
-from ._codec import Codec
 from ._endings import ChildFailed, SignalTimeout
 from ._errors import InvalidError, invalid
 from ._flow import Entry, Flow
@@ -15,6 +14,7 @@ from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, s
 from ._operations import QueueCalls, checked_name
 from ._outcome import Outcome, as_fields
 from ._sets import note_follow_up
+from ._values._codec import Codec
 
 _MAX_CHILDREN = 500
 

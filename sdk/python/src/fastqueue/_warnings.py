@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable
 
-from ._calls import log
+from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
 _given: set[Hashable] = set()

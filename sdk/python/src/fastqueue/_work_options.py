@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any, Literal, TypedDict
 
+from ._children._pool import Pool
+from ._engine._handler import Middleware
 from ._errors import invalid
-from ._handler import Middleware
 from ._message import seconds
-from ._pool import Pool
 
 
 class WorkOptions(TypedDict, total=False):

@@ -11,24 +11,24 @@ from functools import partial
 from typing import Any, Self, Unpack
 
 from . import _clock as time
-from . import _program
-from ._calls import log
+from ._children import _program
+from ._children._pool import Pool
+from ._engine._event_loop import run_worker
+from ._engine._gevent import GreenletRunner, current_hub, start_real_thread
+from ._engine._handler import Handler as Handler
+from ._engine._handler import Handling, checked_middleware
+from ._engine._runners import TaskRunner, ThreadRunner, waiting_in
+from ._engine._shape import annotated_record
+from ._engine._share import Share
+from ._engine._signals import has_postponed_handler, stop_signals
+from ._engine._slots import STEP, Runner, Slots
+from ._engine._until_empty import wait_until_empty
 from ._errors import FastQueueError, invalid, name_queue
-from ._event_loop import run_worker
-from ._gevent import GreenletRunner, current_hub, start_real_thread
-from ._handler import Handler as Handler
-from ._handler import Handling, checked_middleware
 from ._message import seconds
+from ._net._calls import log
+from ._net._stream import MAX_SUBSCRIBERS, Stream
 from ._operations import In, Out, QueueCalls
-from ._pool import Pool
-from ._runners import TaskRunner, ThreadRunner, waiting_in
 from ._settings import Settings, check_names
-from ._shape import annotated_record
-from ._share import Share
-from ._signals import has_postponed_handler, stop_signals
-from ._slots import STEP, Runner, Slots
-from ._stream import MAX_SUBSCRIBERS, Stream
-from ._until_empty import wait_until_empty
 from ._warnings import warn_once
 from ._work_options import WorkerOptions, count, pool_of, switch
 from ._work_options import WorkOptions as WorkOptions

@@ -17,9 +17,9 @@ from pathlib import Path
 from typing import Any, Self, Unpack
 
 from . import _clock as time
-from ._calls import Api
 from ._client import Client
 from ._errors import FastQueueError, UnavailableError, invalid
+from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
 from ._test_run import FollowUp, Run, RunOptions, run, run_async

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from .. import _clock as time
-from .._calls import Api, Call
+from .._engine._gevent import start_real_thread
 from .._errors import FastQueueError
-from .._gevent import start_real_thread
+from .._net._calls import Api, Call
 from .._settings import Settings
 
 Rights = list[str]

@@ -17,10 +17,10 @@ from celery.result import result_from_tuple
 from kombu.exceptions import EncodeError
 from kombu.utils.url import maybe_sanitize_url
 
-from .._calls import Call
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError, WaitTimeoutError, invalid, is_temporary
 from .._message import entry
+from .._net._calls import Call
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
 from . import _cluster

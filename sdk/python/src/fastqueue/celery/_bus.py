@@ -15,9 +15,9 @@ from typing import Any, Literal
 from celery.events.event import EVENT_EXCHANGE_NAME
 
 from .. import _clock as time
-from .._calls import Api, Call, log
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
+from .._net._calls import Api, Call, log
 from . import _access, _cluster
 from ._postponed import Postponed
 

@@ -11,9 +11,9 @@ from typing import Any
 from kombu import Message
 
 from .. import _clock as time
-from .._calls import log
 from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import seconds
+from .._net._calls import log
 from .._outcome import UNUSED, failure
 from .._reason import describe
 from . import _cluster, _revoked

@@ -5,9 +5,9 @@ from collections.abc import Callable
 from typing import Any
 
 from .. import _clock as time
-from .._calls import log
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, NotFoundError
+from .._net._calls import log
 from . import _access, _cluster
 from ._chord_log import NEVER, POLLED, SETTINGS, ChordLog
 

@@ -15,9 +15,9 @@ from celery.canvas import maybe_signature
 from celery.exceptions import ChordError, SoftTimeLimitExceeded
 
 from .. import _clock as time
-from .._calls import log
 from .._errors import AuthError, FastQueueError
 from .._message import MAX_MESSAGE_BYTES
+from .._net._calls import log
 from ._chord_log import ENDED, HEARTBEAT, ChordLog, Event, Tally, name_of
 from ._repeatable import repeatable
 from ._time_limit import run_after_task

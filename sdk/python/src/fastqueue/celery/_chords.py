@@ -19,8 +19,8 @@ from celery._state import _get_active_apps, connect_on_app_finalize
 from celery.exceptions import ChordError, SoftTimeLimitExceeded
 from kombu.exceptions import EncodeError, OperationalError
 
-from .._calls import log
 from .._errors import AuthError, FastQueueError, UnavailableError
+from .._net._calls import log
 from ._chord_access import ChordAccess
 from ._chord_end import ChordEnd
 from ._chord_generator import LazyHeader

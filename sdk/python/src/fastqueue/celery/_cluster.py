@@ -8,9 +8,9 @@ from typing import Any, cast
 from urllib.parse import unquote, urlsplit
 
 from .. import _clock as time
-from .._calls import Api, log
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, invalid
+from .._net._calls import Api, log
 from .._operations import Sent
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, Settings

@@ -11,15 +11,15 @@ from typing import Any, cast
 from kombu import Message
 from kombu.utils import json
 
-from .._calls import log
 from .._client import Queue
+from .._engine._gate import gate
+from .._engine._lease import Lease
+from .._engine._slots import Slots
 from .._errors import FastQueueError
-from .._gate import gate
 from .._job import Job
-from .._lease import Lease
+from .._net._calls import log
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from .._reason import describe
-from .._slots import Slots
 from .._worker import Assignment, Worker
 from . import _cluster, _envelope
 from ._prefetch import PrefetchSlots

@@ -12,9 +12,9 @@ from kombu import Message
 from kombu.serialization import prepare_accept_content
 from kombu.utils import json
 
-from .._calls import log
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError
+from .._net._calls import log
 from . import _envelope
 from ._backend import Backend
 from ._transport import Transport

@@ -9,10 +9,10 @@ from kombu.utils import json
 
 from .. import _clock as time
 from .._client import Queue
+from .._engine._slots import _is_gone
 from .._errors import FastQueueError
 from .._job import Job
 from .._outcome import DELETE, UNUSED, Outcome, failure
-from .._slots import _is_gone
 from . import _envelope
 from ._consumer import end_of_copy, end_of_foreign_message
 from ._listener import take_unread

@@ -12,11 +12,11 @@ from typing import Any
 from weakref import WeakMethod, WeakValueDictionary
 
 from .. import _clock as time
-from .._calls import Api, Call, log
 from .._client import Queue
+from .._engine._gevent import start_real_thread
 from .._errors import FastQueueError
-from .._gevent import start_real_thread
-from .._stream import Stream, Write
+from .._net._calls import Api, Call, log
+from .._net._stream import Stream, Write
 
 _BUFFER = 200  # messages
 _LEASE = 30  # seconds, like the following

@@ -5,8 +5,8 @@ from collections.abc import Callable, Hashable
 from contextlib import suppress
 
 from .. import _clock as time
-from .._calls import Api, log
 from .._errors import FastQueueError
+from .._net._calls import Api, log
 from . import _access
 
 Attempt = Callable[[], str]  # returns why it was refused, or ""

@@ -6,12 +6,12 @@ from functools import partial
 from typing import Any
 
 from .. import _clock as time
-from .._calls import log
+from .._engine._gate import gate
+from .._engine._lease import Lease
+from .._engine._slots import _SETTLE_TIME, Slots, _is_gone
 from .._errors import FastQueueError
-from .._gate import gate
-from .._lease import Lease
+from .._net._calls import log
 from .._outcome import DELETE, Outcome, not_begun
-from .._slots import _SETTLE_TIME, Slots, _is_gone
 from . import _cluster
 
 _MAX_ENDED_LATE = 1000

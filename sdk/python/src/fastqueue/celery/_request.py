@@ -11,8 +11,8 @@ from billiard.einfo import ExceptionWithTraceback
 from billiard.exceptions import Terminated, WorkerLostError
 from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError
 
-from .._calls import log
-from .._gevent import current_hub
+from .._engine._gevent import current_hub
+from .._net._calls import log
 from ._consumer import TaskMessage
 
 

@@ -14,9 +14,9 @@ from typing import Any
 from kombu.serialization import loads
 
 from .. import _clock as time
-from .._calls import log
 from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import entry
+from .._net._calls import log
 from . import _cluster
 from ._bus import Bus
 from ._consumer import TaskMessage

@@ -9,9 +9,9 @@ from celery.events.event import EVENT_EXCHANGE_NAME
 from kombu.exceptions import OperationalError
 from kombu.transport import virtual
 
-from .._calls import log
 from .._client import Queue
 from .._errors import AuthError, NotFoundError, QueueFullError, UnavailableError, invalid
+from .._net._calls import log
 from . import _cluster, _envelope, _repeatable, _revoked
 from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus

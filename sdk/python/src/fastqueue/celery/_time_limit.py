@@ -9,7 +9,7 @@ from typing import Any
 from celery._state import _task_stack, get_current_task
 
 from .. import _clock as time
-from .._calls import log
+from .._net._calls import log
 
 _THREAD_NAME = "fastqueue-after-task"
 

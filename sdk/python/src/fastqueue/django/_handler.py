@@ -14,14 +14,14 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
-from .._awaiting import check_sends
-from .._codec import Codec
 from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
+from .._engine._awaiting import check_sends
+from .._engine._runners import _await
 from .._errors import FastQueueError
 from .._job import Job
 from .._outcome import Failed, after_return
 from .._reason import decision_of
-from .._runners import _await
+from .._values._codec import Codec
 from ._backend import Backend
 from ._cluster import CRASHES
 from ._history import error_of, fill, moment, reason_of, update

@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
-from ._errors import invalid
+from .._errors import invalid
 
 Reader = Callable[[Any, str], Any]  # gets a value and its path, and raises ValueError
 

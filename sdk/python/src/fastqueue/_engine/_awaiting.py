@@ -10,8 +10,8 @@ from functools import partial
 from types import CoroutineType
 from typing import Any
 
-from ._endings import GiveUp
-from ._warnings import warn_once
+from .._endings import GiveUp
+from .._warnings import warn_once
 
 UNFINISHED = (CoroutineType, asyncio.Future)
 

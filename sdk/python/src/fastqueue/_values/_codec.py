@@ -4,10 +4,10 @@ import json
 from contextlib import suppress
 from typing import Any
 
+from .._errors import InvalidError, invalid
+from .._warnings import warn_once
 from ._arrival import Change, find_changes
-from ._errors import InvalidError, invalid
 from ._schema import plain, read_with_decimals, reader_for
-from ._warnings import warn_once
 
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=plain).encode
 _decode_start = json.JSONDecoder().raw_decode

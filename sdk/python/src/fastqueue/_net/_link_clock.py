@@ -1,6 +1,6 @@
 """Converts the times of a connection's frames to time.monotonic."""
 
-from . import _clock as time
+from .. import _clock as time
 
 
 class Moment:

@@ -13,9 +13,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from .._job import Job
+from .._outcome import Outcome
 from ._channel import Receiver, Sender
-from ._job import Job
-from ._outcome import Outcome
 
 _BOOT = "import sys; sys.path[:] = sys.argv[4:]; from {0}._child import main; main()"
 

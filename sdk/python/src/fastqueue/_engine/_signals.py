@@ -9,7 +9,7 @@ from functools import partial
 from types import FrameType
 from typing import Any
 
-from . import _clock as time
+from .. import _clock as time
 
 ONE_STOP = 0.3  # seconds within which two signals are one, as when a wrapper passes on what its process group got
 _NEAR = 1  # seconds around the signal in which the error of a job uses no attempt

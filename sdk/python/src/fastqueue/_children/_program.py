@@ -8,7 +8,7 @@ from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import NamedTuple
 
-from ._errors import invalid
+from .._errors import invalid
 
 ADVICE = 'Move the call of work or run, and all else that must happen only once, under if __name__ == "__main__":'
 

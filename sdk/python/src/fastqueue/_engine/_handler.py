@@ -6,15 +6,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, AsyncExitStack, ExitStack, suppress
 from typing import Any, TypeAlias
 
-from . import _tracing
+from .. import _tracing
+from .._endings import GiveUp
+from .._errors import InvalidError, invalid
+from .._forks import EndsForks
+from .._job import Job
+from .._operations import In, Out
+from .._outcome import Outcome, after_error, after_return
+from .._values._codec import Codec
 from ._awaiting import check_sends, dropped_sends, finished
-from ._codec import Codec
-from ._endings import GiveUp
-from ._errors import InvalidError, invalid
-from ._forks import EndsForks
-from ._job import Job
-from ._operations import In, Out
-from ._outcome import Outcome, after_error, after_return
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]

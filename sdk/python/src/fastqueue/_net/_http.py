@@ -13,10 +13,10 @@ from typing import NamedTuple
 
 import h11
 
-from . import _clock as time
-from ._errors import FastQueueError, invalid
+from .. import _clock as time
+from .._errors import FastQueueError, invalid
+from .._settings import Address, Settings
 from ._lanes import WIDTH, Lanes
-from ._settings import Address, Settings
 
 _MAX_IDLE = 2 * WIDTH  # connections to one node
 _IDLE_SECONDS = 30  # a NAT forgets connections without a word, and so does a function that was frozen

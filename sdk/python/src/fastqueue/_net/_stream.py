@@ -10,14 +10,14 @@ from typing import Any, Protocol
 
 from websockets.exceptions import ConnectionClosed
 
-from . import _clock as time
+from .. import _clock as time
+from .._errors import AuthError, FastQueueError, UnavailableError, from_fields, is_temporary
+from .._settings import Settings
 from ._caller import is_same_caller
 from ._calls import log, pause_after
 from ._connect import end_of_stream
 from ._dialer import Dialed, Dialer, discard
-from ._errors import AuthError, FastQueueError, UnavailableError, from_fields, is_temporary
 from ._link_clock import LinkClock, Moment
-from ._settings import Settings
 
 _FRAME_OPERATIONS = 900  # with subscriptions and heartbeats; the node allows 1,000
 _FRAME_BYTES = 48 << 10

@@ -14,9 +14,8 @@ from collections.abc import Generator
 from contextlib import suppress
 from typing import Any, TypeVar
 
-from . import _clock as time
-from ._caller import is_same_caller
-from ._errors import (
+from .. import _clock as time
+from .._errors import (
     TOO_LARGE,
     FastQueueError,
     UnavailableError,
@@ -27,9 +26,10 @@ from ._errors import (
     is_temporary,
     name_queue,
 )
+from .._settings import Settings
+from ._caller import is_same_caller
 from ._http import AsyncConnections, Connections, Request, Response
 from ._lanes import Lanes, Turn
-from ._settings import Settings
 
 T = TypeVar("T")
 Call = Generator[Request | float | Turn | None, Any, T]

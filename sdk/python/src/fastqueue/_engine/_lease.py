@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
-from ._job import Job
+from .._job import Job
 
 
 class Lease:

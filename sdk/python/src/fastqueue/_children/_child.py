@@ -25,15 +25,15 @@ from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 from typing import Any, NamedTuple
 
-from . import _clock as time
+from .. import _clock as time
+from .._engine._handler import Handling
+from .._engine._runners import _await
+from .._forks import flush_output
+from .._job import Job
+from .._reason import headline
+from .._step import Refusal, Saved
 from . import _program
 from ._channel import Receiver, Sender
-from ._forks import flush_output
-from ._handler import Handling
-from ._job import Job
-from ._reason import headline
-from ._runners import _await
-from ._step import Refusal, Saved
 
 _PROGRESS_PAUSE = 0.2  # seconds between two reports
 _STOPS = (signal.SIGTERM, signal.SIGINT)

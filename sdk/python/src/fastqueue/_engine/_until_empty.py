@@ -4,8 +4,8 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from ._errors import FastQueueError, is_temporary
-from ._operations import QueueCalls
+from .._errors import FastQueueError, is_temporary
+from .._operations import QueueCalls
 from ._slots import STEP, Slots
 
 

@@ -9,7 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, wait
 from functools import partial
 from typing import Any
 
-from ._calls import log
+from .._net._calls import log
 
 _CLEANUP_TIME = 2  # seconds for what jobs have left behind
 _MAX_THREADS = min(32, (os.cpu_count() or 1) + 4)  # as in asyncio

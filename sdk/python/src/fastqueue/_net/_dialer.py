@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from websockets.exceptions import ConnectionClosed
 
+from .._errors import AuthError, FastQueueError, is_temporary
+from .._settings import Address, Settings
 from ._connect import end_of_stream, open_stream
-from ._errors import AuthError, FastQueueError, is_temporary
 from ._link_clock import Moment
-from ._settings import Address, Settings
 from ._socket import Connection
 
 _EXTRA_ATTEMPTS = 3  # a load balancer can choose a silent node again

@@ -5,13 +5,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from . import _clock as time
-from ._calls import log
-from ._errors import FastQueueError
+from .. import _clock as time
+from .._errors import FastQueueError
+from .._job import Job
+from .._net._calls import log
+from .._step import Refusal, Saved
 from ._gate import gate
-from ._job import Job
 from ._signals import ONE_STOP, is_near_signal
-from ._step import Refusal, Saved
 
 Renew = Callable[[Job[Any], str, Callable[[FastQueueError | None], None]], None]  # gets more fields for RenewLease
 

@@ -9,19 +9,19 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Protocol
 
-from . import _clock as time
-from ._calls import log
-from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT
-from ._errors import FastQueueError, from_fields
+from .. import _clock as time
+from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT
+from .._errors import FastQueueError, from_fields
+from .._job import Job
+from .._net._calls import log
+from .._net._stream import Stream, Write
+from .._outcome import UNUSED, Outcome, failure, not_begun
 from ._follow_ups import WaitingDelete, after_rejection, explained, lacks_target, needs_room, rejection
 from ._gate import gate
-from ._job import Job
 from ._lease import Lease
-from ._outcome import UNUSED, Outcome, failure, not_begun
 from ._saves import Saves
 from ._share import Share
 from ._signals import ONE_STOP, is_near_signal
-from ._stream import Stream, Write
 
 STEP = 0.1  # seconds between two calls of check, and the time for which a worker fetches jobs ahead
 

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable
 from typing import Protocol
 
-from . import _clock as time
+from .. import _clock as time
 from ._alone_budget import AloneBudget
 from ._lease import Lease
 

@@ -7,8 +7,8 @@ from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed, InvalidMessage, InvalidStatus, WebSocketException
 from websockets.typing import Subprotocol
 
-from ._errors import FastQueueError, InvalidError, UpgradeError, from_fields, from_response
-from ._settings import Address, Settings
+from .._errors import FastQueueError, InvalidError, UpgradeError, from_fields, from_response
+from .._settings import Address, Settings
 from ._socket import Connection, open_socket
 
 _quiet = logging.Logger("fastqueue.websockets", logging.WARNING)  # its debug log would show the API key

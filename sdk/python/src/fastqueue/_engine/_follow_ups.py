@@ -7,11 +7,11 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from . import _clock as time
-from ._calls import log
-from ._errors import FastQueueError, explain_unknown_field, too_old
-from ._job import Job
-from ._outcome import Outcome, failure
+from .. import _clock as time
+from .._errors import FastQueueError, explain_unknown_field, too_old
+from .._job import Job
+from .._net._calls import log
+from .._outcome import Outcome, failure
 
 Send = Callable[[str, str, Callable[[FastQueueError | None], None]], None]  # gets an action and its fields
 

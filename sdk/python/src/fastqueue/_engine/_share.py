@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Protocol
 
-from . import _clock as time
+from .. import _clock as time
 
 _SOON = 0.05  # seconds in which a queue that has jobs delivers one
 _FRESH = 0.7  # seconds for which an empty queue is not asked first; a job that comes in spite of that can wait so long

@@ -9,16 +9,16 @@ import threading
 from collections.abc import Callable
 from queue import SimpleQueue
 
-from . import _clock as time
+from .. import _clock as time
+from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT
+from .._engine._gate import gate
+from .._engine._handler import Handling
+from .._engine._lease import Lease
+from .._errors import FastQueueError, invalid
+from .._net._calls import log
+from .._outcome import UNUSED, Outcome, failure, not_begun
 from . import _program
-from ._calls import log
 from ._child import Start
-from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT
-from ._errors import FastQueueError, invalid
-from ._gate import gate
-from ._handler import Handling
-from ._lease import Lease
-from ._outcome import UNUSED, Outcome, failure, not_begun
 from ._process import Process
 
 _EXIT_TIME = 3  # seconds in which an idle child can send its last spans and errors

@@ -1,0 +1,1 @@
+"""How a worker runs jobs: slots, leases, handlers and the stop."""

@@ -1,0 +1,1 @@
+"""HTTP calls and the stream, with their retries."""

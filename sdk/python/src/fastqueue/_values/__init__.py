@@ -1,0 +1,1 @@
+"""Payloads, results and the values of steps as JSON."""
