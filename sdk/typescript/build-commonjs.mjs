@@ -4,10 +4,11 @@ import { writeFileSync } from "node:fs";
 import { buildSync } from "esbuild";
 
 buildSync({
-  entryPoints: ["dist/*.js"],
+  entryPoints: ["dist/*.js", ...["net", "values", "engine", "children"].map((folder) => `dist/${folder}/*.js`)],
   outdir: "dist/commonjs",
   format: "cjs",
   platform: "node",
+  // In those folders, this URL is dist/commonjs/. So a path that begins with "../" finds the same ES module in both builds.
   define: { "import.meta.url": "original.url" },
   banner: { js: `"use strict";\nconst original = { get url() { return require("node:url").pathToFileURL(__dirname + "/../"); } };` },
 });

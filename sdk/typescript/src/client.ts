@@ -1,5 +1,5 @@
-import { Http } from "./http.js";
 import { JobSet } from "./job-set.js";
+import { Http } from "./net/http.js";
 import { type Connection, Queue, type QueueOptions } from "./queue.js";
 import { type FoundJob, find } from "./search.js";
 import { type ClientOptions, readSettings } from "./settings.js";

@@ -1,5 +1,5 @@
+import type { ReturnFields, StepOutcome } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
-import type { ReturnFields, StepOutcome } from "./protocol.js";
 import type { WireEntry } from "./step-entry.js";
 
 /** Signals count for neither of the first two limits. */

@@ -1,6 +1,5 @@
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";
-export type { Schema } from "./codec.js";
 export {
   AuthError,
   ConflictError,
@@ -28,6 +27,7 @@ export type { ClientOptions, Logger } from "./settings.js";
 export type { CallManyOptions, ChildOptions, Saved, StepOptions } from "./step.js";
 export type { StepEntry } from "./step-entry.js";
 export { ChildFailedError, isFailure, RunEnded, SignalTimeoutError, StepFailedError } from "./step-errors.js";
+export type { Schema } from "./values/codec.js";
 export { VERSION } from "./version.js";
 export type { WaitOptions } from "./wait.js";
 export type { HandlerOptions, RunOptions, WorkerOptions, WorkOptions } from "./work-options.js";

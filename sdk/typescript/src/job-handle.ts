@@ -1,8 +1,8 @@
 import { checkIdempotencyKey, checkOptions, checkStepName } from "./check.js";
-import { Codec } from "./codec.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
-import type { Http } from "./http.js";
+import type { Http } from "./net/http.js";
 import { entryOf, type StepEntry, type WireEntry } from "./step-entry.js";
+import { Codec } from "./values/codec.js";
 import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
 
 export type JobState = "delayed" | "ready" | "leased" | "dead" | "done" | "cancelled" | "expired";

@@ -1,6 +1,6 @@
 import { checkName, checkOptions } from "./check.js";
 import { type FastQueueError, hasCode, invalid, toError } from "./errors.js";
-import { camelCase, type Http, pathOf } from "./http.js";
+import { camelCase, type Http, pathOf } from "./net/http.js";
 import type { Queue } from "./queue.js";
 import { type FoundJob, membersOf } from "./search.js";
 import type { Logger } from "./settings.js";

@@ -1,6 +1,6 @@
 import { checkKey, checkName, checkNumber, checkOptions, checkText } from "./check.js";
-import type { Codec } from "./codec.js";
 import { invalid } from "./errors.js";
+import type { Codec } from "./values/codec.js";
 
 export const maxMessageBytes = 1 << 20;
 export const maxAttributes = 10;

@@ -1,4 +1,4 @@
-import type { Attempt } from "./attempt.js";
+import type { Attempt } from "./engine/attempt.js";
 import type { Job } from "./job.js";
 import { Watched } from "./watched.js";
 

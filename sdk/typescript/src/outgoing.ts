@@ -1,10 +1,10 @@
 // The jobs that a job sends with the end of its run: follow-up jobs and children.
 
 import { checkName } from "./check.js";
-import { Codec } from "./codec.js";
 import { invalid } from "./errors.js";
 import { type Entry, maxMessageBytes, type SendOptions, sizeOf, toEntry } from "./message.js";
 import type { Trace } from "./trace.js";
+import { Codec } from "./values/codec.js";
 
 export const maxOutgoing = 500;
 /** Covers the type names that a node counts for the attributes of each job. */

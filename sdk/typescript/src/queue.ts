@@ -1,21 +1,21 @@
 import { BatchError, sendEntries } from "./batch.js";
 import { checkKey, checkName, checkOptions } from "./check.js";
-import { Codec, type Schema } from "./codec.js";
+import { type QueueParts, workOn } from "./engine/work.js";
 import { FastQueueError, hasCode, invalid, UnavailableError } from "./errors.js";
-import { camelCase, type Http, pathOf, snakeCase } from "./http.js";
 import type { Job } from "./job.js";
 import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
+import { camelCase, type Http, pathOf, snakeCase } from "./net/http.js";
 import { newestLast } from "./newest-last.js";
 import type { QueueDetails } from "./queue-details.js";
 import { type GivenSettings, type QueueSettings, type QueueUpdate, settingLevels, settingNames, updateNames } from "./queue-settings.js";
 import { checkTopics, differences, withNames } from "./queue-setup.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
+import { Codec, type Schema } from "./values/codec.js";
 import { type Warn, warnOnce } from "./warnings.js";
-import { type QueueParts, workOn } from "./work.js";
 import type { WorkOptions } from "./work-options.js";
 
 export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {

@@ -1,11 +1,11 @@
 // Finds jobs in several queues: by a key or an ID, or as the members of a set.
 
 import { checkKey, checkOptions } from "./check.js";
-import type { Codec } from "./codec.js";
 import { hasCode, tooOld } from "./errors.js";
-import { type Http, pathOf } from "./http.js";
 import { type JobStatus, type Peeked, statusOf } from "./job-handle.js";
-import { untyped } from "./json.js";
+import { type Http, pathOf } from "./net/http.js";
+import type { Codec } from "./values/codec.js";
+import { untyped } from "./values/json.js";
 
 /** A job from `client.find` or `set.jobs`, as it was at that moment. */
 export interface FoundJob<Out = unknown> extends JobStatus {

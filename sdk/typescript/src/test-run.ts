@@ -1,16 +1,16 @@
 import { AsyncResource } from "node:async_hooks";
 import { onAbort } from "./abort.js";
-import { Attempt, type Channel, type FollowUp, type Task } from "./attempt.js";
 import { checkOptions } from "./check.js";
-import { Codec } from "./codec.js";
+import { Attempt, type Channel, type FollowUp, type Task } from "./engine/attempt.js";
+import type { Ending, Pushed } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
 import { type SendOptions, toEntry } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
-import type { Ending, Pushed } from "./protocol.js";
 import type { Queue } from "./queue.js";
 import { entryOf, type StepEntry } from "./step-entry.js";
 import { describeSent, testId, World } from "./test-world.js";
+import { Codec } from "./values/codec.js";
 
 /** Describes the job that `run` gives to the handler. */
 export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {

@@ -1,9 +1,9 @@
-import { Codec } from "./codec.js";
+import type { ReturnFields, StepOutcome } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { SendOptions } from "./message.js";
 import { type Outgoing, origin } from "./outgoing.js";
-import type { ReturnFields, StepOutcome } from "./protocol.js";
 import type { WireEntry } from "./step-entry.js";
+import { Codec } from "./values/codec.js";
 
 type Sent = { queue: string; data: unknown } & SendOptions;
 type Lists = Record<string, readonly unknown[]>;

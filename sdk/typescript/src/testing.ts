@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { Client } from "./client.js";
 import { performance, sleep } from "./clock.js";
 import { FastQueueError } from "./errors.js";
-import { Http } from "./http.js";
+import { Http } from "./net/http.js";
 import { readSettings } from "./settings.js";
 
 export { run, type TestRun, type TestRunOptions } from "./test-run.js";

@@ -2,7 +2,7 @@ import { checkSignal, onAbort } from "./abort.js";
 import { checkNumber, checkOptions } from "./check.js";
 import { performance, sleep } from "./clock.js";
 import { UnavailableError, WaitTimeoutError } from "./errors.js";
-import type { Lane } from "./lane.js";
+import type { Lane } from "./net/lane.js";
 
 export interface WaitOptions {
   /** Seconds, not milliseconds, until WaitTimeoutError. The job or set goes on. Default: no limit. */

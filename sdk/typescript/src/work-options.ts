@@ -1,9 +1,9 @@
 import { checkSignal } from "./abort.js";
 import { checkNumber, longestTimer } from "./check.js";
+import type { Plan } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import type { Middleware } from "./middleware.js";
 import { isModule, type Module, moduleUrl } from "./module.js";
-import type { Plan } from "./protocol.js";
 import type { Logger } from "./settings.js";
 
 /** How the jobs of one queue run. Times are seconds. */

@@ -1,9 +1,9 @@
 import { checkOptions } from "./check.js";
+import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
 import type { Job } from "./job.js";
 import type { Module } from "./module.js";
 import type { Queue } from "./queue.js";
-import { type Assignment, assign, work } from "./work.js";
 import { checkWorkerOptions, type HandlerOptions, handlerOptionNames, runOptionNames, type WorkerOptions } from "./work-options.js";
 
 /** Runs the jobs of several queues, which can share slots and stop together. For one queue, `queue.work` is shorter. */

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { z } from "zod";
+import { flagsOfChild } from "../dist/engine/start-thread.js";
 import { Worker } from "../dist/index.js";
-import { flagsOfChild } from "../dist/start-thread.js";
 import { client, failure, newFolder, newQueue, root, startProcess, startWorker, until } from "./helpers.mjs";
 import { isRunning } from "./modules/actions.mjs";
 

@@ -1,5 +1,5 @@
 import { test } from "vitest";
-import { parseFrame } from "../dist/thread/frame.js";
+import { parseFrame } from "../dist/net/thread/frame.js";
 
 const receipt = (n) => ({ MessageId: `id-${n}`, ReceiptHandle: `a+/${n}=` });
 const frameOf = (...Messages) => ({ Time: 1798000000009, Subscription: 3, Messages });

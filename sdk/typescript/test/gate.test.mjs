@@ -1,7 +1,7 @@
 // The gate in virtual time, with three busy slots and leases of 30 seconds.
 
 import { test, vi } from "vitest";
-import { Gate } from "../src/gate.ts";
+import { Gate } from "../src/engine/gate.ts";
 
 // The library's clock ignores fake timers. Vitest can replace it only in the source.
 vi.mock("../src/clock.ts", () => ({

@@ -1,6 +1,6 @@
 import { test, vi } from "vitest";
-import { State } from "../dist/protocol.js";
-import { Leases } from "../dist/thread/leases.js";
+import { State } from "../dist/engine/protocol.js";
+import { Leases } from "../dist/engine/thread/leases.js";
 
 /** Holds one job with a lease of 30 seconds, in virtual time. */
 function hold(t, state, timeLimitMs = Infinity) {

@@ -1,7 +1,7 @@
 // The credits of queues with shared slots, in virtual time.
 
 import { test, vi } from "vitest";
-import { Pool } from "../dist/thread/pool.js";
+import { Pool } from "../dist/engine/thread/pool.js";
 
 function share(t, slots, isOrdered) {
   vi.useFakeTimers({ toFake: ["performance", "setTimeout"] });

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
+import { nextReport } from "../dist/engine/thread/rejection.js";
 import { Worker } from "../dist/index.js";
-import { nextReport } from "../dist/thread/rejection.js";
 import { client, failure, newQueue, request, startWorker, until } from "./helpers.mjs";
 
 const fill = (queue, length) => queue.sendMany(Array.from({ length }, (_, data) => ({ data })));

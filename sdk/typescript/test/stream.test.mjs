@@ -6,8 +6,8 @@ import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { test } from "vitest";
 import { WebSocketServer } from "ws";
-import { Dispatcher, Runner } from "../dist/dispatcher.js";
-import { State } from "../dist/protocol.js";
+import { Dispatcher, Runner } from "../dist/engine/dispatcher.js";
+import { State } from "../dist/engine/protocol.js";
 import { listen, newClient, startWorker, until } from "./helpers.mjs";
 
 /** Starts a worker, and returns the node's side of its connection. */

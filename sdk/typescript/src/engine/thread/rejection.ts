@@ -1,8 +1,8 @@
 // What the cluster's error means for a write of a job.
 
-import { describe, type Failure, isTemporary } from "../errors.js";
+import { describe, type Failure, isTemporary } from "../../errors.js";
+import { reasonOf } from "../../reason.js";
 import type { Ending } from "../protocol.js";
-import { reasonOf } from "../reason.js";
 
 const goneCodes = ["message_not_found", "receipt_superseded", "message_not_leased"];
 /** Between two lines of the log about a job that waits for room. */

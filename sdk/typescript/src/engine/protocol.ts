@@ -1,11 +1,11 @@
 // What the application's thread and the stream's thread share. The first runs jobs (dispatcher.ts). The second has the connections and
 // keeps the leases (thread/), so it goes on while a job blocks the event loop.
 
-import { performance } from "./clock.js";
-import type { Failure } from "./errors.js";
-import type { Entry } from "./message.js";
-import type { Settings } from "./settings.js";
-import type { WireEntry } from "./step-entry.js";
+import { performance } from "../clock.js";
+import type { Failure } from "../errors.js";
+import type { Entry } from "../message.js";
+import type { Settings } from "../settings.js";
+import type { WireEntry } from "../step-entry.js";
 
 /**
  * Each job has one of these states in shared memory. Both threads change it with compare-and-swap, so a job either begins or returns.

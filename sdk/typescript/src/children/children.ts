@@ -1,9 +1,9 @@
-import type { Channel, Running } from "./attempt.js";
+import { clearTimeout, setTimeout } from "../clock.js";
+import type { Channel, Running } from "../engine/attempt.js";
+import type { Cell, ChildPlan, Plan, Pushed } from "../engine/protocol.js";
+import { invalid } from "../errors.js";
 import { Child, type ChildOwner, type Codecs, modulesOf } from "./child-process.js";
 import { childKey, childVariable, type Setup } from "./child-protocol.js";
-import { clearTimeout, setTimeout } from "./clock.js";
-import { invalid } from "./errors.js";
-import type { Cell, ChildPlan, Plan, Pushed } from "./protocol.js";
 
 /** Before a child is replaced that has ended without a job. It grows while no child can start. */
 const restartPauseMs = 1000;

@@ -2,9 +2,9 @@
 
 import { Socket } from "node:net";
 import { type MessagePort, parentPort } from "node:worker_threads";
+import { Progress } from "../../engine/progress.js";
 import { lifelineFd, type Setup } from "../child-protocol.js";
 import { isSuspended, killTree } from "../process-tree.js";
-import { Progress } from "../progress.js";
 
 const tickMs = 200;
 

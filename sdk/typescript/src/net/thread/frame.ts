@@ -1,4 +1,4 @@
-import type { Pushed } from "../protocol.js";
+import type { Pushed } from "../../engine/protocol.js";
 import type { WireError } from "../response.js";
 
 /** What this thread needs of a job. The application's thread parses the rest. */

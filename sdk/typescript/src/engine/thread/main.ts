@@ -1,10 +1,10 @@
 // The entry of the stream's thread.
 
 import { type MessagePort, parentPort } from "node:worker_threads";
+import { Stream } from "../../net/thread/stream.js";
 import type { Command, Notice } from "../protocol.js";
 import { Consumer, tickMs } from "./consumer.js";
 import { Pool } from "./pool.js";
-import { Stream } from "./stream.js";
 
 const port = parentPort as MessagePort;
 const consumers = new Map<number, Consumer>();

@@ -3,7 +3,17 @@
 import { AsyncResource } from "node:async_hooks";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { Attempt, type Task } from "../attempt.js";
+import { clearTimeout, setTimeout } from "../../clock.js";
+import { Attempt, type Task } from "../../engine/attempt.js";
+import { Progress } from "../../engine/progress.js";
+import type { Call } from "../../engine/protocol.js";
+import { startThread } from "../../engine/start-thread.js";
+import { type Middleware, wrap } from "../../middleware.js";
+import { importFunction } from "../../module.js";
+import type { Queue } from "../../queue.js";
+import { Trace } from "../../trace.js";
+import { Codec } from "../../values/codec.js";
+import { warnOnce } from "../../warnings.js";
 import {
   childKey,
   childVariable,
@@ -15,18 +25,8 @@ import {
   type Setup,
   type ToChild,
 } from "../child-protocol.js";
-import { clearTimeout, setTimeout } from "../clock.js";
-import { Codec } from "../codec.js";
-import { type Middleware, wrap } from "../middleware.js";
-import { importFunction } from "../module.js";
 import { hasStartedSince, killDescendants } from "../process-tree.js";
-import { Progress } from "../progress.js";
-import type { Call } from "../protocol.js";
-import type { Queue } from "../queue.js";
 import { writeSpill } from "../spill.js";
-import { startThread } from "../start-thread.js";
-import { Trace } from "../trace.js";
-import { warnOnce } from "../warnings.js";
 import { keepDirectory, lacksDescriptors, watchErrors, watchProcesses, withOrigin } from "./leftovers.js";
 
 /** An ending that is unsent for this long is spilled. A kill comes 500 ms after the time limit. */
@@ -58,7 +58,7 @@ process.on("disconnect", () => {
   Trace.flush();
 });
 
-const watchdog = startThread("./child/watchdog.js");
+const watchdog = startThread("../children/child/watchdog.js");
 watchdog.postMessage(setup);
 
 /** The worker decides when a job ends, also if a stop signal reaches all processes. */

@@ -1,18 +1,18 @@
 import { AsyncResource } from "node:async_hooks";
-import type { Codec } from "./codec.js";
-import { unreadSignals } from "./entries.js";
-import { FastQueueError, InvalidError, invalid } from "./errors.js";
-import { type End, Flow } from "./flow.js";
-import { GiveUp, type Job, type JobFailure, RetryAfter } from "./job.js";
-import { noteFollowUp, type SetCounts } from "./job-set.js";
-import type { SendOptions } from "./message.js";
-import { type Destination, destinationOf, fitTogether, maxOutgoing, type Outgoing, toOutgoing } from "./outgoing.js";
+import { unreadSignals } from "../entries.js";
+import { FastQueueError, InvalidError, invalid } from "../errors.js";
+import { type End, Flow } from "../flow.js";
+import { GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
+import { noteFollowUp, type SetCounts } from "../job-set.js";
+import type { SendOptions } from "../message.js";
+import { type Destination, destinationOf, fitTogether, maxOutgoing, type Outgoing, toOutgoing } from "../outgoing.js";
+import { reasonOf } from "../reason.js";
+import { failedEntry } from "../step-errors.js";
+import { Trace } from "../trace.js";
+import type { Codec } from "../values/codec.js";
+import { verdictOf } from "../verdict.js";
 import { progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
-import { reasonOf } from "./reason.js";
-import { failedEntry } from "./step-errors.js";
-import { Trace } from "./trace.js";
-import { verdictOf } from "./verdict.js";
 
 const maxResultBytes = 256 << 10;
 

@@ -1,4 +1,4 @@
-import { clearTimeout, setTimeout } from "./clock.js";
+import { clearTimeout, setTimeout } from "../clock.js";
 
 export const laneWidth = 64;
 

@@ -1,12 +1,12 @@
 import { hostname } from "node:os";
-import { describe, type Failure, isTemporary, nameQueue } from "../errors.js";
+import { describe, type Failure, isTemporary, nameQueue } from "../../errors.js";
+import { backoff } from "../../net/response.js";
+import type { Receipt } from "../../net/thread/frame.js";
+import type { Subscriber } from "../../net/thread/link.js";
+import type { Member, Stream } from "../../net/thread/stream.js";
 import { type Command, type Notice, type Plan, toWall } from "../protocol.js";
-import { backoff } from "../response.js";
-import type { Receipt } from "./frame.js";
 import { Leases } from "./leases.js";
-import type { Subscriber } from "./link.js";
 import type { Pool, Sharer } from "./pool.js";
-import type { Member, Stream } from "./stream.js";
 
 /** How often the times of all jobs are checked. It replaces timers for each job. */
 export const tickMs = 100;

@@ -1,6 +1,6 @@
-import { sleep } from "./clock.js";
+import { sleep } from "../clock.js";
+import { type Http, pathOf } from "../net/http.js";
 import type { Runner } from "./dispatcher.js";
-import { type Http, pathOf } from "./http.js";
 
 const shortestPauseMs = 50;
 const longestPauseMs = 1000;

@@ -5,10 +5,10 @@ import type { ChildProcess } from "node:child_process";
 import { subscribe } from "node:diagnostics_channel";
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";
+import { setTimeout } from "../../clock.js";
+import type { Job } from "../../job.js";
+import { reasonOf } from "../../reason.js";
 import type { FromChild } from "../child-protocol.js";
-import { setTimeout } from "../clock.js";
-import type { Job } from "../job.js";
-import { reasonOf } from "../reason.js";
 
 type Send = (message: FromChild) => void;
 type Handler = (job: Job) => unknown;

@@ -1,5 +1,7 @@
-import { describe, type Failure } from "../errors.js";
-import { killTree } from "../process-tree.js";
+import { killTree } from "../../children/process-tree.js";
+import { describe, type Failure } from "../../errors.js";
+import type { Receipt } from "../../net/thread/frame.js";
+import type { Writes } from "../../net/thread/writes.js";
 import { Progress } from "../progress.js";
 import {
   type Cause,
@@ -18,7 +20,6 @@ import {
   type Unsaved,
 } from "../protocol.js";
 import { sameStopMs } from "../signals.js";
-import type { Receipt } from "./frame.js";
 import {
   deathAfter,
   describeWait,
@@ -33,7 +34,6 @@ import {
   type Report,
   withOverflow,
 } from "./rejection.js";
-import type { Writes } from "./writes.js";
 
 /** How long a job waits for its start, before it returns to the queue for other workers. */
 const longestWaitMs = 800;

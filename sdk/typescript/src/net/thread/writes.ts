@@ -1,5 +1,5 @@
+import { type Failure, isTemporary } from "../../errors.js";
 import { isSameCaller } from "../caller.js";
-import { type Failure, isTemporary } from "../errors.js";
 import { backoff } from "../response.js";
 
 /** How far a number can be above the lowest open one. */

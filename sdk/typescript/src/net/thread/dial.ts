@@ -1,7 +1,7 @@
 import WebSocket from "ws";
-import type { Failure } from "../errors.js";
+import type { Failure } from "../../errors.js";
+import type { Settings } from "../../settings.js";
 import { networkFailure, notFastQueue, readObject, responseFailure } from "../response.js";
-import type { Settings } from "../settings.js";
 
 /** An open socket is paused after its first frame, which has the cluster's time. */
 export interface Opened {

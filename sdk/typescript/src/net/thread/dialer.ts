@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
-import type { Failure } from "../errors.js";
-import type { Settings } from "../settings.js";
+import type { Failure } from "../../errors.js";
+import type { Settings } from "../../settings.js";
 import { dial, type Opened } from "./dial.js";
 import { Moment } from "./link-clock.js";
 

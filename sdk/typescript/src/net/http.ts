@@ -1,13 +1,13 @@
 import { randomUUID } from "node:crypto";
 import http from "node:http";
 import https from "node:https";
-import { onAbort } from "./abort.js";
+import { onAbort } from "../abort.js";
+import { clearTimeout, performance, setTimeout, sleep } from "../clock.js";
+import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, tooOld, UnavailableError } from "../errors.js";
+import { Credential, type Settings } from "../settings.js";
 import { isSameCaller } from "./caller.js";
-import { clearTimeout, performance, setTimeout, sleep } from "./clock.js";
-import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, tooOld, UnavailableError } from "./errors.js";
 import { Lane, laneWidth } from "./lane.js";
 import { asOutage, backoff, networkFailure, readObject, responseFailure } from "./response.js";
-import { Credential, type Settings } from "./settings.js";
 
 /** Nodes remember an idempotency key for at least two minutes. */
 const longestRepeatMs = 90_000;

@@ -1,6 +1,6 @@
+import type { Children } from "../children/children.js";
+import { clearTimeout, nextTurn, performance, setTimeout } from "../clock.js";
 import { Attempt, type Channel, type Running, type Task } from "./attempt.js";
-import type { Children } from "./children.js";
-import { clearTimeout, nextTurn, performance, setTimeout } from "./clock.js";
 import { Gate } from "./gate.js";
 import { Progress } from "./progress.js";
 import {

@@ -1,8 +1,8 @@
-import { checkText } from "./check.js";
-import { hasCode, invalid } from "./errors.js";
-import { GiveUp } from "./job.js";
+import { checkText } from "../check.js";
+import { hasCode, invalid } from "../errors.js";
+import { GiveUp } from "../job.js";
+import { type Warn, warnOnce } from "../warnings.js";
 import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
-import { type Warn, warnOnce } from "./warnings.js";
 
 /** The part of Standard Schema that this library uses. Zod, Valibot and ArkType implement it. */
 export interface Schema<Input = unknown, Output = Input> {

@@ -1,6 +1,6 @@
 // What a worker (child-process.ts) and its child processes (child/) share.
 
-import type { Call, Cause, Ending, Pushed } from "./protocol.js";
+import type { Call, Cause, Ending, Pushed } from "../engine/protocol.js";
 
 /** It is set until the preloads of a child have run. */
 export const childVariable = "FASTQUEUE_CHILD_PROCESS";

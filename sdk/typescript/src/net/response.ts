@@ -1,7 +1,7 @@
 // Turns what a node, a proxy or the network reports into a Failure.
 
 import type { IncomingMessage } from "node:http";
-import { type Failure, meansTooLarge, type Outcome } from "./errors.js";
+import { type Failure, meansTooLarge, type Outcome } from "../errors.js";
 import { isOfMock } from "./mock-error.js";
 
 /** An error as a node writes it. */

@@ -1,5 +1,5 @@
+import { clearInterval, performance, setInterval } from "../clock.js";
 import { AloneBudget } from "./alone-budget.js";
-import { clearInterval, performance, setInterval } from "./clock.js";
 
 const checkMs = 100;
 

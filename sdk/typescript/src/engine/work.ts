@@ -1,19 +1,13 @@
 import { AsyncResource } from "node:async_hooks";
 import type { Worker } from "node:worker_threads";
-import { onAbort } from "./abort.js";
-import type { Task } from "./attempt.js";
-import { checkOptions } from "./check.js";
-import { Children, rejectInChild } from "./children.js";
-import type { Codec } from "./codec.js";
-import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
-import { FastQueueError, toError } from "./errors.js";
-import { type Middleware, wrap } from "./middleware.js";
-import { importFunction, isModule, moduleUrl } from "./module.js";
-import type { ChildPlan, Command, Notice, Plan } from "./protocol.js";
-import type { Connection } from "./queue.js";
-import { onStopSignal } from "./signals.js";
-import { startThread } from "./start-thread.js";
-import { untilEmpty } from "./until-empty.js";
+import { onAbort } from "../abort.js";
+import { checkOptions } from "../check.js";
+import { Children, rejectInChild } from "../children/children.js";
+import { FastQueueError, toError } from "../errors.js";
+import { type Middleware, wrap } from "../middleware.js";
+import { importFunction, isModule, moduleUrl } from "../module.js";
+import type { Connection } from "../queue.js";
+import type { Codec } from "../values/codec.js";
 import {
   checkWorkerOptions,
   type HandlerOptions,
@@ -22,7 +16,13 @@ import {
   runOptionNames,
   type WorkerOptions,
   type WorkOptions,
-} from "./work-options.js";
+} from "../work-options.js";
+import type { Task } from "./attempt.js";
+import { Dispatcher, Runner, type SharedSlots } from "./dispatcher.js";
+import type { ChildPlan, Command, Notice, Plan } from "./protocol.js";
+import { onStopSignal } from "./signals.js";
+import { startThread } from "./start-thread.js";
+import { untilEmpty } from "./until-empty.js";
 
 /** How long an exit of the process waits for the last writes. */
 const exitMs = 2000;
@@ -183,7 +183,7 @@ class StreamThread {
 
   constructor() {
     try {
-      this.#thread = startThread("./thread/main.js");
+      this.#thread = startThread("../engine/thread/main.js");
     } catch (error) {
       throw threadError(error as Error);
     }

@@ -1,5 +1,5 @@
 import type WebSocket from "ws";
-import type { Failure } from "../errors.js";
+import type { Failure } from "../../errors.js";
 import { networkFailure, notFastQueue, wireFailure } from "../response.js";
 import type { Connection } from "./dialer.js";
 import { type Frame, parseFrame, type Receipt } from "./frame.js";

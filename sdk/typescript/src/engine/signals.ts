@@ -1,4 +1,4 @@
-import { performance, setTimeout } from "./clock.js";
+import { performance, setTimeout } from "../clock.js";
 
 const names = ["SIGTERM", "SIGINT"] as const;
 /** A terminal and a wrapper such as npm both pass on the same Ctrl-C. */

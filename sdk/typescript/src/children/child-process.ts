@@ -4,7 +4,14 @@ import type { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { deserialize, serialize } from "node:v8";
-import { type Channel, final, type Running, stoppedEnding } from "./attempt.js";
+import { clearTimeout, nextTurn, setTimeout } from "../clock.js";
+import { type Channel, final, type Running, stoppedEnding } from "../engine/attempt.js";
+import { type Call, type Cause, type Cell, type Ending, lendProcess, notBegun, type Pushed, takeBackProcess } from "../engine/protocol.js";
+import { flagsOfChild } from "../engine/start-thread.js";
+import { invalid } from "../errors.js";
+import { reasonOf } from "../reason.js";
+import type { Codec } from "../values/codec.js";
+import { verdictOf } from "../verdict.js";
 import {
   childVariable,
   type FromChild,
@@ -15,15 +22,8 @@ import {
   type Setup,
   type ToChild,
 } from "./child-protocol.js";
-import { clearTimeout, nextTurn, setTimeout } from "./clock.js";
-import type { Codec } from "./codec.js";
-import { invalid } from "./errors.js";
 import { killTree } from "./process-tree.js";
-import { type Call, type Cause, type Cell, type Ending, lendProcess, notBegun, type Pushed, takeBackProcess } from "./protocol.js";
-import { reasonOf } from "./reason.js";
 import { closeSpill, openSpill } from "./spill.js";
-import { flagsOfChild } from "./start-thread.js";
-import { verdictOf } from "./verdict.js";
 
 export interface Codecs {
   payload: Codec;
@@ -79,7 +79,7 @@ export class Child {
   constructor(setup: Setup, importMs: number, owner: ChildOwner) {
     this.#owner = owner;
     const { execArgv, NODE_OPTIONS } = flagsOfChild();
-    const entry = fileURLToPath(new URL("./child/main.js", import.meta.url));
+    const entry = fileURLToPath(new URL("../children/child/main.js", import.meta.url));
     this.#spill = openSpill();
     try {
       this.#process = spawn(process.execPath, [...execArgv, entry, JSON.stringify(setup)], {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, type Failure, isTemporary } from "../errors.js";
+import { describe, type Failure, isTemporary } from "../../errors.js";
+import { Credential, type Settings } from "../../settings.js";
 import { mostUseful } from "../http.js";
 import { backoff } from "../response.js";
-import { Credential, type Settings } from "../settings.js";
 import { type Connection, Dialer, isRejection } from "./dialer.js";
 import { Link } from "./link.js";
 import { Writes } from "./writes.js";
