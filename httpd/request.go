@@ -22,7 +22,6 @@ import (
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
-	"github.com/fastqueue/fastqueue/httpd/internal/cert"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
 	"github.com/fastqueue/fastqueue/httpd/internal/wire"
@@ -278,7 +277,7 @@ func (s *Server) checkConnection(rt *route, r *request) error {
 	switch {
 	case rt.path == "/livez", rt.path == "/readyz", rt.path == "/metrics" && s.metricsOpen:
 	case !encrypted && s.plainHTTP:
-	case encrypted && (!cert.WantsClientCertificates(s.certificate) || len(r.http.TLS.PeerCertificates) > 0):
+	case encrypted && (!s.certificate.wantsClientCertificates() || len(r.http.TLS.PeerCertificates) > 0):
 	case auth.IsLocal(r.http):
 	case encrypted:
 		return &fsm.Error{Code: apierror.CodeCertificateRequired}

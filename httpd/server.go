@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -44,16 +45,33 @@ type Config struct {
 	MetricsOpen  bool                                                     // /metrics needs no credential
 }
 
-// TLSFiles are the paths of PEM files: Certificate, Key and the optional ClientCA.
-type TLSFiles = cert.TLSFiles
+// TLSFiles are the paths of PEM files.
+type TLSFiles struct {
+	Certificate string // with its intermediate certificates
+	Key         string
+	ClientCA    string // authorities of the certificates that other machines need; empty: they need none
+}
 
-// Certificate is the certificate of the API. It reads its files again when they have changed.
-type Certificate = cert.Certificate
+// Certificate is the certificate of the API. It reads its files again when they have changed. It is
+// safe for concurrent use.
+type Certificate struct{ source *cert.Certificate }
 
 // OpenCertificate reads the files. An expired certificate is no error, so that a node can restart.
 func OpenCertificate(files TLSFiles, logger hclog.Logger) (*Certificate, error) {
-	return cert.Open(files, logger, time.Now)
+	source, err := cert.Open(cert.TLSFiles(files), logger, time.Now)
+	if err != nil {
+		return nil, err
+	}
+	return &Certificate{source}, nil
 }
+
+// Config returns the configuration for a new connection.
+func (c *Certificate) Config() *tls.Config { return c.source.Config() }
+
+// Expires returns when the certificate expires.
+func (c *Certificate) Expires() time.Time { return c.source.Expires() }
+
+func (c *Certificate) wantsClientCertificates() bool { return c != nil && c.source.HasClientCA() }
 
 // Server serves the HTTP API of one node.
 type Server struct {

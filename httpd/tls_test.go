@@ -120,12 +120,12 @@ func serveTLS(t *testing.T, a, clients *authority, cfg Config) (*api, *servedCer
 	}
 	c := &servedCertificate{files: files}
 	var err error
-	c.Certificate, err = cert.Open(files, logger, c.now)
+	c.source, err = cert.Open(cert.TLSFiles(files), logger, c.now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	api := newAPI(t)
-	cfg.Addr, cfg.Certificate = "127.0.0.1:0", c.Certificate
+	cfg.Addr, cfg.Certificate = "127.0.0.1:0", &c.Certificate
 	api.server = serverFor(cfg, api.node, routes())
 	if err := api.server.Open(); err != nil {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestHandshakes(t *testing.T) {
 
 // servedCertificate is a certificate whose clock a test can advance.
 type servedCertificate struct {
-	*Certificate
+	Certificate
 	files TLSFiles
 	ahead atomic.Int64
 }

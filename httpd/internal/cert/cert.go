@@ -20,12 +20,8 @@ import (
 // have changed.
 const certificateInterval = 10 * time.Second
 
-// TLSFiles are the paths of PEM files.
-type TLSFiles struct {
-	Certificate string // with its intermediate certificates
-	Key         string
-	ClientCA    string // authorities of the certificates that other machines need; empty: they need none
-}
+// TLSFiles are the paths of PEM files. httpd.TLSFiles describes them.
+type TLSFiles struct{ Certificate, Key, ClientCA string }
 
 // Certificate is the certificate of the API. It reads its files again when they have changed. It is
 // safe for concurrent use.
@@ -72,9 +68,8 @@ func (c *Certificate) Config() *tls.Config { return c.latest().config }
 // Expires returns when the certificate expires.
 func (c *Certificate) Expires() time.Time { return c.latest().expires }
 
-// WantsClientCertificates reports whether other machines need a certificate. c can be nil.
-// It is not a method, because package httpd exports all methods of Certificate.
-func WantsClientCertificates(c *Certificate) bool { return c != nil && c.files.ClientCA != "" }
+// HasClientCA reports whether other machines need a client certificate.
+func (c *Certificate) HasClientCA() bool { return c.files.ClientCA != "" }
 
 // latest reads changed files. If they are invalid, the old certificate stays in use. Only one caller
 // at a time reads, so a slow disk does not stop the others.
