@@ -12,7 +12,7 @@ from conftest import eventually
 from test_celery import node  # noqa: F401
 from test_celery_chords import Chord
 
-from fastqueue.celery._chord_log import HEADER, Tally
+from fastqueue.celery._chord_log import ENDED, HEADER, Tally
 
 # ruff: noqa: F811
 
@@ -83,6 +83,7 @@ def test_repeated_send_keeps_the_counts_of_a_callback_that_is_a_chord(node, key_
 @pytest.mark.parametrize("moment", ["before_task_publish", "after_task_publish"])
 def test_check_ends_the_chord_of_a_killed_worker(node, moment):
     one, signal = Chord(node, 1), getattr(signals, moment)
+    one.app.backend.store_result(one.result.id, None, "QUEUED")  # no sign that the callback was sent
 
     def kill(**_):
         signal.disconnect(kill)
@@ -94,6 +95,29 @@ def test_check_ends_the_chord_of_a_killed_worker(node, moment):
     assert one.unlock()  # the worker could still be alive
     run_all_checks(one)
     assert (one.sent(), one.stored()) == ([[0]], 0)
+
+
+def test_check_leaves_the_chord_to_a_worker_without_heartbeats(node):
+    one = Chord(node, 1)
+    one.app.backend._log("chord").append(ENDED, ["task0", "SUCCESS", "t0"], "task0")  # as in version 0.4
+    run_all_checks(one)
+    assert one.sent() == []
+
+
+def test_check_does_not_fail_a_chord_that_its_last_task_has_just_ended(node, key_with, monkeypatch):
+    one = Chord(node, 1)
+    with with_broker_key(one, key_with("send other")):
+        one.end(0, "v" * 2000)
+    read = one.app.backend._results
+    monkeypatch.setattr(one.app.backend, "_results", lambda log, events: log.delete(events) or read(log, events))
+    assert (one.unlock(), one.result.state) == (None, "PENDING")
+
+
+def test_full_queue_of_the_callback_fails_the_chord(node):
+    one = Chord(node, 1)
+    node.client().queue(f"{one.prefix}.celery").update(max_length=1)  # it has the check, which could send no further one
+    one.end(0)
+    assert one.result.state == "FAILURE"
 
 
 def test_check_waits_for_a_slow_error_callback(node, monkeypatch):

@@ -39,6 +39,14 @@ def test_key_that_cannot_use_the_new_queues_keeps_the_old_ones(node, prefix, key
     assert caplog.text.count("global_keyprefix") == 2
 
 
+def test_producer_follows_a_worker_that_creates_the_new_queue(prefix, key_with):
+    with with_option(prefix, api_key=key_with(f"send {prefix}.*", f"receive {prefix}.*")) as producer:
+        assert producer.AsyncResult("new").state == "PENDING"
+        with with_option(prefix) as app:
+            app.backend.mark_as_done("new", 2)
+        assert producer.AsyncResult("new").get(30) == 2
+
+
 def test_key_that_manages_only_old_names_creates_them(node, key_with):
     with with_option("fresh", api_key=key_with("manage fresh.celery*")) as app:
         app.tasks["now"].delay()

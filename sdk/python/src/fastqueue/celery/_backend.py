@@ -172,6 +172,14 @@ class Backend(ChordBackend, BaseBackend):
                 return meta if number_of(response["Messages"][0]["MessageId"]) > number else None
         return None
 
+    def _has_state_after(self, task_id: str, number: int) -> bool:
+        for kind in ("state", "task"):
+            with suppress(AuthError):
+                response = self._queue._api.run(self._action("PeekMessage", _key(kind, task_id), "none"))
+                if self._decoded(response) and number_of(response["Messages"][0]["MessageId"]) > number:
+                    return True
+        return False
+
     def _forget(self, task_id: str) -> None:
         self._delete(_key("state", task_id))
         self._delete(_key("task", task_id))

@@ -10,12 +10,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
-from celery import states, uuid
+from celery import uuid
 from celery.canvas import maybe_signature
 from celery.exceptions import ChordError, SoftTimeLimitExceeded
+from kombu.exceptions import EncodeError
 
 from .. import _clock as time
-from .._errors import AuthError, FastQueueError
+from .._errors import AuthError, FastQueueError, QueueFullError, UnavailableError
 from .._message import MAX_MESSAGE_BYTES
 from .._net._calls import log
 from ._chord_log import ENDED, HEARTBEAT, ChordLog, Event, Tally, name_of
@@ -54,13 +55,16 @@ class ChordEnd:
     def by_check(self) -> None:
         try:
             self._send(self._backend._results(self._chord, self._events))
+        except UnavailableError:
+            raise  # the next check tries again
         except Exception as error:
-            self._fail(error)
+            if Tally().count(self._chord.events()).has_header:  # or else a slow task has just ended the chord
+                self._fail(error)
         self._delete()
 
-    def after_lost_task(self) -> None:
-        """The last task may have been lost after its send, and then the callback has a state."""
-        if self._callback.id and self._backend.get_state(self._callback.id) != states.PENDING:
+    def after_lost_task(self, closed_at: int) -> None:
+        """The last task may have been lost after its send, and then the callback has a newer state."""
+        if self._callback.id and self._backend._has_state_after(self._callback.id, closed_at):
             self._delete()
         elif self._chord.hand_over():
             self.by_check()
@@ -86,7 +90,8 @@ class ChordEnd:
             raise
         except Exception as error:
             is_too_long = isinstance(error, FastQueueError) and error.code == "message_too_long"
-            is_final = is_too_long or isinstance(error, ChordError)
+            is_full = isinstance(error.__cause__, QueueFullError)  # the checks need that queue, too
+            is_final = is_too_long or is_full or isinstance(error, ChordError | EncodeError)
             return self._fail(error) if is_final and not self._is_taken_over() else error
         return None
 

@@ -28,7 +28,7 @@ NEVER = "fastqueue.never"  # the ID of no task and no chord
 # An event has a "name", a "value" or the number of its "parts", and one of these kinds:
 HEADER = "header"  # "size" tasks must end. Without this event, nothing closes the chord
 ADDED = "added"  # "size" more tasks must end
-ENDED = "ended"  # a task has ended
+ENDED = "ended"  # a task has ended. With "beats", its worker sends heartbeats while it ends the chord
 POLLED = "polled"  # all tasks that have not counted have a stored result
 CHECKPOINT = "checkpoint"  # has a tally of earlier events
 HEARTBEAT = "heartbeat"  # the last task is still ending the chord
@@ -99,7 +99,7 @@ class ChordLog:
     def end_task(self, task_id: object, state: str, result: str, is_long: bool) -> list[Event] | None:
         """Returns all events if this task has closed the chord. is_long saves a request if the chord has a checkpoint."""
         value = [str(task_id), state, result]
-        sent = self.append(ENDED, value, task_id)
+        sent = self.append(ENDED, value, task_id, beats=1)
         if sent.duplicate:
             self._end_again(value)
         number, name = number_of(sent.id), name_of(ENDED, task_id)

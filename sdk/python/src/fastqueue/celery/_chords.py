@@ -65,6 +65,10 @@ def _wrap_unlock(sender: Any, **_: object) -> None:
 
 
 class ChordBackend(WaitingBackend):
+    def _has_state_after(self, task_id: str, number: int) -> bool:
+        """Reports whether a task has stored any state after the message with that number."""
+        raise NotImplementedError
+
     def _success_after(self, task_id: str, number: int) -> Meta | None:
         """Returns a success that was stored after the message with that number."""
         raise NotImplementedError
@@ -155,10 +159,13 @@ class ChordBackend(WaitingBackend):
                 ChordEnd(self, chord, events, callback).by_check()
                 return
             if tally.closer:
+                closer = next(event for event in events if event["name"] == tally.closer)
+                if not closer.get("beats"):  # a worker of 0.4, whose send a second one would duplicate
+                    return
                 last = events[-1]["number"]
                 seen = [number for number in options.get("seen", ()) if number == last] + [last]
                 if len(seen) > _SILENT_CHECKS:
-                    ChordEnd(self, chord, events, callback).after_lost_task()
+                    ChordEnd(self, chord, events, callback).after_lost_task(closer["number"])
                     return
         except FastQueueError as error:
             log.warning("Cannot check the chord %s: %s", group_id, error)

@@ -105,6 +105,7 @@ class Cluster:
                 self._prefix = prefix + "."
         self._url_prefix = self._prefix
         self._chosen: dict[str, str] = {}  # the names with or without global_keyprefix
+        self._next_look: dict[str, float] = {}  # for old names whose new queue another process may still create
         self._prefix += str(options.get("global_keyprefix") or "")
         self._api = Api(Settings(addresses, cast(ClientOptions, own)))
         if any(urlsplit(url.strip()).scheme == "fastqueues" for url in urls):
@@ -127,14 +128,30 @@ class Cluster:
             return self.prefixed_queue(name)
         if name not in self._chosen:
             self._chosen[name] = self._choose(name).name
+        elif time.monotonic() > self._next_look.get(name, math.inf):
+            self._follow_new_queue(name)
         return self._named(self._chosen[name])
+
+    def _follow_new_queue(self, name: str) -> None:
+        """A worker with the right manage creates the queue with the prefix, and producers must then use it."""
+        self._next_look[name] = time.monotonic() + 1
+        try:
+            self.prefixed_queue(name).details()
+            self._chosen[name] = self._choose(name).name
+        except FastQueueError as error:
+            if error.code != "forbidden":
+                return
+        self._next_look.pop(name, None)
 
     def _choose(self, name: str) -> Queue[str, str]:
         old = self._named(self._url_prefix + name)
         if len(self._prefix + name) > _LONGEST_NAME:
             _warn_once("global_keyprefix is ignored for %s, whose name would be too long.", old.name)
             return old
-        return _key_prefix.choose(old, self.prefixed_queue(name), _warn_once)
+        chosen = _key_prefix.choose(old, self.prefixed_queue(name), _warn_once)
+        if chosen is old:
+            self._next_look[name] = time.monotonic() + 1
+        return chosen
 
     def prefixed_queue(self, name: str) -> Queue[str, str]:
         return self._named(self._prefix + name)
