@@ -70,6 +70,7 @@ final class Flow {
   private Step<?> turn; // the failing step that saves now
   private String firstFailure; // of those that are being saved in a row
   private boolean isClosed;
+  private boolean endsOnlyForReplay;
   private volatile End ended;
   private volatile End misfit; // for a signal that does not fit
   private volatile Map<String, Object> misfitFields;
@@ -127,6 +128,9 @@ final class Flow {
     try {
       job.host.beforeStep();
     } catch (RuntimeException e) {
+      if (INSIDE.get() != null && !Step.isCaller()) {
+        throw replay(); // the check may have seen the transaction of the suspended step
+      }
       throw reject(what + " cannot begin: " + Reason.message(e));
     }
     if (!noun.equals("step") && !running.isEmpty()) {
@@ -235,7 +239,32 @@ final class Flow {
 
   /** The first end holds, unless a later one makes the job dead, or uses an attempt. */
   void end(End end) {
-    locked(() -> ended = ended == null || end.severity() > ended.severity() ? end : ended);
+    locked(
+        () -> {
+          if (!hasFirmEnd() || end.severity() > ended.severity()) {
+            ended = end;
+          }
+          endsOnlyForReplay = false;
+          return null;
+        });
+  }
+
+  /**
+   * Ends the run, so that a suspended step can finish. Running steps still save their failures, and
+   * any other end replaces this one, because the next run could otherwise be the same. Needs the
+   * lock.
+   */
+  private Error replay() {
+    if (ended == null) {
+      ended = End.STOPPED;
+      endsOnlyForReplay = true;
+    }
+    return leave(null);
+  }
+
+  /** Reports whether something other than {@link #replay} has ended the run. */
+  boolean hasFirmEnd() {
+    return locked(() -> ended != null && !endsOnlyForReplay);
   }
 
   /** Returns what leaves the handler. */
@@ -307,6 +336,7 @@ final class Flow {
     return locked(
         () -> {
           failing.add(failed);
+          stepEnded.signalAll();
           boolean hadTo = false;
           while (hasBusyStep(failed) || running.contains(turn)) {
             hadTo = true;
@@ -330,20 +360,20 @@ final class Flow {
   private boolean hasBusyStep(Step<?> waiter) {
     return running.stream()
         .filter(step -> !failing.contains(step))
-        .anyMatch(step -> !waiter.suspendsSibling() || !suspended.contains(step));
+        .anyMatch(step -> !waiter.suspendsAnother() || !suspended.contains(step));
   }
 
-  /** Waits until a step can throw its failure. Reports whether the steps have ended the run. */
+  /**
+   * Waits until a step can throw its failure. Reports whether the steps have ended the run. A step
+   * that has suspended another one cannot wait, so the next run throws its failure.
+   */
   boolean awaitOthers(Step<?> failed) {
-    if (!failed.suspendsSibling()) {
-      return awaitSteps();
-    }
     return locked(
         () -> {
-          while (hasBusyStep(failed)) {
-            stepEnded.awaitUninterruptibly();
+          if (failed.suspendsAnother() && !running.isEmpty()) {
+            throw replay();
           }
-          return ended != null;
+          return awaitSteps();
         });
   }
 

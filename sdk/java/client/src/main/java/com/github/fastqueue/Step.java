@@ -3,14 +3,12 @@ package com.github.fastqueue;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ForkJoinPool;
-import java.util.stream.Stream;
 
 /**
  * Finds the saved value of a step, or runs its function and has the host save the outcome. A last
- * failure is saved and thrown only when no other step runs, so nothing overtakes a compensation.
+ * failure is thrown only when no other step runs, so nothing overtakes a compensation.
  */
 final class Step<T> {
   /** Begin the errors of attempts in which no failure can be saved. */
@@ -54,10 +52,9 @@ final class Step<T> {
     return frame.getClassName().startsWith(ForkJoinPool.class.getName());
   }
 
-  /** Reports whether a step of the same run waits in this thread until this step has ended. */
-  boolean suspendsSibling() {
-    return Stream.<Step<?>>iterate(below, Objects::nonNull, step -> step.below)
-        .anyMatch(step -> step.flow == flow);
+  /** Reports whether a step of any job waits in this thread until this step has ended. */
+  boolean suspendsAnother() {
+    return below != null;
   }
 
   T run(Callable<T> function) {
@@ -203,7 +200,7 @@ final class Step<T> {
     if (flow.awaitTurn(this) && decision == null && job.host.isStopping(job)) {
       return Flow.End.STOPPED;
     }
-    if (flow.hasEnded()) {
+    if (flow.hasFirmEnd()) {
       return flow.ended();
     }
     Log.error(job + ": step " + name + " has failed its last attempt", error);

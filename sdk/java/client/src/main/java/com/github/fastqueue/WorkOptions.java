@@ -102,7 +102,8 @@ public final class WorkOptions {
   /**
    * A check that runs in the job's thread before each step, wait and call. If it throws, the job is
    * dead with {@code invalid_step}. A framework can so reject a step inside a transaction, which
-   * would stay saved after a rollback. Default: none.
+   * would stay saved after a rollback. If it throws in a ForkJoin thread that waits inside another
+   * step, the job runs again instead. Default: none.
    */
   public WorkOptions beforeStep(Runnable check) {
     beforeStep = Objects.requireNonNull(check, "check");
