@@ -1,5 +1,6 @@
 package com.github.fastqueue.spring;
 
+import com.github.fastqueue.JobCancelled;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Optional;
@@ -28,6 +29,7 @@ final class JobTransaction implements TransactionSynchronization {
   private final TransactionExecution execution;
   private final boolean beganAfterInterrupt;
   private List<Runnable> followUpDrops = List.of();
+  private JobCancelled cancelledInFlush;
   private boolean isFlushing;
 
   JobTransaction(JobScope scope, TransactionExecution execution) {
@@ -83,8 +85,20 @@ final class JobTransaction implements TransactionSynchronization {
     }
   }
 
+  /** Hibernate wraps the error in a RuntimeException, which a job could catch and ignore. */
+  void rethrowCancellation() {
+    if (cancelledInFlush != null) {
+      throw cancelledInFlush;
+    }
+  }
+
   private void flushed() {
-    checkJob();
+    try {
+      checkJob();
+    } catch (JobCancelled e) {
+      cancelledInFlush = e;
+      throw e;
+    }
     isFlushing = false;
   }
 

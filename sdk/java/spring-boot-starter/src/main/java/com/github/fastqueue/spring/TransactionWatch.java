@@ -82,9 +82,13 @@ final class TransactionWatch implements BeanPostProcessor {
     @Override
     public void afterCommit(TransactionExecution transaction, Throwable failure) {
       JobTransaction own = committing.remove(transaction);
-      if (own != null && failure != null) {
+      if (own == null) {
+        return;
+      }
+      if (failure != null) {
         own.commitFailed(failure);
       }
+      own.rethrowCancellation();
     }
 
     @Override

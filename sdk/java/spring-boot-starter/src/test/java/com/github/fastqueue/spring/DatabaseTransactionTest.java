@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.github.fastqueue.Handler;
 import com.github.fastqueue.Job;
 import com.github.fastqueue.JobQueue;
+import com.github.fastqueue.Worker;
 import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Entity;
 import jakarta.persistence.EntityManagerFactory;
@@ -17,6 +18,7 @@ import java.io.IOException;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.sql.Connection;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -221,6 +223,41 @@ class DatabaseTransactionTest extends Fixture {
     }
     ended.acquire();
     assertThat(names()).containsExactly("first");
+  }
+
+  @EachManager
+  void timeLimitEndsAnImportThatSkipsBadRows(Class<?> manager) throws Exception {
+    launch(manager);
+    var ended = new Semaphore(0);
+    var skipped = new CopyOnWriteArrayList<RuntimeException>();
+    Handler<String, String> handler =
+        Handler.of(
+            (what, job) -> {
+              try {
+                for (String member : List.of("ada", "bob")) {
+                  try {
+                    transaction(() -> members.add(member));
+                  } catch (RuntimeException e) {
+                    skipped.add(e);
+                  }
+                }
+              } finally {
+                ended.release();
+              }
+            });
+    transaction(() -> members.add("first"));
+    var rules = context.getBean(FastQueueTransactions.class);
+    try (var worker = new Worker();
+        Connection other = jdbc.getDataSource().getConnection();
+        var statement = other.createStatement()) {
+      other.setAutoCommit(false);
+      statement.execute("LOCK member");
+      worker.add(next, handler, o -> rules.applyTo(o.timeLimit(Duration.ofSeconds(2)))).start();
+      assertThat(reasonOfDeath(next.send("import"))).startsWith("time_limit");
+    }
+    ended.acquire();
+    assertThat(names()).containsExactly("first");
+    assertThat(skipped).isEmpty();
   }
 
   @EachManager
