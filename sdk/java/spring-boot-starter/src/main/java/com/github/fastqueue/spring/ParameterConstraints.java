@@ -5,6 +5,7 @@ import jakarta.validation.ConstraintViolation;
 import jakarta.validation.Validator;
 import java.lang.System.Logger.Level;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -28,14 +29,18 @@ final class ParameterConstraints {
     this.validator = validator;
     this.target = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(bean), bean);
     this.method = method;
-    this.groups =
-        Stream.ofNullable(hints)
-            .flatMap(Stream::of)
-            .filter(Class.class::isInstance)
-            .toArray(Class<?>[]::new);
+    this.groups = Stream.of(hints).filter(Class.class::isInstance).toArray(Class<?>[]::new);
+    if (Modifier.isStatic(method.getModifiers())) {
+      isRejected = true;
+      LOG.log(
+          Level.WARNING,
+          "Bean Validation skips the static method "
+              + method
+              + ", so only @Valid on the parameter itself checks fields. Remove static.");
+    }
   }
 
-  /** Returns null if the application has no validator. The hints can be null. */
+  /** Returns null if the application has no validator. */
   static ParameterConstraints of(BeanFactory beans, Object bean, Method method, Object[] hints) {
     Validator validator = beans.getBeanProvider(Validator.class).getIfUnique();
     return validator == null ? null : new ParameterConstraints(validator, bean, method, hints);

@@ -13,11 +13,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.BeanFactory;
+import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.util.ClassUtils;
 import org.springframework.validation.BeanPropertyBindingResult;
 import org.springframework.validation.FieldError;
 import org.springframework.validation.ObjectError;
 import org.springframework.validation.SmartValidator;
+import org.springframework.validation.annotation.Validated;
 import org.springframework.validation.annotation.ValidationAnnotationUtils;
 
 /**
@@ -29,6 +31,7 @@ final class Validation {
       ClassUtils.isPresent("jakarta.validation.Validator", Validation.class.getClassLoader());
 
   private final Object[] groups; // null without such an annotation
+  private final Object[] nearestGroups; // of the parameter, or else the method, or else the class
   private final SmartValidator validator;
   private final ParameterConstraints constraints; // null unless Bean Validation applies
 
@@ -46,16 +49,25 @@ final class Validation {
       throw new IllegalArgumentException(
           "its payload needs a validator. Add spring-boot-starter-validation");
     }
+    nearestGroups = groups != null && groups.length > 0 ? groups : groupsAround(bean, method);
     boolean isWanted = groups != null || declaresValid(method.getDeclaringClass(), method);
     constraints =
         isWanted && HAS_BEAN_VALIDATION
-            ? ParameterConstraints.of(beans, bean, method, groups)
+            ? ParameterConstraints.of(beans, bean, method, nearestGroups)
             : null;
     if (isWanted && validator == null && constraints == null) {
       LOG.log(
           Level.WARNING,
           "Nothing checks @Valid in " + method + ". Add spring-boot-starter-validation.");
     }
+  }
+
+  private static Object[] groupsAround(Object bean, Method method) {
+    Validated found = AnnotationUtils.findAnnotation(method, Validated.class);
+    if (found == null) {
+      found = AnnotationUtils.findAnnotation(AopUtils.getTargetClass(bean), Validated.class);
+    }
+    return found == null ? new Object[0] : found.value();
   }
 
   /** Looks for {@code @Valid} in the types of the parameters, also in an overridden method. */
@@ -82,7 +94,7 @@ final class Validation {
   /** Makes the job dead, because a retry would have the same payload. */
   void check(Object payload, Object[] arguments) {
     if (validator != null) {
-      checkFields(payload);
+      checkFields(payload, groups);
     }
     if (constraints != null) {
       reject(constraints.violations(arguments));
@@ -90,16 +102,16 @@ final class Validation {
   }
 
   /** Spring's validator also serves {@code @Validated}, and can be the application's own. */
-  private void checkFields(Object value) {
+  private void checkFields(Object value, Object[] hints) {
     if (value instanceof Collection<?> items) {
-      items.forEach(this::checkFields);
+      items.forEach(item -> checkFields(item, hints));
     } else if (value != null) {
       var errors = new BeanPropertyBindingResult(value, "payload");
-      validator.validate(value, errors, groups);
+      validator.validate(value, errors, hints);
       reject(errors.getAllErrors().stream().map(Validation::describe).toList());
       itemsOf(value)
           .filter(item -> item != null && validator.supports(item.getClass()))
-          .forEach(this::checkFields);
+          .forEach(item -> checkFields(item, nearestGroups));
     }
   }
 

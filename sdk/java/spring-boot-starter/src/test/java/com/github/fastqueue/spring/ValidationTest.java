@@ -6,11 +6,14 @@ import com.github.fastqueue.FastQueue;
 import com.github.fastqueue.Job;
 import jakarta.validation.Valid;
 import jakarta.validation.constraints.Positive;
+import jakarta.validation.groups.Default;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.validation.annotation.Validated;
 import org.springframework.validation.beanvalidation.LocalValidatorFactoryBean;
 
@@ -105,5 +108,55 @@ class ValidationTest extends Fixture {
       assertThat(warnings.with("spring-boot-starter-validation")).hasSize(1);
       assertThat(run("[{\"count\":0}]")).isEmpty();
     }
+  }
+
+  interface Draft {}
+
+  interface Published {}
+
+  record Article(
+      @Positive(groups = Draft.class) int id,
+      @Positive(groups = {Default.class, Published.class}) int words) {}
+
+  @Validated(Draft.class)
+  static class GroupOfClass {
+    @FastQueueListener(queue = "${q}")
+    void save(List<@Valid Article> articles) {}
+  }
+
+  @Validated(Published.class)
+  static class GroupOfMethod {
+    @Validated(Draft.class)
+    @FastQueueListener(queue = "${q}")
+    void save(@Valid Article[] articles) {}
+  }
+
+  static class GroupOfParameter {
+    @Validated(Published.class)
+    @FastQueueListener(queue = "${q}")
+    void save(@Validated(Draft.class) List<@Valid Article> articles) {}
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {GroupOfClass.class, GroupOfMethod.class, GroupOfParameter.class})
+  void nearestGroupsApply(Class<?> listener) {
+    start(LocalValidatorFactoryBean.class, listener);
+    assertThat(run("[{\"id\":1,\"words\":0}]")).isEmpty();
+    assertThat(reasonOfDeath(queue.send("[{\"id\":0,\"words\":1}]")))
+        .startsWith("invalid_payload: ");
+  }
+
+  static class Static {
+    @Positive int limit = 1; // Hibernate Validator skips a class without constraints
+
+    @FastQueueListener(queue = "${q}")
+    static void take(@Valid Item item) {}
+  }
+
+  @Test
+  void staticMethodChecksItsPayload() {
+    start(LocalValidatorFactoryBean.class, Static.class);
+    assertThat(run("{\"count\":1}")).isEmpty();
+    assertThat(reasonOfDeath(queue.send("{\"count\":0}"))).startsWith("invalid_payload: count ");
   }
 }
