@@ -7,6 +7,7 @@ import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.Lifecycle;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.context.event.ApplicationEventMulticaster;
 import org.springframework.context.event.ContextClosedEvent;
@@ -39,7 +40,9 @@ final class LifecycleOrder {
 
   /** Spring starts all dependencies, so only beans that start anyway can be ones at this point. */
   void beforeStart() {
-    dependOn(SmartLifecycle::isAutoStartup);
+    dependOn(
+        SmartLifecycle.class,
+        name -> beans.getBean(name) instanceof SmartLifecycle bean && bean.isAutoStartup());
     context.addApplicationListener(
         new ApplicationListener<ContextClosedEvent>() {
           @Override
@@ -53,7 +56,7 @@ final class LifecycleOrder {
 
   synchronized void started() {
     hasJobs = true;
-    dependOn(bean -> true);
+    dependOn(SmartLifecycle.class, name -> true);
     takeOverEvent(ExecutorConfigurationSupport.class);
     takeOverEvent(SimpleAsyncTaskExecutor.class);
   }
@@ -65,6 +68,10 @@ final class LifecycleOrder {
 
   private synchronized void closing(ContextClosedEvent event) {
     closed = event;
+    if (hasJobs) {
+      dependOn(Lifecycle.class, name -> true); // no start can follow
+      ScheduledMethods.cancel(beans, executors.values());
+    }
     passOnEvent();
   }
 
@@ -75,11 +82,9 @@ final class LifecycleOrder {
     }
   }
 
-  private void dependOn(Predicate<SmartLifecycle> isWanted) {
-    for (String name : beans.getBeanNamesForType(SmartLifecycle.class, false, false)) {
-      if (!name.equals(listenersName)
-          && beans.getBean(name) instanceof SmartLifecycle bean
-          && isWanted.test(bean)) {
+  private void dependOn(Class<?> type, Predicate<String> isWanted) {
+    for (String name : beans.getBeanNamesForType(type, false, false)) {
+      if (!name.equals(listenersName) && isWanted.test(name)) {
         beans.registerDependentBean(BeanFactoryUtils.transformedBeanName(name), listenersName);
       }
     }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Instant;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -12,6 +13,8 @@ import org.springframework.context.Lifecycle;
 import org.springframework.context.event.ContextClosedEvent;
 import org.springframework.context.event.EventListener;
 import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.scheduling.concurrent.SimpleAsyncTaskScheduler;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskScheduler;
 
@@ -79,5 +82,88 @@ class LifecycleTest extends Fixture {
     context.getBean(Poller.class).began.acquire();
     context.close();
     assertThat(job.result(PATIENCE)).isEmpty();
+  }
+
+  static class Writer extends LeaderOnly {
+    final Semaphore began = new Semaphore(0);
+    @Autowired StopTest.Buffer buffer;
+
+    @FastQueueListener(queue = "${q}")
+    boolean write() throws InterruptedException {
+      began.release();
+      Thread.sleep(1000);
+      return isRunning();
+    }
+  }
+
+  @Test
+  void plainLifecycleBeanStopsAfterTheDrain() throws Exception {
+    var context = start(StopTest.Buffer.class, Writer.class);
+    var writer = context.getBean(Writer.class);
+    writer.start();
+    var job = queue.send("1");
+    writer.began.acquire();
+    context.close();
+    assertThat(job.result(PATIENCE)).isEqualTo("true");
+  }
+
+  @EnableScheduling
+  static class Ticker {
+    final Semaphore began = new Semaphore(0);
+    final Semaphore closing = new Semaphore(0);
+    final Semaphore ticks = new Semaphore(0);
+
+    @Scheduled(fixedDelay = 10)
+    void tick() {
+      ticks.release();
+    }
+
+    @EventListener(ContextClosedEvent.class)
+    void close() {
+      closing.release();
+    }
+
+    @FastQueueListener(queue = "${q}")
+    boolean seesTicks() throws InterruptedException {
+      began.release();
+      closing.acquire();
+      Thread.sleep(500); // the event reaches the other beans
+      ticks.drainPermits();
+      return ticks.tryAcquire(3, 1, TimeUnit.SECONDS);
+    }
+  }
+
+  static final class Accepting extends ThreadPoolTaskScheduler {
+    Accepting() {
+      setAcceptTasksAfterContextClose(true);
+    }
+  }
+
+  static final class Waiting extends ThreadPoolTaskScheduler {
+    Waiting() {
+      setWaitForTasksToCompleteOnShutdown(true);
+    }
+  }
+
+  static class NoScheduler {}
+
+  @ParameterizedTest
+  @ValueSource(classes = {ThreadPoolTaskScheduler.class, SimpleAsyncTaskScheduler.class})
+  void scheduledMethodsEndBeforeTheDrain(Class<?> scheduler) throws Exception {
+    assertThat(ticksDuringTheDrain(scheduler)).isEqualTo("false");
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {Accepting.class, Waiting.class, NoScheduler.class})
+  void scheduledMethodsGoOnIfTheirSchedulerClosesLate(Class<?> scheduler) throws Exception {
+    assertThat(ticksDuringTheDrain(scheduler)).isEqualTo("true");
+  }
+
+  private String ticksDuringTheDrain(Class<?> scheduler) throws InterruptedException {
+    var context = start(scheduler, Ticker.class);
+    var job = queue.send("1");
+    context.getBean(Ticker.class).began.acquire();
+    context.close();
+    return job.result(PATIENCE);
   }
 }
