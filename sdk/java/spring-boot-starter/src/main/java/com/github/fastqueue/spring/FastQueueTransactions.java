@@ -6,7 +6,7 @@ import org.springframework.beans.factory.BeanFactory;
 
 /**
  * Gives a {@link com.github.fastqueue.Worker} of your own the rules for transactions that listeners
- * have. An application with spring-tx gets this class as a bean.
+ * have. From Spring Boot 3.2, an application with spring-tx gets this class as a bean.
  *
  * <pre>{@code
  * new Worker().concurrency(4).add(orders, service::ship, transactions::applyTo).start();
