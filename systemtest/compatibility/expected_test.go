@@ -47,6 +47,12 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemReleasedGoTests", release.Level2,
 		"client: TestRetriesEndBeforeTheKeyExpires",
 		intended, shorterRetries},
+	{"TestSystemReleasedGoTests", release.Level1,
+		"client: TestRejectedFollowUpFailsTheAttempt",
+		intended, handlerRunsOnce},
+	{"TestSystemReleasedGoTests", release.Level2,
+		"client: TestRejectedFollowUpFailsTheAttempt",
+		intended, handlerRunsOnce},
 	{"TestSystemReleasedGoTests", release.Level2,
 		"client: TestResultsAndSets/sealed-",
 		intended, "A job that sends to a sealed set is dead at once, because no retry can succeed."},
@@ -105,6 +111,8 @@ var expectedFailures = []expectedFailure{
 const (
 	errorWithoutCode = "A mock's error without a code looks like the page of a proxy, after which a " +
 		"client of 0.4 tries its other addresses."
+	handlerRunsOnce = "The test creates a missing follow-up queue only in the third run of its " +
+		"handler. The worker waits for the queue instead of repeating finished work."
 	streamFirst = "From version 0.3 the client first tries to open a stream, so a mock that counts " +
 		"requests sees one more."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
