@@ -53,7 +53,7 @@ func javaProgram(t *testing.T, all []snippet) func(int) string {
 	dir := t.TempDir()
 	source := filepath.Join(dir, "Snippets.java")
 	must(t, os.WriteFile(source, fmt.Appendf(nil, javaFrame, cases), 0o600))
-	classes := strings.Join([]string{dir, target + "/programs/client/target/classes", harness.ReadText(t, target+"/classpath")}, ":")
+	classes := strings.Join([]string{dir, target + "/programs/client/target/classes", harness.ReadText(t, target+"/programs/classpath")}, ":")
 	if out, err := exec.Command("javac", "-cp", classes, source).CombinedOutput(); err != nil {
 		t.Fatalf("the Java snippets do not compile: %v\n%s", err, out)
 	}
