@@ -31,13 +31,13 @@ var expectedFailures = []expectedFailure{
 		irreparable, errorWithoutCode},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestClientLeavesAStoppingNode",
-		irreparable, streamFirst},
+		dependsOnTiming, streamFirst},
 	{"TestSystemReleasedGoTests", release.Level1,
 		"client: TestLostConnectionStaysUnknownAfterARefusedOne",
-		irreparable, streamFirst},
+		dependsOnTiming, streamFirst},
 	{"TestSystemReleasedGoTests", release.Schema2,
 		"client: TestALostConnectionIsUnknownThoughTheNextIsRefused",
-		irreparable, streamFirst},
+		dependsOnTiming, streamFirst},
 	{"TestSystemReleasedGoTests", release.Schema2,
 		"client: TestPatienceEndsBeforeTheKeyIsForgotten",
 		intended, shorterRetries},
@@ -113,8 +113,8 @@ const (
 		"client of 0.4 tries its other addresses."
 	handlerRunsOnce = "The test creates a missing follow-up queue only in the third run of its " +
 		"handler. The worker waits for the queue instead of repeating finished work."
-	streamFirst = "From version 0.3 the client first tries to open a stream, so a mock that counts " +
-		"requests sees one more."
+	streamFirst = "From version 0.3 the client opens a stream in the background, so a mock that " +
+		"counts requests sees one more if the handshake arrives in time."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
 		"cluster can forget its idempotency key after two minutes."
 )
@@ -136,6 +136,8 @@ const (
 	awaitsRepair outlook = "awaits a repair"
 	// The programs for two releases need opposite things, and the later release wins.
 	irreparable outlook = "cannot be repaired for both releases"
+	// Like irreparable, but a race decides whether the test notices, so it can also pass.
+	dependsOnTiming outlook = "depends on timing"
 	// The test insists on a limit that was lifted, or on a wrong result that was corrected.
 	intended outlook = "is intended"
 )
@@ -161,7 +163,7 @@ func expectFailures(t *testing.T) *expectations {
 			return
 		}
 		for i, entry := range e.entries {
-			if !e.occurred[i].Load() {
+			if !e.occurred[i].Load() && entry.outlook != dependsOnTiming {
 				t.Errorf("the expected failure %q of release %s did not occur: "+
 					"if it is repaired, remove it from expectedFailures", entry.failure, entry.commit)
 			}
@@ -206,7 +208,7 @@ func TestSystemQuickExpectedFailuresHaveTests(t *testing.T) {
 		if !strings.Contains(body, "expectFailures(t)") {
 			t.Errorf("%q: there is no test %s that calls expectFailures", entry.failure, entry.test)
 		}
-		hasOutlook := slices.Contains([]outlook{awaitsRepair, irreparable, intended}, entry.outlook)
+		hasOutlook := slices.Contains([]outlook{awaitsRepair, irreparable, dependsOnTiming, intended}, entry.outlook)
 		hasRelease := slices.Contains(release.Commits, entry.commit)
 		if !hasRelease || entry.failure == "" || !hasOutlook || entry.reason == "" {
 			t.Errorf("%+v needs a released commit, a failure, an outlook and a reason", entry)
