@@ -36,10 +36,11 @@ func TestMockNeedsOnlyTheCode(t *testing.T) {
 func TestGatewayOfARealNodeIsNoMock(t *testing.T) {
 	var status int
 	var body string
-	c, _ := newVisited(t, Config{}, func(w http.ResponseWriter, r *http.Request) {
+	node := newFakeNode(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Request-Id", "1")
 		says(status, body)(w, r)
 	})
+	c := newTestClient(t, node.URL)
 	for _, step := range []struct {
 		status     int
 		body, code string
@@ -47,7 +48,7 @@ func TestGatewayOfARealNodeIsNoMock(t *testing.T) {
 		{200, "", CodeBadResponse},
 		{204, "", ""},
 		{200, "", CodeBadResponse},
-		{404, `{"code":"not_found","detail":"No route."}`, CodeBadResponse},
+		{403, `{"code":"forbidden","detail":"Ask the gateway."}`, CodeBadResponse},
 		{404, `{"code":"queue_not_found"}`, CodeQueueNotFound},
 	} {
 		status, body = step.status, step.body

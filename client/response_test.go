@@ -14,8 +14,7 @@ func TestOnlyANodeEndsAWorkerOrALease(t *testing.T) {
 				_, err := c.Send(t.Context(), "q", Message{Body: "b"})
 				return err
 			}
-			isLikeMock := status == 403 && body != "<html>"
-			if err := send(); isWrongAddress(err) == isLikeMock || status == 404 && isFinal(err) {
+			if err := send(); !isWrongAddress(err) || status == 404 && isFinal(err) {
 				t.Errorf("%d %s at first: %#v, want a wrong address", status, body, err)
 			}
 			respond = says(404, `{"code":"queue_not_found","detail":"No.","request_id":"1"}`)
