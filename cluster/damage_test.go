@@ -39,6 +39,9 @@ func copyOf(t *testing.T, dir string) string {
 
 // startOn starts a node on a directory in another process. The process ends when the node exits or
 // has read everything. startOn returns the exit code, which is 0 if the node works, and the output.
+//
+// Between its fork and its exec, the child holds the read-only file locks of other tests. A node in
+// virtual time cannot wait for those, so a test that calls startOn must not be parallel.
 func startOn(t *testing.T, dir, logStore string) (code int, says string) {
 	t.Helper()
 	c := exec.Command(os.Args[0], "-test.run=^TestStartOnChild$")
@@ -91,7 +94,7 @@ func TestStartOnChild(t *testing.T) {
 }
 
 func TestDamagedFileStopsNodeWithInstructions(t *testing.T) {
-	t.Parallel()
+	// Not parallel: see startOn.
 	invert := func(b []byte) []byte {
 		for i := range b {
 			b[i] ^= 0x55
@@ -210,7 +213,7 @@ func tree(t *testing.T, dir string) (paths []string) {
 // A valid directory that does not match the command line or the version must stay unchanged, and
 // the error must explain the problem.
 func TestWrongDirectoryIsRejectedUnchanged(t *testing.T) {
-	t.Parallel()
+	// Not parallel: see startOn.
 	sound := damageable(t, "bolt")
 	rewrite := func(old, replacement string) func(b []byte) []byte {
 		return func(b []byte) []byte { return []byte(strings.Replace(string(b), old, replacement, 1)) }
