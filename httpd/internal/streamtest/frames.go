@@ -45,7 +45,8 @@ var BadFrames = [][2]string{
 	{`{"Unsubscribe":[{"Number":1,"Now":true}]}`, "invalid: Now is not a field"},
 }
 
-// BadOperations fail alone. Each has its list, its fields, and the code and a part of the text of its error.
+// BadOperations are invalid operations that must fail without affecting the rest of their frame.
+// Each row has the action, its JSON fields, the expected error code and a part of the error message.
 var BadOperations = [][4]string{
 	{"PurgeQueue", `$Q`, "invalid", "PurgeQueue is not an operation"},
 	{"SendMessage", `$Q,"MessageBody":"x","Colour":1`, "invalid", "Colour is not a field"},

@@ -34,7 +34,7 @@ class Fetched:
         self._private: dict[str, Queue[str, str]] = {}
 
     def get_private(self, channel: object, queue: Queue[str, str]) -> Message | None:
-        """The backend rpc:// reads states in this way, while the listener of an earlier `get` goes on."""
+        """Fetches a task state for the rpc:// backend. A listener from an earlier `get` may already have received it."""
         if not (received := take_unread(queue) or _receive(queue)):
             return None
         self._private[received["ReceiptHandle"]] = queue
