@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -17,7 +18,7 @@ const (
 	maxEntryBytes    = 512 << 10 // raft.SuggestedMaxDataSize
 	maxEntryLeases   = 8_000     // messages that the receives in an entry can lease
 	maxInFlight      = 2         // entries between Apply and its result
-	maxQueuedBytes   = 64 << 20  // of waiting commands
+	maxQueuedBytes   = 64 << 20  // of waiting sends, and again of other commands
 	commandOverhead  = 256       // bytes that a waiting command needs besides its data
 	enqueueTimeout   = time.Second
 	patience         = 15 * time.Millisecond // how long a patient command waits for the entry of another one
@@ -25,6 +26,7 @@ const (
 
 // proposal is one encoded command. done is called exactly once and must not block.
 type proposal struct {
+	turns.Turn
 	data     []byte
 	done     func(*fsmpb.Result, *fsm.Error)
 	deadline time.Time // zero: none
@@ -40,8 +42,8 @@ func (p *proposal) expired(now time.Time) bool {
 
 // coalescer groups the commands of many clients into few log entries, because an entry costs far
 // more than a command. It proposes the next entry as soon as none is in flight, or if at least as
-// many commands wait as are in flight. One goroutine takes commands from the queue, so they enter
-// the log in order.
+// many commands wait as are in flight. Callers take turns, and one goroutine takes commands from
+// the queue, so the commands of each caller enter the log in order.
 type coalescer struct {
 	apply func(data []byte, timeout time.Duration) raft.ApplyFuture
 	stamp func() int64  // returns the timestamp of an entry
@@ -53,16 +55,19 @@ type coalescer struct {
 	// follow can add receives to an entry that is about to be proposed. It is optional. Set it before the first command.
 	follow func(batch []proposal) []proposal
 
-	mu       sync.Mutex
-	queue    []proposal
-	bytes    int
-	patient  int         // commands in the queue that start no entry yet
-	overdue  *time.Timer // ends their patience
-	inFlight int         // entries
-	flying   int         // commands in them
-	pending  int         // commands that have no result yet
-	paused   bool        // during a leadership transfer: reject new commands
-	closed   bool
+	mu          sync.Mutex
+	queue       []proposal
+	order       turns.Order
+	company     company
+	bytes       int
+	patient     int         // commands in the queue that start no entry yet
+	overdue     *time.Timer // ends their patience
+	inFlight    int         // entries
+	flying      int         // commands in them
+	flyingBytes int
+	pending     int  // commands that have no result yet
+	paused      bool // during a leadership transfer: reject new commands
+	closed      bool
 }
 
 func newCoalescer(apply func([]byte, time.Duration) raft.ApplyFuture, stamp func() int64, after func(error), limit time.Duration, m *Metrics) *coalescer {
@@ -83,32 +88,38 @@ func newCoalescer(apply func([]byte, time.Duration) raft.ApplyFuture, stamp func
 
 // submit queues a command. It never blocks.
 func (c *coalescer) submit(p proposal) {
-	if err := c.enqueue(p); err != nil {
-		c.m.proposalsFailed.Inc()
-		p.done(nil, err)
+	if rejected, err := c.enqueue(p); err != nil {
+		c.fail(rejected, err)
 	}
 }
 
-func (c *coalescer) enqueue(p proposal) *fsm.Error {
+// enqueue returns the commands that it rejects. If the queue is full, these can be earlier commands
+// of a caller who has more waiting.
+func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *fsm.Error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.paused || c.closed {
-		return NotLeader("this node is transferring its leadership")
+		return []proposal{p}, NotLeader("this node is transferring its leadership")
 	}
-	if c.bytes+len(p.data)+commandOverhead > maxQueuedBytes {
-		return &fsm.Error{Code: CodeOverloaded}
-	}
+	p.Turn = c.order.Next(p.Class, len(p.data)+commandOverhead, p.cost())
+	c.company.add(p.Caller)
 	c.bytes += len(p.data) + commandOverhead
 	c.pending++
-	if c.queue = append(c.queue, p); p.patient {
+	if c.queue = turns.Insert(c.queue, p); p.patient {
 		if c.patient++; c.patient == 1 {
 			c.overdue.Reset(patience)
 		}
 	}
+	c.queue, rejected = turns.Shed(&c.order, c.queue, p.Kind, maxQueuedBytes)
+	for _, r := range rejected {
+		c.bytes -= len(r.data) + commandOverhead
+		c.pending--
+		c.patient, err = 0, &fsm.Error{Code: CodeOverloaded}
+	}
 	if c.mayPropose() {
 		c.turn.Signal()
 	}
-	return nil
+	return rejected, err
 }
 
 // mayPropose reports whether the next entry is due.
@@ -117,6 +128,8 @@ func (c *coalescer) mayPropose() bool {
 	switch {
 	case waiting == c.patient || c.inFlight >= maxInFlight:
 		return false
+	case c.keepsPlaceFree():
+		return len(c.queue[0].data) <= smallEntryBytes
 	case c.inFlight == 0 || waiting >= maxEntryCommands || c.bytes >= maxEntryBytes:
 		return true
 	default:
@@ -148,6 +161,7 @@ func (c *coalescer) withFollowers(batch []proposal) []proposal {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flying += len(all) - len(batch)
+	c.flyingBytes += bytesOf(all[len(batch):])
 	c.pending += len(all) - len(batch)
 	return all
 }
@@ -163,14 +177,8 @@ func (c *coalescer) take() (batch, expired []proposal) {
 	if c.closed {
 		return nil, nil
 	}
-	n, size, leases := 0, 0, int64(0)
-	for ; n < len(c.queue) && n < maxEntryCommands; n++ {
-		next := &c.queue[n]
-		if n > 0 && (size+len(next.data) > maxEntryBytes || leases+next.leases > maxEntryLeases) {
-			break
-		}
-		size, leases = size+len(next.data), leases+next.leases
-	}
+	n, size := c.nextEntry()
+	turns.Serve(&c.order, c.queue, n)
 	if c.patient > 0 { // any that do not fit follow at once
 		c.patient = 0
 		c.overdue.Stop()
@@ -185,6 +193,7 @@ func (c *coalescer) take() (batch, expired []proposal) {
 	if len(batch) > 0 {
 		c.inFlight++
 		c.flying += len(batch)
+		c.flyingBytes += bytesOf(batch)
 	}
 	return batch, expired
 }
@@ -214,7 +223,7 @@ func (c *coalescer) propose(batch []proposal) {
 	})
 	go func() {
 		err := future.Error()
-		c.entryFinished(len(batch))
+		c.entryFinished(batch)
 		timer.Stop()
 		if err != nil {
 			once.Do(func() { c.fail(batch, translate(err)) })
@@ -250,10 +259,11 @@ func (c *coalescer) fail(batch []proposal, err *fsm.Error) {
 }
 
 // entryFinished allows the next entry, before callers get the results of this one.
-func (c *coalescer) entryFinished(commands int) {
+func (c *coalescer) entryFinished(batch []proposal) {
 	c.mu.Lock()
 	c.inFlight--
-	c.flying -= commands
+	c.flying -= len(batch)
+	c.flyingBytes -= bytesOf(batch)
 	c.turn.Signal()
 	c.mu.Unlock()
 }

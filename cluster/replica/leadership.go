@@ -127,12 +127,12 @@ func (l *Leadership) Term() uint64 { return l.term }
 func (l *Leadership) Propose(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
 	arrivals := fsm.Arrivals(command)
 	maps.DeleteFunc(arrivals, func(queue string, _ int64) bool { return !l.r.fsm.DeliversAtOnce(queue) })
-	l.writes.submit(proposal{data: command, deadline: deadline, done: done, arrivals: arrivals})
+	l.submit(proposal{data: command, deadline: deadline, done: done, arrivals: arrivals})
 }
 
 // ProposePatiently is Propose for a command without sends that nobody waits for. It joins the entry of another command if one comes soon.
 func (l *Leadership) ProposePatiently(command []byte, deadline time.Time, done func(*fsmpb.Result, *fsm.Error)) {
-	l.writes.submit(proposal{data: command, deadline: deadline, done: done, patient: true})
+	l.submit(proposal{data: command, deadline: deadline, done: done, patient: true})
 }
 
 // Pending returns the number of commands without a result.
@@ -226,7 +226,7 @@ func (l *Leadership) tickWhenDue() {
 		wait := time.Duration(min(l.r.fsm.NextDue()-l.clock.stamp(), time.Hour.Milliseconds())) * time.Millisecond
 		if wait <= 0 {
 			applied := make(chan *fsm.Error, 1)
-			l.writes.submit(proposal{data: tick, done: func(_ *fsmpb.Result, err *fsm.Error) { applied <- err }})
+			l.submit(proposal{data: tick, done: func(_ *fsmpb.Result, err *fsm.Error) { applied <- err }})
 			wait = time.Millisecond
 			if err := <-applied; err != nil {
 				wait = retryPause
@@ -258,7 +258,7 @@ func (l *Leadership) apply(c *fsmpb.Command) (*fsmpb.Result, *fsm.Error) {
 		err    *fsm.Error
 	}
 	done := make(chan outcome, 1)
-	l.writes.submit(proposal{data: encodeCommand(c), done: func(r *fsmpb.Result, err *fsm.Error) { done <- outcome{r, err} }})
+	l.submit(proposal{data: encodeCommand(c), done: func(r *fsmpb.Result, err *fsm.Error) { done <- outcome{r, err} }})
 	select {
 	case o := <-done:
 		return o.result, o.err

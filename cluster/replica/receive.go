@@ -76,7 +76,7 @@ func (l *Leadership) check(x *Receive) *fsmpb.QueryResult {
 	return l.r.fsm.Query(&fsmpb.Query{Principal: x.Principal, Op: &fsmpb.Query_CheckPrincipal{CheckPrincipal: &fsmpb.CheckPrincipal{Right: right}}})
 }
 
-func (l *Leadership) proposeReceive(x *Receive) { l.writes.submit(l.proposalOf(x)) }
+func (l *Leadership) proposeReceive(x *Receive) { l.submit(l.proposalOf(x)) }
 
 // proposalOf returns the command of a receive. If it gets no message, it becomes a long poll again.
 func (l *Leadership) proposalOf(x *Receive) proposal {

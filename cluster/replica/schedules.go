@@ -58,7 +58,7 @@ func (l *Leadership) fire(now int64) (last *fsm.Error) {
 	done := make(chan *fsm.Error, len(due))
 	for _, s := range due {
 		c := &fsmpb.FireSchedule{Name: s.Name, PlannedMs: s.NextMs, NextMs: l.following(s, now)}
-		l.writes.submit(proposal{
+		l.submit(proposal{
 			data: encodeCommand(&fsmpb.Command{Op: &fsmpb.Command_FireSchedule{FireSchedule: c}}),
 			done: func(r *fsmpb.Result, err *fsm.Error) {
 				if err == nil && r.Error != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 )
 
 // ErrOverloaded is the cause of a CallError if too many requests wait for the member.
@@ -34,7 +35,8 @@ type call struct {
 	sent bool // uses the link's mutex while the call is pending
 	late bool // the caller has gone: the response goes to Options.Undelivered
 
-	ofLeader bool // only the leader can respond
+	caller   uint64 // see turns.Class
+	ofLeader bool   // only the leader can respond
 }
 
 func newCall() *call { return &call{done: make(chan struct{}, 1)} }
@@ -69,9 +71,9 @@ func (p *Port) CallUntil(ctx context.Context, enough <-chan struct{}, target str
 	if err != nil {
 		return nil, &CallError{Target: target, Err: err}
 	}
-	it.patient = req.Patient
+	it.patient, it.Class = req.Patient, classOf(req)
 	c := p.calls.Get().(*call)
-	c.ofLeader = onlyLeaderAnswers(req)
+	c.ofLeader, c.caller = onlyLeaderAnswers(req), it.Caller
 	if err := l.enqueue(it, c); err != nil {
 		p.calls.Put(c)
 		return nil, &CallError{Target: target, Err: err}
@@ -133,6 +135,15 @@ func onlyLeaderAnswers(req *clusterpb.Request) bool {
 		return true
 	}
 	return false
+}
+
+// classOf returns whose turn a request takes. Requests without a command are small, and count as
+// those of the cluster itself.
+func classOf(req *clusterpb.Request) turns.Class {
+	if receive := req.GetReceive(); receive != nil {
+		return turns.ClassOf(receive.Command)
+	}
+	return turns.ClassOf(req.GetPropose())
 }
 
 // timeoutMs returns the remaining time of ctx, at least 1, or 0 without a deadline.

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 )
 
 const (
@@ -58,12 +59,35 @@ func (l *link) enqueue(it item, c *call) error {
 		}
 		l.running, l.proven = true, false
 	}
-	if l.out.bytes+len(it.bytes) > maxQueued {
-		return ErrOverloaded
-	}
 	l.pending[it.id] = c
+	l.push(it)
+	return l.shed(it)
+}
+
+// push queues a request at the turn of its caller. The caller of push holds the mutex.
+func (l *link) push(it item) {
+	it.Turn = l.out.order.Next(it.Class, len(it.bytes), len(it.bytes))
 	l.out.push(it)
-	return nil
+}
+
+// shed fails the requests that no longer fit after one was added. It returns the error of that one.
+func (l *link) shed(added item) (err error) {
+	var rejected []item
+	l.out.items, rejected = turns.Shed(&l.out.order, l.out.items, added.Kind, maxQueued)
+	for _, it := range rejected {
+		l.out.bytes -= len(it.bytes)
+		c := l.pending[it.id]
+		delete(l.pending, it.id)
+		switch {
+		case it.oneWay: // a long poll would stay on the member without its cancellation
+			l.push(it)
+		case it.id == added.id:
+			err = ErrOverloaded
+		case c != nil:
+			c.finish(nil, &CallError{Target: l.target, Err: ErrOverloaded})
+		}
+	}
+	return err
 }
 
 func (l *link) flush() {
@@ -111,7 +135,8 @@ func (l *link) cancel(id uint64) error {
 		return fmt.Errorf("cancel: %w", err)
 	}
 	it.oneWay = true
-	l.out.push(it)
+	it.Class = turns.Class{Caller: l.pending[id].caller, Kind: turns.Other} // so it follows the long poll
+	l.push(it)
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 )
 
 const (
@@ -14,7 +15,7 @@ const (
 	maxFrame = 512 << 10
 	// maxMessage limits a message in bytes.
 	maxMessage = 16 << 20
-	// maxQueued limits the queue of one member in bytes.
+	// maxQueued limits the queue of one member in bytes. Sends and other requests each have this limit.
 	maxQueued = 64 << 20
 	// framePatience is how long a patient request waits for the frame of another one.
 	framePatience = 10 * time.Millisecond
@@ -27,10 +28,11 @@ const (
 
 // item is an encoded message with its tag and length.
 type item struct {
-	id      uint64
-	bytes   []byte
-	oneWay  bool // has no response
-	patient bool // starts no frame until its patience is over
+	turns.Turn // only of requests
+	id         uint64
+	bytes      []byte
+	oneWay     bool // has no response
+	patient    bool // starts no frame until its patience is over
 
 	incomplete *clusterpb.Response // instead of bytes: see Options.Complete
 }
@@ -73,6 +75,7 @@ func encodeItem(m message, id uint64, timeoutMs int64) (item, error) {
 // outbox is the queue of one stream. The mutex of its owner protects it.
 type outbox struct {
 	items []item
+	order turns.Order
 	bytes int
 	wake  chan struct{} // holds a token while the queue may not be empty
 
@@ -82,7 +85,7 @@ type outbox struct {
 func newOutbox() outbox { return outbox{wake: make(chan struct{}, 1)} }
 
 func (o *outbox) push(it item) {
-	o.items = append(o.items, it)
+	o.items = turns.Insert(o.items, it)
 	o.bytes += len(it.bytes)
 	if wake := o.wake; !it.patient {
 		signal(wake)
@@ -109,6 +112,7 @@ func (o *outbox) take(batch []item) []item {
 		size += len(o.items[n].bytes)
 		n++
 	}
+	turns.Serve(&o.order, o.items, n)
 	batch = append(batch, o.items[:n]...)
 	o.bytes -= size
 	if n == len(o.items) {

@@ -6,10 +6,15 @@ import (
 	"sync"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/turns"
 )
 
-// maxHandled limits the requests of one member without a response, in bytes.
-const maxHandled = 64 << 20
+// These limit the requests of one member without a response, in bytes. The leader's queue is smaller
+// than the total, so the leader decides whose sends are rejected.
+const (
+	maxHandled        = 64 << 20 // for each turns.Class
+	maxHandledInTotal = 4 * maxHandled
+)
 
 // Codes of Failures from the transport itself.
 const (
@@ -34,6 +39,7 @@ func (p *Port) serveFrames(c *memberConn) {
 // serveExchange serves the stream of one member. hangUp ends the reads and writes of the stream, if ctx does not.
 func (p *Port) serveExchange(ctx context.Context, sender string, stream frameStream, hangUp func()) error {
 	e := &exchange{handler: p.opts.Handler, complete: p.opts.Complete, sender: sender, out: newOutbox(), shrunk: make(chan struct{}, 1)}
+	e.byClass = map[turns.Class]int{}
 	ctx, cancel := context.WithCancel(ctx)
 	var writer sync.WaitGroup
 	writer.Go(func() {
@@ -56,8 +62,9 @@ type exchange struct {
 
 	mu      sync.Mutex
 	out     outbox
-	handled int  // bytes of requests without a response
-	ended   bool // responses are dropped
+	handled int                 // bytes of requests without a response
+	byClass map[turns.Class]int // the parts of handled
+	ended   bool                // responses are dropped
 }
 
 func (e *exchange) read(ctx context.Context, stream frameStream) error {
@@ -82,12 +89,15 @@ func (e *exchange) handle(ctx context.Context, req *clusterpb.Request) {
 		e.handler.Handle(ctx, e.sender, req, func(*clusterpb.Response) {})
 		return
 	}
-	id, size := req.Id, requestSize(req)
-	if !e.admit(size) {
+	id, class, size := req.Id, classOf(req), requestSize(req)
+	if !e.admit(class, size) {
 		e.push(id, failure(CodeOverloaded, "too many bytes of this member are being handled", false), 0)
 		return
 	}
-	e.handler.Handle(ctx, e.sender, req, func(resp *clusterpb.Response) { e.push(id, resp, size) })
+	e.handler.Handle(ctx, e.sender, req, func(resp *clusterpb.Response) {
+		e.release(class, size)
+		e.push(id, resp, size)
+	})
 }
 
 // requestSize estimates the memory of a request. Only requests with client data can be large.
@@ -96,14 +106,24 @@ func requestSize(req *clusterpb.Request) int {
 	return rest + len(req.GetPropose()) + len(req.GetReceive().GetCommand())
 }
 
-func (e *exchange) admit(size int) bool {
+func (e *exchange) admit(class turns.Class, size int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.handled+size > maxHandled {
+	if e.byClass[class]+size > maxHandled || e.handled+size > maxHandledInTotal {
 		return false
 	}
 	e.handled += size
+	e.byClass[class] += size
 	return true
+}
+
+func (e *exchange) release(class turns.Class, size int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.byClass[class] -= size
+	if e.byClass[class] == 0 {
+		delete(e.byClass, class)
+	}
 }
 
 // push queues a response and subtracts the size of its request.
