@@ -1,2 +1,2 @@
-// Package bench has the benchmarks of App, results, steps, idle workers and standbys.
+// Package bench has the benchmarks of App, results, steps, idle workers, standbys and teams.
 package bench
