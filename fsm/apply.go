@@ -105,7 +105,7 @@ func (s *state) carryOut(c *fsmpb.Command) *fsmpb.Result {
 func (s *state) applyOfCaller(by *caller, c *fsmpb.Command) *fsmpb.Result {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_SendMessage:
-		return s.applySendMessage(by, op.SendMessage)
+		return s.applySendOrProbe(by, op.SendMessage)
 	case *fsmpb.Command_ReceiveMessage:
 		return s.applyReceiveMessage(by, op.ReceiveMessage)
 	case *fsmpb.Command_DeleteMessage:

@@ -82,7 +82,7 @@
 //   - Commands: apply.go has a line for each, budget.go limits the work of a log entry, and
 //     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
 //     A result can have warnings (warning.go).
-//   - Messages: message_send.go, message.go (lease, extend, delete), message_return.go,
+//   - Messages: message_send.go, probe.go, message.go (lease, extend, delete), message_return.go,
 //     follow_up.go, position.go (keys in the store), time.go (expiry) and find.go (search).
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
 //     schedule.go, schedule_run.go and topic_listener.go (subscribers that do not block).

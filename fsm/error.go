@@ -96,6 +96,7 @@ const (
 	CodeCopyTooLate        = "invalid.subscriber_delay" // it would reach the end of its retention before it is ready
 	CodeCopiesTooLarge     = "message_too_long.copies"  // of one message, or of the follow-up jobs of one job
 	CodeTooManyCopies      = "busy.copies"              // for this log entry; the node tries again
+	CodeNeedsContent       = "busy.content"             // a probe is not rejected; the node sends the whole message
 	CodeTooManyTopics      = "limit_reached.topics"
 	CodeTooManySubscribers = "limit_reached.subscribers"
 	CodeTaskRunning        = "task_running"

@@ -95,6 +95,7 @@ func hostileCommands() (commands [][]byte) {
 		{Principal: admin, Op: &fsmpb.Command_Merged{Merged: &fsmpb.Merged{Parts: []*fsmpb.Part{{}, {Queue: "q0", Operations: []*fsmpb.Operation{
 			{}, {Send: &fsmpb.NewMessage{}, Delete: &fsmpb.Receipt{}}, {Return: &fsmpb.MessageReturn{}}, {Change: &fsmpb.VisibilityChange{Renewal: true}},
 			{Delete: &fsmpb.Receipt{}, FollowUps: []*fsmpb.QueuedMessage{{}}, IdempotencyKey: &fsmpb.IdempotencyKey{}}}}}}}},
+		{Principal: admin, Op: &fsmpb.Command_SendMessage{SendMessage: OmitContents(send("q0", 3).GetSendMessage())}},
 		{Principal: admin, Op: &fsmpb.Command_MergedSends{MergedSends: &fsmpb.Merged{Parts: []*fsmpb.Part{
 			{Session: "s", LowestOpen: 1<<64 - 1, Operations: []*fsmpb.Operation{{Number: 1<<64 - 1, TimeMs: 1<<63 - 1}, {Number: 1<<64 - 1, TimeMs: -1 << 63}, {}}}}}}},
 		{Principal: admin, Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -45,6 +46,9 @@ func (k takenKey) expired(now int64) bool { return k.until != 0 && k.until <= no
 func (q *queue) keyOf(n *fsmpb.NewMessage) string {
 	if n.GetKey() != "" || q.rec.Settings.GetDeduplicateContent() == 0 {
 		return n.GetKey()
+	}
+	if hash := n.GetOmitted().GetBodyHash(); len(hash) == sha256.Size {
+		return hex.EncodeToString(hash)
 	}
 	sum := hashOfBody(n)
 	return hex.EncodeToString(sum[:])

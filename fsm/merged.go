@@ -24,7 +24,8 @@ const CodeDiskLow = "disk_low"
 // stores all other results.
 func IsUndecided(e *fsmpb.Error) bool {
 	switch e.GetCode() {
-	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies, CodeDiskLow:
+	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies, CodeDiskLow,
+		CodeNeedsContent:
 		return true
 	}
 	return false
@@ -41,7 +42,13 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 		s.closeOperations(session, part.LowestOpen)
 		for _, o := range part.Operations {
 			result, queue := &all[len(results)], cmp.Or(o.Queue, part.Queue)
+			if len(results) > 0 && results[len(results)-1].Error.GetCode() == CodeNeedsContent {
+				result.Error = reject(CodeNeedsContent) // nothing overtakes a send that the node repeats
+			}
 			results = append(results, result)
+			if result.Error != nil {
+				continue
+			}
 			if part.Session == "" {
 				s.applyOperation(p, by, queue, o, result)
 				continue

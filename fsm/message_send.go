@@ -23,11 +23,21 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 	hasRoom := parent != nil && s.hasLevel(JobsLevel)                        // checkFollowUps has decided
 	anyOrder := len(messages) > 1 && slices.ContainsFunc(messages, replaces) // a later one may be stored in a full queue
 	for i, m := range messages {
+		isProbe := m.GetOmitted() != nil && parent == nil
+		if isProbe && s.mayBeTooLong(q, m) {
+			r.value.Send = needsContent()
+			break
+		}
 		a, e := s.admitMessage(by, q, m, parent)
 		if e == nil && parent == nil {
 			if err := s.rejectsSend(by, q, m, a.older); err != nil {
 				e = &fsmpb.SendException{Error: err}
 			}
+		}
+		fits := a.older != nil || hasRoom || !q.isFull()
+		if isProbe && e == nil && (fits || a.receiver != nil) {
+			r.value.Send = needsContent()
+			break
 		}
 		if a.receiver != nil && e == nil {
 			e = s.sendAsSignal(by, q, a.receiver, m, parent != nil)
@@ -36,7 +46,7 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 		case e != nil:
 			e.Index = uint32(i)
 			r.send.Exceptions = append(r.send.Exceptions, e)
-		case a.older != nil || hasRoom || !q.isFull():
+		case fits:
 			s.push(by.id, q, m, a)
 			r.send.Stored++
 		case anyOrder:

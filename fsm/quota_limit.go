@@ -52,7 +52,7 @@ func (q *queue) overQuota(code string, f fillFactor) *fsmpb.Error {
 func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, older *message) *fsmpb.Error {
 	sharesQuota := func(one subscriber) bool { return one.q.quota == q.quota }
 	switch {
-	case q.quota == nil, bytesOfNew(n.Content) <= freedByReplacing(older):
+	case q.quota == nil, bytesOfNew(n.Content)+int64(n.Omitted.GetBytes()) <= freedByReplacing(older):
 		return nil
 	case !by.isSchedule && q.quota.rec.Load().Full:
 		return &fsmpb.Error{Code: CodeQueueFull, Queue: q.rec.Name, Quota: q.quota.rec.Load().Prefix}

@@ -72,6 +72,8 @@ func (s *scenario) operation(word string, a arguments) *fsmpb.Operation {
 	case "send":
 		o.Send = s.message(what[0]+strings.Repeat(".", int(s.number(a, "bytes", 0))), a)
 		o.Send.Group = a.options["group"]
+	case "probe":
+		o.Send = OmitContent(s.message(what[0], a))
 	case "delete":
 		o.Delete = s.named(what)[0]
 		if to, body, ok := strings.Cut(a.options["then"], ":"); ok {

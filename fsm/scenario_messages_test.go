@@ -35,6 +35,9 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 		hash := sha256.Sum256([]byte(strings.Join(bodies, " ")))
 		c.IdempotencyKey = &fsmpb.IdempotencyKey{Key: key, RequestHash: hash[:]}
 	}
+	if a.options["probe"] == "true" {
+		c = OmitContents(c)
+	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_SendMessage{SendMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)
@@ -42,7 +45,7 @@ func (s *scenario) send(queue string, bodies []string, a arguments) string {
 	var out strings.Builder
 	sent := r.GetSend()
 	exceptions, number := sent.Exceptions, sent.First
-	for i := range c.Messages {
+	for i := range bodies {
 		if len(exceptions) > 0 && int(exceptions[0].Index) == i {
 			out.WriteString(s.exception(exceptions[0]))
 			exceptions = exceptions[1:]

@@ -61,6 +61,12 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 				e = &fsmpb.SendException{Error: err}
 			}
 		}
+		if n.GetOmitted() != nil && parent == nil && (e == nil || s.mayBeTooLong(topic, n)) {
+			if r.Stored == 0 {
+				s.nextNumber = r.First
+			}
+			return needsContent()
+		}
 		if e != nil {
 			e.Index = uint32(i)
 			r.Exceptions = append(r.Exceptions, e)

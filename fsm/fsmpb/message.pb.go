@@ -559,6 +559,7 @@ type NewMessage struct {
 	Set           string                 `protobuf:"bytes,7,opt,name=set,proto3" json:"set,omitempty"`                            // Set.name. Empty: none
 	IfExists      IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
 	NeedsLevel_4  bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"` // because of if_exists, since values of enums have no levels
+	Omitted       *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                              // replaces content in a probe. See fsm/probe.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -656,6 +657,74 @@ func (x *NewMessage) GetNeedsLevel_4() bool {
 	return false
 }
 
+func (x *NewMessage) GetOmitted() *OmittedContent {
+	if x != nil {
+		return x.Omitted
+	}
+	return nil
+}
+
+// OmittedContent has what the checks of a send need to know about a content.
+type OmittedContent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bytes         uint32                 `protobuf:"varint,1,opt,name=bytes,proto3" json:"bytes,omitempty"`                      // length of the content. With repeats, that of the longest one
+	BodyHash      []byte                 `protobuf:"bytes,2,opt,name=body_hash,json=bodyHash,proto3" json:"body_hash,omitempty"` // for deduplicate_content. Only if the message has a group and no key
+	Repeats       uint32                 `protobuf:"varint,3,opt,name=repeats,proto3" json:"repeats,omitempty"`                  // how many further messages of a batch have the same options
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OmittedContent) Reset() {
+	*x = OmittedContent{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OmittedContent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OmittedContent) ProtoMessage() {}
+
+func (x *OmittedContent) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OmittedContent.ProtoReflect.Descriptor instead.
+func (*OmittedContent) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *OmittedContent) GetBytes() uint32 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *OmittedContent) GetBodyHash() []byte {
+	if x != nil {
+		return x.BodyHash
+	}
+	return nil
+}
+
+func (x *OmittedContent) GetRepeats() uint32 {
+	if x != nil {
+		return x.Repeats
+	}
+	return 0
+}
+
 // QueuedMessage is a message for another queue than that of the command.
 type QueuedMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -667,7 +736,7 @@ type QueuedMessage struct {
 
 func (x *QueuedMessage) Reset() {
 	*x = QueuedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +748,7 @@ func (x *QueuedMessage) String() string {
 func (*QueuedMessage) ProtoMessage() {}
 
 func (x *QueuedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[6]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +761,7 @@ func (x *QueuedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueuedMessage.ProtoReflect.Descriptor instead.
 func (*QueuedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{6}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *QueuedMessage) GetQueue() string {
@@ -727,7 +796,7 @@ type ReceiveMessage struct {
 
 func (x *ReceiveMessage) Reset() {
 	*x = ReceiveMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -739,7 +808,7 @@ func (x *ReceiveMessage) String() string {
 func (*ReceiveMessage) ProtoMessage() {}
 
 func (x *ReceiveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[7]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -752,7 +821,7 @@ func (x *ReceiveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveMessage.ProtoReflect.Descriptor instead.
 func (*ReceiveMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{7}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReceiveMessage) GetQueue() string {
@@ -835,7 +904,7 @@ type DeleteMessage struct {
 
 func (x *DeleteMessage) Reset() {
 	*x = DeleteMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -847,7 +916,7 @@ func (x *DeleteMessage) String() string {
 func (*DeleteMessage) ProtoMessage() {}
 
 func (x *DeleteMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[8]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -860,7 +929,7 @@ func (x *DeleteMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessage.ProtoReflect.Descriptor instead.
 func (*DeleteMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{8}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *DeleteMessage) GetQueue() string {
@@ -930,7 +999,7 @@ type ChangeVisibility struct {
 
 func (x *ChangeVisibility) Reset() {
 	*x = ChangeVisibility{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -942,7 +1011,7 @@ func (x *ChangeVisibility) String() string {
 func (*ChangeVisibility) ProtoMessage() {}
 
 func (x *ChangeVisibility) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[9]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -955,7 +1024,7 @@ func (x *ChangeVisibility) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVisibility.ProtoReflect.Descriptor instead.
 func (*ChangeVisibility) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{9}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ChangeVisibility) GetQueue() string {
@@ -987,7 +1056,7 @@ type VisibilityChange struct {
 
 func (x *VisibilityChange) Reset() {
 	*x = VisibilityChange{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -999,7 +1068,7 @@ func (x *VisibilityChange) String() string {
 func (*VisibilityChange) ProtoMessage() {}
 
 func (x *VisibilityChange) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[10]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1012,7 +1081,7 @@ func (x *VisibilityChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisibilityChange.ProtoReflect.Descriptor instead.
 func (*VisibilityChange) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{10}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *VisibilityChange) GetReceipt() *Receipt {
@@ -1078,7 +1147,7 @@ type ReturnMessage struct {
 
 func (x *ReturnMessage) Reset() {
 	*x = ReturnMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1090,7 +1159,7 @@ func (x *ReturnMessage) String() string {
 func (*ReturnMessage) ProtoMessage() {}
 
 func (x *ReturnMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[11]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1103,7 +1172,7 @@ func (x *ReturnMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnMessage.ProtoReflect.Descriptor instead.
 func (*ReturnMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{11}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ReturnMessage) GetQueue() string {
@@ -1148,7 +1217,7 @@ type MessageReturn struct {
 
 func (x *MessageReturn) Reset() {
 	*x = MessageReturn{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1229,7 @@ func (x *MessageReturn) String() string {
 func (*MessageReturn) ProtoMessage() {}
 
 func (x *MessageReturn) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[12]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1242,7 @@ func (x *MessageReturn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessageReturn.ProtoReflect.Descriptor instead.
 func (*MessageReturn) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{12}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MessageReturn) GetReceipt() *Receipt {
@@ -1278,7 +1347,7 @@ type Wait struct {
 
 func (x *Wait) Reset() {
 	*x = Wait{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1359,7 @@ func (x *Wait) String() string {
 func (*Wait) ProtoMessage() {}
 
 func (x *Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[13]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1372,7 @@ func (x *Wait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wait.ProtoReflect.Descriptor instead.
 func (*Wait) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{13}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Wait) GetKind() StepKind {
@@ -1382,7 +1451,7 @@ type Restart struct {
 
 func (x *Restart) Reset() {
 	*x = Restart{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1463,7 @@ func (x *Restart) String() string {
 func (*Restart) ProtoMessage() {}
 
 func (x *Restart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[14]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1476,7 @@ func (x *Restart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restart.ProtoReflect.Descriptor instead.
 func (*Restart) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{14}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Restart) GetBody() string {
@@ -1453,7 +1522,7 @@ type SignalMessage struct {
 
 func (x *SignalMessage) Reset() {
 	*x = SignalMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1465,7 +1534,7 @@ func (x *SignalMessage) String() string {
 func (*SignalMessage) ProtoMessage() {}
 
 func (x *SignalMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1478,7 +1547,7 @@ func (x *SignalMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
 func (*SignalMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SignalMessage) GetQueue() string {
@@ -1541,7 +1610,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1622,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1635,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -1635,7 +1704,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +1716,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +1729,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Error) GetCode() string {
@@ -1735,7 +1804,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1747,7 +1816,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1760,7 +1829,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -1817,7 +1886,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1898,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1911,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -1881,7 +1950,7 @@ type ReceiveResult struct {
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1893,7 +1962,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1906,7 +1975,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -1990,7 +2059,7 @@ type Delivery struct {
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2002,7 +2071,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2015,7 +2084,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -2169,7 +2238,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2181,7 +2250,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2194,7 +2263,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -2227,7 +2296,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2239,7 +2308,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2252,7 +2321,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -2276,7 +2345,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2288,7 +2357,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2301,7 +2370,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -2365,7 +2434,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2377,7 +2446,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2390,7 +2459,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -2477,7 +2546,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2558,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2571,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -2538,7 +2607,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2619,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2632,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -2633,7 +2702,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2645,7 +2714,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2658,7 +2727,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -2888,7 +2957,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2900,7 +2969,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2913,7 +2982,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Tag) GetName() string {
@@ -2977,7 +3046,7 @@ type Queue struct {
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2989,7 +3058,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3002,7 +3071,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -3285,7 +3354,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3366,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3379,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -3361,7 +3430,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3442,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3455,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -3429,7 +3498,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3510,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3523,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -3490,7 +3559,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3502,7 +3571,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3515,7 +3584,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -3551,7 +3620,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3632,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3645,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -3616,7 +3685,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3628,7 +3697,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3641,7 +3710,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -3704,7 +3773,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3716,7 +3785,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3729,7 +3798,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -3767,7 +3836,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3779,7 +3848,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3792,7 +3861,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Group) GetName() string {
@@ -3887,7 +3956,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +3968,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +3981,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4009,7 +4078,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4021,7 +4090,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4034,7 +4103,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -4059,7 +4128,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4071,7 +4140,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4084,7 +4153,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -4150,7 +4219,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4231,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4244,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Content) GetBody() string {
@@ -4214,7 +4283,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4226,7 +4295,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4239,7 +4308,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Attribute) GetName() string {
@@ -4327,7 +4396,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xbf\x02\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xfe\x02\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
@@ -4338,10 +4407,16 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x06keep_s\x18\x06 \x01(\rB\x04\x88\xb5\x18\x02H\x01R\x05keepS\x88\x01\x01\x12\x16\n" +
 	"\x03set\x18\a \x01(\tB\x04\x88\xb5\x18\x02R\x03set\x12:\n" +
 	"\tif_exists\x18\b \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\x03R\bifExists\x12(\n" +
-	"\rneeds_level_4\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\vneedsLevel4B\n" +
+	"\rneeds_level_4\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\vneedsLevel4\x12=\n" +
+	"\aomitted\x18\n" +
+	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentB\x04\x88\xb5\x18\x04R\aomittedB\n" +
 	"\n" +
 	"\b_delay_sB\t\n" +
-	"\a_keep_s\"Z\n" +
+	"\a_keep_s\"]\n" +
+	"\x0eOmittedContent\x12\x14\n" +
+	"\x05bytes\x18\x01 \x01(\rR\x05bytes\x12\x1b\n" +
+	"\tbody_hash\x18\x02 \x01(\fR\bbodyHash\x12\x18\n" +
+	"\arepeats\x18\x03 \x01(\rR\arepeats\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
 	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xc9\x02\n" +
@@ -4749,7 +4824,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -4760,50 +4835,51 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*SendMessage)(nil),      // 6: fastqueue.fsm.SendMessage
 	(*IdempotencyKey)(nil),   // 7: fastqueue.fsm.IdempotencyKey
 	(*NewMessage)(nil),       // 8: fastqueue.fsm.NewMessage
-	(*QueuedMessage)(nil),    // 9: fastqueue.fsm.QueuedMessage
-	(*ReceiveMessage)(nil),   // 10: fastqueue.fsm.ReceiveMessage
-	(*DeleteMessage)(nil),    // 11: fastqueue.fsm.DeleteMessage
-	(*ChangeVisibility)(nil), // 12: fastqueue.fsm.ChangeVisibility
-	(*VisibilityChange)(nil), // 13: fastqueue.fsm.VisibilityChange
-	(*ReturnMessage)(nil),    // 14: fastqueue.fsm.ReturnMessage
-	(*MessageReturn)(nil),    // 15: fastqueue.fsm.MessageReturn
-	(*Wait)(nil),             // 16: fastqueue.fsm.Wait
-	(*Restart)(nil),          // 17: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 18: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 19: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 20: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 21: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 22: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 23: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 24: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 25: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 26: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 27: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 28: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 29: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 30: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 31: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 32: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 33: fastqueue.fsm.Queue
-	(*Notices)(nil),          // 34: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 35: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 36: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 37: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 38: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 39: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 40: fastqueue.fsm.Burst
-	(*Group)(nil),            // 41: fastqueue.fsm.Group
-	(*Message)(nil),          // 42: fastqueue.fsm.Message
-	(*Failures)(nil),         // 43: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 44: fastqueue.fsm.Failure
-	(*Content)(nil),          // 45: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 46: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 47: fastqueue.fsm.Step
-	(*Try)(nil),              // 48: fastqueue.fsm.Try
-	(StepKind)(0),            // 49: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 50: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 51: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 52: fastqueue.fsm.Parent
+	(*OmittedContent)(nil),   // 9: fastqueue.fsm.OmittedContent
+	(*QueuedMessage)(nil),    // 10: fastqueue.fsm.QueuedMessage
+	(*ReceiveMessage)(nil),   // 11: fastqueue.fsm.ReceiveMessage
+	(*DeleteMessage)(nil),    // 12: fastqueue.fsm.DeleteMessage
+	(*ChangeVisibility)(nil), // 13: fastqueue.fsm.ChangeVisibility
+	(*VisibilityChange)(nil), // 14: fastqueue.fsm.VisibilityChange
+	(*ReturnMessage)(nil),    // 15: fastqueue.fsm.ReturnMessage
+	(*MessageReturn)(nil),    // 16: fastqueue.fsm.MessageReturn
+	(*Wait)(nil),             // 17: fastqueue.fsm.Wait
+	(*Restart)(nil),          // 18: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 19: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 20: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 21: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 22: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 23: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 24: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 25: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 26: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 27: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 28: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 29: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 30: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 31: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 32: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 33: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 34: fastqueue.fsm.Queue
+	(*Notices)(nil),          // 35: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 36: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 37: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 38: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 39: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 40: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 41: fastqueue.fsm.Burst
+	(*Group)(nil),            // 42: fastqueue.fsm.Group
+	(*Message)(nil),          // 43: fastqueue.fsm.Message
+	(*Failures)(nil),         // 44: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 45: fastqueue.fsm.Failure
+	(*Content)(nil),          // 46: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 47: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 48: fastqueue.fsm.Step
+	(*Try)(nil),              // 49: fastqueue.fsm.Try
+	(StepKind)(0),            // 50: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 51: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 52: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 53: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -4811,65 +4887,66 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	8,  // 2: fastqueue.fsm.SendMessage.messages:type_name -> fastqueue.fsm.NewMessage
 	7,  // 3: fastqueue.fsm.SendMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
-	8,  // 5: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	19, // 6: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	19, // 7: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
-	9,  // 8: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
-	7,  // 9: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	13, // 10: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	19, // 11: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	47, // 12: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	48, // 13: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
-	9,  // 14: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
-	15, // 15: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	7,  // 16: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	19, // 17: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	16, // 18: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	17, // 19: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	49, // 20: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 21: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	9,  // 22: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	19, // 23: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 24: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 25: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	20, // 26: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	22, // 27: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	20, // 28: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	24, // 29: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	20, // 30: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	42, // 31: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	44, // 32: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	47, // 33: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	48, // 34: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	20, // 35: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	21, // 36: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	50, // 37: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	27, // 38: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	20, // 39: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 40: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	50, // 41: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	30, // 42: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	32, // 43: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	32, // 44: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	31, // 45: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	41, // 46: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	40, // 47: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	39, // 48: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	40, // 49: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	37, // 50: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	36, // 51: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	51, // 52: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	35, // 53: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	34, // 54: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	40, // 55: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	52, // 56: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	44, // 57: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	46, // 58: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	59, // [59:59] is the sub-list for method output_type
-	59, // [59:59] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	9,  // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
+	8,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
+	20, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	20, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	10, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
+	7,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	14, // 11: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	20, // 12: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	48, // 13: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	49, // 14: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	10, // 15: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
+	16, // 16: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	7,  // 17: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	20, // 18: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	17, // 19: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	18, // 20: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	50, // 21: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 22: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	10, // 23: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	20, // 24: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 25: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 26: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	21, // 27: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	23, // 28: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	21, // 29: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	25, // 30: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	21, // 31: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	43, // 32: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	45, // 33: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	48, // 34: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	49, // 35: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	21, // 36: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	22, // 37: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	51, // 38: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	28, // 39: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	21, // 40: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 41: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	51, // 42: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	31, // 43: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	33, // 44: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	33, // 45: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	32, // 46: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	42, // 47: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	41, // 48: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	40, // 49: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	41, // 50: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	38, // 51: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	37, // 52: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	52, // 53: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	36, // 54: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	35, // 55: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	41, // 56: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	53, // 57: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	45, // 58: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	47, // 59: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -4880,13 +4957,13 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_level_proto_init()
 	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_message_proto_msgTypes[5].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[7].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[10].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[12].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[8].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[20].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[39].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[43].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[21].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[40].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[44].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -4896,7 +4973,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   44,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
