@@ -17,7 +17,7 @@ import (
 // proposeWhole is proposeAlone until nothing of a command is left.
 func (n *Node) proposeWhole(ctx context.Context, c *fsmpb.Command) (*fsmpb.Result, error) {
 	for {
-		result, err := n.proposeAlone(ctx, c)
+		result, err := n.prober.Propose(ctx, c, n.proposeAlone)
 		sent := result.GetSend()
 		if result.GetError().GetCode() != fsm.CodeTooManyCopies && sent.GetError().GetCode() != fsm.CodeTooManyCopies {
 			return result, err
@@ -65,7 +65,10 @@ func storedNumbers(sent *fsmpb.SendResult, count int) (numbers []uint64) {
 	return numbers
 }
 
-func isPutOff(r *fsmpb.OperationResult) bool { return r.Error.GetCode() == fsm.CodeTooManyCopies }
+func isPutOff(r *fsmpb.OperationResult) bool {
+	code := r.Error.GetCode()
+	return code == fsm.CodeTooManyCopies || code == fsm.CodeNeedsContent
+}
 
 // rest returns the operations of a part that these results have put off. When they are done, so is the whole part.
 func (p part) rest(results []*fsmpb.OperationResult, doubt bool) part {

@@ -34,7 +34,8 @@
 //
 //   - Writes: clients write only through Propose, Receive and Merge. merge*.go batches operations,
 //     patient.go defers acknowledgements, lease.go requeues late deliveries, and copies.go proposes
-//     the copies for topics that exceeded the budget of a log entry.
+//     the copies for topics that exceeded the budget of a log entry. internal/probe keeps the
+//     contents of rejected sends out of the log.
 //   - Members: bootstrap.go, join.go, members.go, remove_member.go, discovery.go (new addresses)
 //     and level.go (upgrades).
 //   - Health: view.go, ready.go, metrics*.go, and worker*.go and caller_usage.go, which gather

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
+	"github.com/fastqueue/fastqueue/cluster/internal/probe"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -49,6 +50,7 @@ type laneParts struct {
 type merger struct {
 	propose func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error)
 	explain func(*fsm.Error) *fsm.Error
+	prober  *probe.Prober
 
 	mu    sync.Mutex
 	lanes map[lane]*laneParts // only those with a command under way
@@ -147,10 +149,12 @@ func (m *merger) take(l lane) []part {
 }
 
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
-// another command before the lane goes on, so they keep their order.
+// another command before the lane goes on, so they keep their order. So do those whose probe was not rejected.
 func (m *merger) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
+	mayProbe := l.sends
 	for parts = failExpired(parts); len(parts) > 0; parts = failExpired(parts) {
-		parts = m.proposeCommand(by, l, parts)
+		parts = m.proposeCommand(by, l, parts, mayProbe)
+		mayProbe = false
 	}
 }
 
@@ -169,11 +173,14 @@ func failExpired(parts []part) []part {
 }
 
 // proposeCommand proposes parts once, and returns those that need another command.
-func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (again []part) {
+func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part, mayProbe bool) (again []part) {
 	merged := &fsmpb.Merged{Parts: make([]*fsmpb.Part, len(parts))}
 	starts := make([]int, len(parts)+1) // where the results of each part begin
 	for i, p := range parts {
 		merged.Parts[i], starts[i+1] = p.Part, starts[i]+len(p.Operations)
+	}
+	if mayProbe {
+		merged.Parts = m.prober.Shorten(by, merged.Parts)
 	}
 	c := &fsmpb.Command{Principal: by, Op: &fsmpb.Command_Merged{Merged: merged}}
 	if l.sends {
@@ -194,16 +201,23 @@ func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part) (agai
 		doubt = err != nil && err.Unknown
 	}
 	for i, p := range parts {
+		var own []*fsmpb.OperationResult
+		if err == nil {
+			own = results[starts[i]:starts[i+1]]
+		}
+		if l.sends && !timedOut[i] {
+			m.prober.ObservePart(by, p.Part, own, err)
+		}
 		switch {
 		case timedOut[i]:
 		case err == errPartsChanged:
 			again = append(again, p)
 		case err != nil:
 			p.done(nil, doubt, new(*orUnknown(err, doubt))) // its receiver may change it
-		case slices.ContainsFunc(results[starts[i]:starts[i+1]], isPutOff):
-			again = append(again, p.rest(results[starts[i]:starts[i+1]], doubt))
+		case slices.ContainsFunc(own, isPutOff):
+			again = append(again, p.rest(own, doubt))
 		default:
-			p.done(results[starts[i]:starts[i+1]], doubt, nil)
+			p.done(own, doubt, nil)
 		}
 	}
 	return again

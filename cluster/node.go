@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
+	"github.com/fastqueue/fastqueue/cluster/internal/probe"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -53,6 +54,7 @@ type Node struct {
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger
+	prober        *probe.Prober
 	backups       backupWriter
 	workers       workerLister
 	polls         ownPolls
@@ -86,8 +88,9 @@ func New(c Config) *Node {
 	n.disk.Store(&diskSpace{})
 	n.draining, n.drain = context.WithCancel(context.Background())
 	n.sessions = n.newSessions()
+	n.prober = probe.New(n.Level)
 	n.merger = merger{
-		propose: n.proposeMerged, explain: n.explain,
+		propose: n.proposeMerged, explain: n.explain, prober: n.prober,
 		lanes: map[lane]*laneParts{}, passing: map[laneClient][]part{},
 	}
 	n.backups = backupWriter{
