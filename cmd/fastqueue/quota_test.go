@@ -15,6 +15,10 @@ func TestQuotas(t *testing.T) {
 	t.Run("files", func(t *testing.T) { fieldTest{t, n, "files"}.appliedQuotas() }) // needs a node without quotas
 	t.Run("typed", func(t *testing.T) { fieldTest{t, n, "typed"}.typedQuotas() })
 	t.Run("usage", func(t *testing.T) { fieldTest{t, n, "usage"}.quotaBelowUsage() })
+	t.Run("lifted", func(t *testing.T) { fieldTest{t, n, "lifted"}.liftedLimits() })
+	t.Run("merged", func(t *testing.T) { fieldTest{t, n, "merged"}.deletedInnerQuota() })
+	t.Run("room", func(t *testing.T) { fieldTest{t, n, "room"}.fileAboveMaxObjects() })
+	t.Run("unit", func(t *testing.T) { fieldTest{t, n, "unit"}.forgottenUnit() })
 }
 
 func (f fieldTest) appliedQuotas() {
@@ -23,7 +27,7 @@ func (f fieldTest) appliedQuotas() {
 	}
 	f.out("send", "files.a", "x", "--create")
 	f.out("send", "files.big", "x", "--create")
-	const file = "quotas: [{prefix: $., max_bytes: 100, max_objects: 1}, {prefix: $.big, max_bytes: 5 Gi}]"
+	const file = "quotas: [{prefix: $., max_bytes: 100B, max_objects: 1}, {prefix: $.big, max_bytes: 5 Gi}]"
 	f.wantSaid(f.applying(file), "create quota files.big create quota files.", "has 1 of 1", "has 103 B")
 	f.wantOutput("max_objects: 1 - prefix: files.big max_bytes: 5GiB queues:", "export")
 	f.wantSaid(f.applying(f.out("export")), "Nothing to change")
@@ -40,7 +44,7 @@ func (f fieldTest) appliedQuotas() {
 	for entries, says := range map[string]string{
 		`{prefix: ""}`:                    "start of a queue name",
 		`{prefix: "a.*"}`:                 "have no *",
-		`{max_bytes: 1}`:                  "prefix is missing",
+		`{max_bytes: 1B}`:                 "prefix is missing",
 		`{prefix: a}, {prefix: a}`:        "given twice",
 		`{prefix: a, max_bytes: -1}`:      "0 for no limit",
 		`{prefix: a, max_bytes: 9000TiB}`: "use 0 to",
@@ -86,4 +90,38 @@ func (f fieldTest) quotaBelowUsage() {
 	f.wantFailure(cli.ExitConflict, `The quota "usage"`, "send", f.name, "x")
 	f.wantSaid([]string{"quota", "list"}, "STATE usage 2.0 KiB", "1.0 KiB 2 - at max bytes")
 	f.wantFailure(cli.ExitDenied, "admin", "quota", "set", f.name, "--max-bytes", "0")
+}
+
+func (f fieldTest) liftedLimits() {
+	const says = `"lifted.a" has no max_bytes, and the limit of "lifted." does not apply`
+	f.out("quota", "set", "lifted.", "--max-bytes", "1MiB")
+	f.wantSaid(strings.Fields("quota set lifted.a --full"), says)
+	f.wantSaid(strings.Fields("quota set lifted.a --full=false"), says, "quota delete lifted.a")
+	f.wantSaid(strings.Fields("quota set lifted. --max-objects 9"), "no max_bytes or max_objects")
+	f.wantSaid(f.applying("quotas: [{prefix: $., max_bytes: 2MiB}]"), says)
+}
+
+func (f fieldTest) deletedInnerQuota() {
+	f.out("delete", f.name, f.sendKept("x", "--create"))
+	f.out(f.applying("quotas: [{prefix: merge, max_bytes: 50B}, {prefix: $, max_bytes: 1MiB}]")...)
+	f.wantSaid(f.applying("quotas: [{prefix: merge, max_bytes: 50B}]", "--prune"),
+		`"merge" deletes 53 B of finished jobs`)
+	f.out("quota", "set", f.name, "--max-bytes", "1MiB")
+	f.out("send", f.name, "x")
+	f.wantSaid([]string{"quota", "delete", f.name}, `now count for "merge"`, "sends fail")
+}
+
+func (f fieldTest) fileAboveMaxObjects() {
+	const file = "queues: [{name: $.a}, {name: $.b}]\nquotas:\n- {prefix: $., max_objects: 1}\n"
+	f.wantFailure(cli.ExitUsage, "at least 2 queues and schedules", f.applying(file)...)
+	f.wantSaid(f.applying(file+"- {prefix: $.b}"), "create quota room. create queue room.a")
+	f.out("quota", "delete", "room.b")
+	f.wantSaid(f.applying(file), "has 2 of 1", "Nothing to change")
+}
+
+func (f fieldTest) forgottenUnit() {
+	f.wantFailure(cli.ExitUsage, "add a unit", "quota", "set", f.name, "--max-bytes", "5")
+	f.wantFailure(cli.ExitUsage, "add a unit", f.applying("quotas: [{prefix: $, max_bytes: 500}]")...)
+	f.wantOutput("5 B", "quota", "set", f.name, "--max-bytes", "5B")
+	f.wantOutput("1.0 MiB", "quota", "set", f.name, "--max-bytes", "1048576")
 }

@@ -21,7 +21,7 @@ func newClusterCallersCommand() *cobra.Command {
 
 REQUESTS includes operations on streams and SQS requests. RECEIVED is the size of their bodies, and
 REJECTED counts those that got an error. POLLS are the long polls, subscriptions, waits and reads
-that are open now. API KEY is the ID for "fastqueue api-key". Invalid credentials count as _unknown.`,
+that are open now. API KEY is the ID for "fastqueue auth api-key". Invalid credentials count as _unknown.`,
 		Example: `  fastqueue cluster callers
   fastqueue cluster callers -o json`,
 		Args: cobra.NoArgs,

@@ -11,7 +11,6 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
-	"github.com/fastqueue/fastqueue/internal/input"
 )
 
 // NewQuotaCommand returns the command quota.
@@ -38,7 +37,7 @@ func (s *sizeLimit) Type() string   { return "size" }
 func (s *sizeLimit) String() string { return strconv.FormatInt(int64(*s), 10) }
 
 func (s *sizeLimit) Set(text string) error {
-	n, err := input.SizeLimit(text)
+	n, err := cli.QuotaBytes(text)
 	*s = sizeLimit(n)
 	return err
 }
@@ -78,14 +77,14 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 		if err != nil {
 			return fmt.Errorf("set quota %q: %w", args[0], err)
 		}
-		for _, sentence := range cli.QuotaEffects(q) {
-			c.PrintErrln(sentence)
-		}
+		printNotes(c, cli.QuotaEffects(q))
 		if q.Objects == 0 {
 			c.PrintErrf("The quota %q covers no queue yet.\n", q.Prefix)
 		}
 		if list, err := api.Quotas(c.Context()); err == nil { // the change has succeeded either way
 			noteLongerPrefixes(c, list, q)
+			changed := func(prefix string) bool { return prefix == q.Prefix }
+			printNotes(c, cli.NewQuotaTree(list).LiftedLimits(changed))
 			cli.NoteCounting(c, list)
 		}
 		return out.Print(c.OutOrStdout(), q, quotaTable(q))
@@ -98,6 +97,12 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 		cli.IgnoreSetting(f, name) // a forgotten variable must not delete results or stop a team
 	}
 	return c
+}
+
+func printNotes(c *cobra.Command, sentences []string) {
+	for _, sentence := range sentences {
+		c.PrintErrln(sentence)
+	}
 }
 
 // noteLongerPrefixes names the quotas whose queues still accept sends, although their names begin
@@ -170,6 +175,11 @@ If a quota with a shorter prefix matches the queues, its limits apply to them at
 			return fmt.Errorf("delete quota %q: %w", args[0], err)
 		}
 		c.PrintErrf("Deleted the quota %q.\n", args[0])
+		list, _ := api.Quotas(c.Context()) // the deletion has succeeded either way
+		if outer := cli.NewQuotaTree(list).Covering(args[0]); outer.Prefix != "" {
+			c.PrintErrf("Its queues now count for %q.\n", outer.Prefix)
+			printNotes(c, cli.QuotaEffects(outer))
+		}
 		return nil
 	})
 }

@@ -109,7 +109,7 @@ type planner struct {
 	sources     map[string]int64 // how many of the visible queues have a queue as their deathTarget
 	subscribers map[string]int64 // how many of them subscribe to a topic
 
-	covered map[string][]object // queues and schedules by the prefix of their quota; see usageOf
+	forecast *quotaForecast // nil until the first quota is compared
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why

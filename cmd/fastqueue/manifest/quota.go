@@ -39,8 +39,17 @@ func listQuotas(ctx context.Context, api *client.Client) ([]object, error) {
 func planQuota(p *planner, e *entry) {
 	have := p.find(quotas, e.name)
 	_, lines := differences(quotas.fields, have, e.object)
-	after := p.usageOf(e.name)
-	after.MaxBytes, after.MaxObjects, after.Full = e.number("max_bytes"), e.number("max_objects"), have.on("full")
+	if p.forecast == nil {
+		p.forecast = forecastQuotas(p)
+		inFile := func(prefix string) bool { return p.byName[quotas][prefix] != nil }
+		p.plan.Notes = append(p.plan.Notes, p.forecast.after.LiftedLimits(inFile)...)
+	}
+	after := p.forecast.after[e.name]
+	needed := p.forecast.needed[e.name]
+	if p.forecast.grows[e.name] && after.MaxObjects > 0 && needed > after.MaxObjects {
+		p.problems.add(e.start, "the quota %s needs room for at least %d queues and schedules, "+
+			"but max_objects is %d: raise it, or delete some first", e.name, needed, after.MaxObjects)
+	}
 	change := client.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects}
 	if full, given := e.object["full"].(bool); given && full != after.Full {
 		lines = append(lines, fmt.Sprintf("full: %t -> %t", after.Full, full))
@@ -61,47 +70,6 @@ func planQuota(p *planner, e *entry) {
 		_, err := p.api.SetQuota(ctx, e.name, change)
 		return err
 	})
-}
-
-// usageOf returns what a quota covers now. For a new quota, it lacks temporary queues and sets.
-func (p *planner) usageOf(prefix string) client.Quota {
-	usage := client.Quota{Prefix: prefix}
-	add := func(o object, objects int64) {
-		usage.Bytes += o.number("bytes")
-		usage.FinishedBytes += o.number("finished_bytes")
-		usage.OpenBytes = usage.Bytes - usage.FinishedBytes
-		usage.Objects += objects
-	}
-	if have := p.find(quotas, prefix); have != nil {
-		add(have, have.number("objects"))
-		return usage
-	}
-	if p.covered == nil {
-		p.covered = map[string][]object{}
-		for k, queueField := range map[*kind]string{queues: "name", schedules: "queue"} {
-			for _, o := range p.lists[k] {
-				longest := p.quotaPrefixOf(o.text(queueField))
-				p.covered[longest] = append(p.covered[longest], o)
-			}
-		}
-	}
-	for _, o := range p.covered[prefix] {
-		add(o, 1)
-	}
-	return usage
-}
-
-// quotaPrefixOf returns the prefix of a queue's quota after the run, or nothing.
-func (p *planner) quotaPrefixOf(queue string) string {
-	for prefix := queue; prefix != ""; prefix = prefix[:len(prefix)-1] {
-		if p.byName[quotas][prefix] != nil {
-			return prefix
-		}
-		if have := p.find(quotas, prefix); have != nil && (!p.Prune || have.on("full")) {
-			return prefix
-		}
-	}
-	return ""
 }
 
 func pruneQuota(p *planner, quota object) {

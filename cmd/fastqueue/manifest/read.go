@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 	"github.com/fastqueue/fastqueue/internal/input"
 )
 
@@ -244,7 +245,7 @@ func (f field) parse(s string) (any, error) {
 	case size:
 		read = input.Size
 	case sizeLimit:
-		read = input.SizeLimit
+		read = cli.QuotaBytes
 	}
 	n, err := read(s)
 	if errors.Is(err, input.ErrRange) {

@@ -1,0 +1,70 @@
+package manifest
+
+import (
+	"maps"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+)
+
+// quotaForecast says what each quota will cover. Adding or pruning a quota moves queues between
+// quotas. The forecast does not move temporary queues and sets, which the planner does not list.
+type quotaForecast struct {
+	after  cli.QuotaTree    // the limits after the run, with the usage of today's queues
+	needed map[string]int64 // queues and schedules by prefix, before anything is pruned
+	grows  map[string]bool  // prefixes under which the run creates a queue or a schedule
+}
+
+func forecastQuotas(p *planner) *quotaForecast {
+	before := cli.QuotaTree{}
+	for _, o := range p.lists[quotas] {
+		prefix := o.text("prefix")
+		before[prefix] = withLimits(client.Quota{
+			Full: o.on("full"), Objects: o.number("objects"), Bytes: o.number("bytes"),
+			OpenBytes: o.number("open_bytes"), FinishedBytes: o.number("finished_bytes"),
+		}, o)
+	}
+	unpruned := maps.Clone(before)
+	for _, e := range p.sections[quotas] {
+		unpruned[e.name] = withLimits(before[e.name], e.object)
+	}
+	f := &quotaForecast{maps.Clone(unpruned), map[string]int64{}, map[string]bool{}}
+	maps.DeleteFunc(f.after, func(prefix string, q client.Quota) bool {
+		return p.Prune && !q.Full && p.byName[quotas][prefix] == nil
+	})
+	for k, queueField := range map[*kind]string{queues: "name", schedules: "queue"} {
+		for _, o := range p.lists[k] {
+			queue := o.text(queueField)
+			f.count(before.Covering(queue).Prefix, o, -1)
+			f.count(f.after.Covering(queue).Prefix, o, 1)
+			if p.byName[k][k.nameOf(o)] == nil {
+				f.needed[unpruned.Covering(queue).Prefix]++
+			}
+		}
+		for _, e := range p.sections[k] {
+			prefix := unpruned.Covering(e.text(queueField)).Prefix
+			f.needed[prefix]++
+			f.grows[prefix] = f.grows[prefix] || p.find(k, e.name) == nil
+		}
+	}
+	return f
+}
+
+func withLimits(q client.Quota, o object) client.Quota {
+	q.Prefix = o.text("prefix")
+	q.MaxBytes, q.MaxObjects = o.number("max_bytes"), o.number("max_objects")
+	return q
+}
+
+// count adds a queue or a schedule to the usage of a quota, or with the sign -1 removes it.
+func (f *quotaForecast) count(prefix string, o object, sign int64) {
+	q, ok := f.after[prefix]
+	if !ok {
+		return
+	}
+	q.Objects += sign
+	q.Bytes += sign * o.number("bytes")
+	q.FinishedBytes += sign * o.number("finished_bytes")
+	q.OpenBytes = q.Bytes - q.FinishedBytes
+	f.after[prefix] = q
+}
