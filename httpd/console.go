@@ -67,7 +67,7 @@ func (s *Server) serveConsole(ctx context.Context, r *request) (any, error) {
 	if err != nil || in.Caller == nil { // the login page is small, and all requests share the bytes of a file
 		return out, err
 	}
-	return out, s.responses.Reserve(r.ctx, r.caller.ID, &r.held, int64(len(out.Body)))
+	return out, s.holdReadResponse(r, int64(len(out.Body)))
 }
 
 func (s *Server) replyConsole(w http.ResponseWriter, r *request, out *console.Response) (response, error) {

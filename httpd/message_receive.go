@@ -77,11 +77,18 @@ func (s *Server) receive(r *request, cmd *fsmpb.Command, wait time.Duration) (*f
 
 // beginPoll takes a long poll from the quota. Reads need one, too, because they can take long.
 func (s *Server) beginPoll(r *request) error {
+	// A request can take two polls on its one connection. A caller beside a scrape is still alone.
+	if r.connection.N == 0 && r.http.URL.Path != metricsPath {
+		r.connection = quota.Holding{Quota: s.connections, User: r.caller.ID}
+		if !r.connection.Grow(1) {
+			return quota.ConnectionsError(s.connections)
+		}
+	}
 	if s.polls.TryTake(r.caller.ID, 1) {
 		return nil
 	}
 	return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
-		"This node has reached its limit of long polls and reads: %d for all users, and %d for one. Retry later or use another node.", s.polls.Max, s.polls.MaxPerUser())}
+		"This node has reached its limit of long polls and reads: %d for all users, and %d for one who is alone. Retry later or use another node.", s.polls.Max, s.polls.MaxPerUser())}
 }
 
 // reserveResponse reserves memory for the response. If there is none in time, the messages return to the

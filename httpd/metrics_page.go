@@ -38,10 +38,11 @@ func (s *Server) showMetrics(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.beginPoll(r); err != nil {
+	place, err := s.beginRead(r)
+	if err != nil {
 		return nil, err
 	}
-	defer s.polls.Release(r.caller.ID, 1)
+	defer place.Release()
 	end, ok := s.scraping.Turn(ctx, r.caller.ID) // one at a time, because there can be 100,000 queues
 	if !ok {
 		return nil, &fsm.Error{Code: auth.CodeBusy, Detail: "The metrics are being read by others at the moment. Read them less often."}

@@ -47,6 +47,8 @@ type request struct {
 
 	signature *auth.Signature // of an SQS request; nil: none, or it need not be checked
 
+	connection quota.Holding // taken by beginPoll, until the handler returns
+
 	replayed bool   // this is the stored response to an earlier request
 	ignored  string // header Ignored-Fields; empty: none
 	warning  string // field of the response about ignored fields or contradicting settings; empty: none
@@ -116,6 +118,7 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 			err = &fsm.Error{Code: auth.CodeInternal, Unknown: true, Cause: fmt.Errorf("panic: %v\n%s", p, debug.Stack())}
 		}
 	}()
+	defer r.connection.Release()
 	if err := s.checkConnection(rt, r); err != nil {
 		return nil, err
 	}
@@ -152,10 +155,11 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 		return nil, err
 	}
 	if rt.kind == read && r.caller.ID != 0 {
-		if err := s.beginPoll(r); err != nil {
+		place, err := s.beginRead(r)
+		if err != nil {
 			return nil, err
 		}
-		defer s.polls.Release(r.caller.ID, 1)
+		defer place.Release()
 	}
 	if rt.kind == write {
 		b := s.buffers.Get()

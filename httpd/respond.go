@@ -133,7 +133,7 @@ func (s *Server) encode(b *bytes.Buffer, rt *route, r *request, a response) ([]b
 		text = b.Bytes()
 	}
 	if own && rt.kind == read && r.held.N == 0 {
-		return text, s.responses.Reserve(r.ctx, r.caller.ID, &r.held, int64(cap(text)))
+		return text, s.holdReadResponse(r, int64(cap(text)))
 	}
 	return text, nil
 }

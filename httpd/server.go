@@ -84,6 +84,11 @@ type Server struct {
 	polls     *quota.Quota // long polls, subscriptions, and reads of users
 	streams   *stream.Hub
 
+	// connections counts streams and the requests in polls together, because one caller's streams
+	// and another's long polls could otherwise fill the node.
+	connections *quota.Quota
+	reserve     reserve
+
 	longLists    *quota.Quota // for one list of more than one page at a time
 	consolePages *quota.Quota // that are being rendered
 	actions      map[string]handler
@@ -121,6 +126,7 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	s.registration, s.limits, s.standby = cfg.Registration, cfg.Limits.orDefaults(), cfg.Standby
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
 	s.bodies, s.polls = quota.New(s.limits.BodyBytes), quota.New(int64(s.limits.Connections))
+	s.connections, s.reserve = quota.NewWhole(int64(s.limits.Connections)), newReserve(s.limits)
 	s.longLists, s.scraping = quota.New(quota.Turns), quota.New(quota.Turns)
 	s.consolePages = quota.New(maxConsolePages)
 	s.responses = quota.NewResponseBudget(s.limits.ResponseBytes)
@@ -135,9 +141,10 @@ func newServer(cfg Config, node Node, table []route) *Server {
 	s.streams = stream.NewHub(s.streamOptions())
 	node.ServeWorkers(s.streams.Workers)
 	s.shareCallers()
+	api := s.engine(table, (*Server).unknownPath)
 	serving := port.Config{
-		Handler:     s.engine(table, (*Server).unknownPath),
-		WhenFull:    s.engine(healthRoutes(table), (*Server).tooManyConnections),
+		Handler:     api,
+		WhenFull:    admitOperators(api, s.engine(healthRoutes(table), (*Server).tooManyConnections)),
 		Logger:      s.logger,
 		ReadHeader:  s.limits.ReadHeader,
 		Read:        s.limits.Read,

@@ -40,7 +40,7 @@ func (s *Server) streamOptions() stream.Options {
 	return stream.Options{
 		Node: s.node, Auth: s.auth, Peek: s.peek, ReturnUndelivered: s.returnUndelivered,
 		Logger: s.logger, Rejections: &s.rejections, Metrics: s.metrics,
-		Buffers: &s.buffers, Bodies: s.bodies, Polls: s.polls, Responses: s.responses,
+		Buffers: &s.buffers, Bodies: s.bodies, Polls: s.polls, Connections: s.connections, Responses: s.responses,
 		Life: s.limits.StreamLife, Silence: s.limits.StreamSilence, WriteTime: s.limits.Response,
 		Places: quota.New(int64(s.limits.Connections - s.limits.Connections/4)),
 	}

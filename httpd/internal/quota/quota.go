@@ -1,87 +1,120 @@
 package quota
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/semaphore"
 )
 
 // quotaWait is how long a request waits for its part of a quota.
 const quotaWait = time.Second
 
+// modestCount is how many connections or long polls a user gets as long as any are left. One
+// ordinary program needs that many, so they are no sign of a leak.
+const modestCount = 10
+
 var errQuotaExceeded = errors.New("quota used up")
 
-// Quota is a number of bytes or long polls that requests share. One user gets at most three
-// quarters, so there is always some left for others. All clients without a credential are user 0.
+// Quota is a number of bytes, long polls or connections that requests share. All clients without a
+// credential are user 0.
+//
+// A user gets three quarters of what the others leave, so that a few users who leak cannot fill
+// it: of 640, three of them get 480, 120 and 30. A user's only request can take all that is left.
 type Quota struct {
 	Max     int64
-	room    *semaphore.Weighted
 	Waiting atomic.Int64 // how much requests wait for
 
-	mu    sync.Mutex // guards users
+	maxPerUser int64
+
+	mu    sync.Mutex // guards the following fields, and all users and waiters
+	held  int64
 	users map[uint64]*userQuota
+	line  list.List // the users with waiters, in the order of their turns
 }
 
 // userQuota is the part of one user. It exists while requests of the user hold some of it or wait
 // for it.
 type userQuota struct {
-	room *semaphore.Weighted
-	used int64 // or waited for
+	held, wanted int64
+	waiters      list.List     // the oldest first
+	place        *list.Element // in Quota.line; nil without waiters
 }
 
+type waiter struct {
+	n       int64
+	granted chan struct{}
+}
+
+func threeQuarters(n int64) int64 { return n - n/4 }
+
+// New returns a quota of which a user who is alone gets three quarters.
 func New(n int64) *Quota {
-	return &Quota{Max: n, room: semaphore.NewWeighted(n), users: map[uint64]*userQuota{}}
+	return &Quota{Max: n, maxPerUser: threeQuarters(n), users: map[uint64]*userQuota{}}
 }
 
-func (q *Quota) MaxPerUser() int64 { return q.Max - q.Max/4 }
+// NewWhole returns a quota of which a user who is alone gets everything.
+func NewWhole(n int64) *Quota {
+	q := New(n)
+	q.maxPerUser = n
+	return q
+}
+
+func (q *Quota) MaxPerUser() int64 { return q.maxPerUser }
 
 // Usage returns how many users hold or wait for a part of the quota, and how much that is.
 func (q *Quota) Usage() (users int, n int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, u := range q.users {
-		n += u.used
+		n += u.held + u.wanted
 	}
 	return len(q.users), n
 }
 
-// enter returns the part of a user. Call leave with the same n afterwards.
-func (q *Quota) enter(user uint64, n int64) *userQuota {
+// enter locks the quota and returns the part of a user. Call leave afterwards.
+func (q *Quota) enter(user uint64) *userQuota {
 	q.mu.Lock()
-	defer q.mu.Unlock()
 	u := q.users[user]
 	if u == nil {
-		u = &userQuota{room: semaphore.NewWeighted(q.MaxPerUser())}
+		u = &userQuota{}
 		q.users[user] = u
 	}
-	u.used += n
 	return u
 }
 
-func (q *Quota) leave(user uint64, n int64) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	u := q.users[user]
-	if u.used -= n; u.used == 0 {
+func (q *Quota) leave(user uint64, u *userQuota) {
+	if u.held == 0 && u.place == nil {
 		delete(q.users, user)
 	}
+	q.mu.Unlock()
+}
+
+// grant gives n more to a request that already holds own, if the share of its user allows that.
+func (q *Quota) grant(u *userQuota, own, n int64) bool {
+	others := q.held - u.held
+	share := q.Max - others
+	isModest := u.held == own || u.held+n <= modestCount
+	if others > 0 && !isModest {
+		share = threeQuarters(share)
+	}
+	if u.held+n > min(share, q.maxPerUser) {
+		return false
+	}
+	u.held += n
+	q.held += n
+	return true
 }
 
 // TryTake takes n, or returns false if there is not enough left for the user.
-func (q *Quota) TryTake(user uint64, n int64) bool {
-	u := q.enter(user, n)
-	if u.room.TryAcquire(n) {
-		if q.room.TryAcquire(n) {
-			return true
-		}
-		u.room.Release(n)
-	}
-	q.leave(user, n)
-	return false
+func (q *Quota) TryTake(user uint64, n int64) bool { return q.tryGrow(user, 0, n) }
+
+func (q *Quota) tryGrow(user uint64, own, n int64) bool {
+	u := q.enter(user)
+	defer q.leave(user, u)
+	return u.place == nil && q.grant(u, own, n)
 }
 
 // take waits up to quotaWait until there is enough left for the user. If requests already wait for
@@ -105,25 +138,73 @@ func (q *Quota) take(ctx context.Context, user uint64, n int64) error {
 // Wait takes n as soon as there is enough left for the user. Requests of one user first wait for
 // each other, so that they do not delay those of others.
 func (q *Quota) Wait(ctx context.Context, user uint64, n int64) error {
-	u := q.enter(user, n)
-	err := u.room.Acquire(ctx, n)
-	if err == nil {
-		if err = q.room.Acquire(ctx, n); err == nil {
-			return nil
-		}
-		u.room.Release(n)
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	q.leave(user, n)
-	return err
+	w := waiter{n, make(chan struct{})}
+	u := q.enter(user)
+	element := u.waiters.PushBack(w)
+	u.wanted += n
+	if u.place == nil {
+		u.place = q.line.PushBack(u)
+	}
+	q.wake(u)
+	q.leave(user, u)
+
+	select {
+	case <-w.granted:
+		return nil
+	case <-ctx.Done():
+	}
+	u = q.enter(user)
+	defer q.leave(user, u)
+	select {
+	case <-w.granted: // just before the lock
+		return nil
+	default:
+	}
+	q.removeWaiter(u, element)
+	q.wake(u) // the next request may be smaller
+	return ctx.Err()
 }
 
+// wake grants the waiting requests of a user in order, as far as they fit.
+func (q *Quota) wake(u *userQuota) {
+	for first := u.waiters.Front(); first != nil; first = u.waiters.Front() {
+		w := first.Value.(waiter)
+		if !q.grant(u, 0, w.n) {
+			return
+		}
+		q.removeWaiter(u, first)
+		close(w.granted)
+	}
+}
+
+func (q *Quota) removeWaiter(u *userQuota, element *list.Element) {
+	u.wanted -= u.waiters.Remove(element).(waiter).n
+	if u.waiters.Len() == 0 {
+		q.line.Remove(u.place)
+		u.place = nil
+	}
+}
+
+// Release returns n. Waiting requests of other users get it first.
 func (q *Quota) Release(user uint64, n int64) {
-	q.mu.Lock()
-	u := q.users[user]
-	q.mu.Unlock()
-	q.room.Release(n)
-	u.room.Release(n)
-	q.leave(user, n)
+	u := q.enter(user)
+	defer q.leave(user, u)
+	if n > u.held {
+		panic("quota: released more than held")
+	}
+	u.held -= n
+	q.held -= n
+	if u.place != nil {
+		q.line.MoveToBack(u.place)
+	}
+	for place := q.line.Front(); place != nil; {
+		next := place.Next()
+		q.wake(place.Value.(*userQuota))
+		place = next
+	}
 }
 
 // Holding is the part of a quota that a request holds. The zero value holds nothing.
@@ -135,7 +216,7 @@ type Holding struct {
 
 // Grow takes more of the quota, up to n in total. It returns false if there is not enough left.
 func (h *Holding) Grow(n int64) bool {
-	if !h.Quota.TryTake(h.User, n-h.N) {
+	if !h.Quota.tryGrow(h.User, h.N, n-h.N) {
 		return false
 	}
 	h.N = n

@@ -47,7 +47,7 @@ func (b *ResponseBudget) Reserve(ctx context.Context, user uint64, h *HeldMemory
 	n = min(n, from.MaxPerUser()) // a user can have only one that is larger
 	if err := from.take(ctx, user, n); err != nil {
 		return &fsm.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
-			"This node has reached its memory limit for unread responses: %d MiB for all users, and %d MiB for one. Retry later or use another node.",
+			"This node has reached its memory limit for unread responses: %d MiB for all users, and %d MiB for one who is alone. Retry later or use another node.",
 			from.Max>>20, from.MaxPerUser()>>20)}
 	}
 	h.Holding = Holding{from, user, n}

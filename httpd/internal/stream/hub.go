@@ -68,6 +68,7 @@ type Options struct {
 	Metrics       *metrics.Metrics
 	Buffers       *wire.Buffers
 	Bodies, Polls *quota.Quota
+	Connections   *quota.Quota
 	Responses     *quota.ResponseBudget
 
 	Places    *quota.Quota  // limits streams, so that connections are left for requests
@@ -117,7 +118,11 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 	}
 	if places := h.Places; !places.TryTake(user, 1) {
 		return Upgrade{}, &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
-			"This node has reached its limit of streams: %d for all users, and %d for one. Use another node or plain requests.", places.Max, places.MaxPerUser())}
+			"This node has reached its limit of streams: %d for all users, and %d for one who is alone. Use another node or plain requests.", places.Max, places.MaxPerUser())}
+	}
+	if !h.Connections.TryTake(user, 1) {
+		h.Places.Release(user, 1)
+		return Upgrade{}, quota.ConnectionsError(h.Connections)
 	}
 	return Upgrade{session, wire.CountsTries(r.Header)}, nil
 }
@@ -146,6 +151,7 @@ func (h *Hub) Accept(w http.ResponseWriter, r *http.Request, by auth.Caller, req
 		Subprotocols: []string{streamProtocol}, InsecureSkipVerify: true, // package httpd has checked the origin
 	})
 	if err != nil { // Accept has responded
+		h.Connections.Release(by.ID, 1)
 		h.Places.Release(by.ID, 1)
 		h.Logger.Debug("stream not opened", "request_id", requestID, "error", err)
 		return http.StatusBadRequest
@@ -200,6 +206,7 @@ func (h *Hub) add(st *stream) bool {
 }
 
 func (h *Hub) remove(st *stream) {
+	h.Connections.Release(st.caller.ID, 1)
 	h.Places.Release(st.caller.ID, 1)
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -28,7 +28,7 @@ func (st *stream) peek(in *streamPeek) {
 		err = invalidQueueName(in.Queue)
 	case err == nil && !polls.TryTake(st.caller.ID, 1):
 		err = &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
-			"This node has reached its limit of waits and long polls: %d for all users, and %d for one. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
+			"This node has reached its limit of waits and long polls: %d for all users, and %d for one who is alone. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
 	}
 	if err != nil {
 		st.fail(in.Number, err)

@@ -155,7 +155,7 @@ func (st *stream) addSubscription(u *subscription) error {
 		return &fsm.Error{Code: apierror.CodeTooManySubscriptions, Limit: maxSubscriptions}
 	case !polls.TryTake(st.caller.ID, 1):
 		return &fsm.Error{Code: cluster.CodeOverloaded, Detail: fmt.Sprintf(
-			"This node has reached its limit of subscriptions and long polls: %d for all users, and %d for one. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
+			"This node has reached its limit of subscriptions and long polls: %d for all users, and %d for one who is alone. Retry later or use another node.", polls.Max, polls.MaxPerUser())}
 	case st.subscriptions == nil:
 		st.subscriptions = map[uint64]*subscription{}
 	}

@@ -131,7 +131,7 @@ func BodyError(err error, limit int64, bodies *quota.Quota) error {
 		return &fsm.Error{Code: apierror.CodeBodyTooLarge, Detail: fmt.Sprintf("The body must be at most %d bytes.", limit)}
 	case errors.Is(err, ErrBodiesFull):
 		return &fsm.Error{Code: cluster.CodeOverloaded, Cause: err, Detail: fmt.Sprintf(
-			"This node has reached its memory limit for request bodies: %d MiB for all users, and %d MiB for one. Retry later or use another node.",
+			"This node has reached its memory limit for request bodies: %d MiB for all users, and %d MiB for one who is alone. Retry later or use another node.",
 			bodies.Max>>20, bodies.MaxPerUser()>>20)}
 	}
 	return &fsm.Error{Code: apierror.CodeBodyUnreadable, Detail: "The body did not arrive completely.", Cause: err}
