@@ -80,7 +80,7 @@ services:
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     restart: unless-stopped
     ulimits:
-      nofile: 65536
+      nofile: 131072
     logging: *logging
 
   prometheus:

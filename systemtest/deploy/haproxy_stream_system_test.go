@@ -93,7 +93,7 @@ func TestSystemProxySpreadsAndLimitsStreams(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, "--metrics-open")
 	// With rare checks, HAProxy does not notice that a node stops.
-	p := harness.StartProxy(t, [3]string{c.Members[0].HTTP, c.Members[1].HTTP, c.Members[2].HTTP}, "be_conn gt 15000", "be_conn gt 10", "inter 1s", "inter 1h")
+	p := harness.StartProxy(t, [3]string{c.Members[0].HTTP, c.Members[1].HTTP, c.Members[2].HTTP}, "be_conn gt 45000", "be_conn gt 10", "inter 1s", "inter 1h")
 	p.WaitReady()
 	open := func() (*websocket.Conn, int) {
 		ws, response, err := websocket.Dial(t.Context(), p.URL()+"/v1/stream?session="+rand.Text(), &websocket.DialOptions{

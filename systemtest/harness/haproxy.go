@@ -25,7 +25,7 @@ func StartProxy(t *testing.T, nodes [3]string, changes ...string) *Proxy {
 	p := &Proxy{address: fixture.FreeAddress(t)}
 	config := fixture.RepositoryFile(t, "deploy/haproxy.cfg")
 	// The limit of open files may be low where tests run.
-	replace := append(changes, "bind :9080", "bind "+p.address, "maxconn 20000", "maxconn 1000")
+	replace := append(changes, "bind :9080", "bind "+p.address, "maxconn 64000", "maxconn 1000")
 	for i, address := range nodes {
 		replace = append(replace, fmt.Sprintf(" n%d:9080", i+1), " "+address)
 	}

@@ -17,7 +17,7 @@ clients=("$@")
 drain_time=5s # the default, so that HAProxy notices a node that stops
 
 start_proxy() {
-  sed -e 's/bind :9080/bind 127.0.0.1:19080/' -e 's/maxconn 20000/maxconn 1000/' -e 's/ n1:9080/ 127.0.0.1:19480/' \
+  sed -e 's/bind :9080/bind 127.0.0.1:19080/' -e 's/maxconn 64000/maxconn 1000/' -e 's/ n1:9080/ 127.0.0.1:19480/' \
     -e 's/ n2:9080/ 127.0.0.1:19580/' -e 's/ n3:9080/ 127.0.0.1:19680/' deploy/haproxy.cfg >"$work/haproxy.cfg"
   haproxy -db -f "$work/haproxy.cfg" >"$work/haproxy.log" 2>&1 &
   proxy=$!
