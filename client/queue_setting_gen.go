@@ -60,6 +60,7 @@ type QueueDetails struct {
 	Bytes         int64 `json:"bytes"`          // of all jobs, as a Quota counts them
 	FinishedBytes int64 `json:"finished_bytes"` // the part of Bytes that finished jobs take
 	Stalled       bool  `json:"stalled"`        // its quota stops its deliveries
+	HeldBack      int64 `json:"held_back"`      // ready jobs that its quota does not let begin yet
 	Demand        int64 `json:"demand"`         // leased jobs, and ready ones that could start now
 }
 

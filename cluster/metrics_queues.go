@@ -49,6 +49,8 @@ var (
 	descQueueBytes   = queueDescs.add("queue_bytes", "Uncompressed bytes of the queue's jobs by state: open or finished.", "queue", "state")
 	descQueueDemand  = queueDescs.add("queue_demand", "Jobs that workers could run now: leased ones, and ready ones within the limits.", "queue")
 	descQueueStalled = queueDescs.add("queue_stalled", "1 if a quota stops the deliveries of the queue, otherwise 0.", "queue")
+
+	descQueueHeldBack = queueDescs.add("queue_held_back_jobs", "Ready jobs that a quota does not let begin yet.", "queue")
 )
 
 // QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
@@ -68,7 +70,7 @@ type queueSum struct {
 	hasOnDead                      bool
 
 	openBytes, finishedBytes int64
-	demand                   uint64
+	demand, heldBack         uint64
 	hasBytes, isStalled      bool
 }
 
@@ -77,6 +79,7 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.finishedBytes += q.GetFinishedBytes()
 	s.demand += fsm.Demand(q, clusterPaused)
 	s.isStalled = s.isStalled || q.GetStalled()
+	s.heldBack += q.GetHeldBack()
 	s.ready += q.GetReady()
 	s.leased += q.GetLeased()
 	s.delayed += q.GetDelayed()
@@ -152,6 +155,7 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	out <- prometheus.MustNewConstMetric(descQueueTrimmed, prometheus.CounterValue, float64(s.trimmed), queue)
 	gauge(out, descQueueDemand, float64(s.demand), queue)
 	gauge(out, descQueueStalled, boolValue(s.isStalled), queue)
+	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)
 	if s.hasBytes {
 		gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
 		gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")

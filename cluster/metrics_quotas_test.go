@@ -27,7 +27,7 @@ func TestQuotaMetrics(t *testing.T) {
 		for series, want := range map[string]float64{
 			"queue_bytes queue=ads.jobs state=open": open, "queue_bytes state=finished": 0,
 			"quota_bytes prefix=ads. state=open": open, "quota_bytes state=finished": 0,
-			"queue_demand": 3, "queue_stalled": 0,
+			"queue_demand": 3, "queue_stalled": 0, "queue_held_back_jobs": 0,
 			"quota_max_bytes": 9_000, "quota_objects": 1, "quota_max_objects": 7, "quota_full": 1,
 		} {
 			words := strings.Fields(series)

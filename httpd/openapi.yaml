@@ -659,6 +659,7 @@ paths:
                 bytes: 480
                 finished_bytes: 0
                 stalled: false
+                held_back: 0
                 demand: 2
                 created: '2026-11-22T22:10:17Z'
                 modified: '2026-11-22T22:10:17Z'
@@ -3154,7 +3155,7 @@ components:
          keep_finished, max_finished, fresh_attempts, topic, topics, delete_when_idle, tags,
          sqs_attributes, workflow, on_dead,
          ready, leased, delayed, dead, finished, waiting, oldest_message_age, created, modified,
-         stalled, demand]
+         stalled, held_back, demand]
       properties:
         name: {type: string}
         message_count: {type: integer, description: The number of messages in all states.}
@@ -3345,6 +3346,7 @@ components:
         bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it. It is missing below level 4.'}
         finished_bytes: {type: integer, format: int64, description: The part of `bytes` that finished jobs take.}
         stalled: {type: boolean, description: 'The queue delivers nothing, because its jobs keep growing at three times its quota.'}
+        held_back: {type: integer, format: int64, description: 'Ready jobs that cannot begin yet, because other jobs wait at 1.5 times the quota.'}
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
         pending_notices: {type: integer, format: int64, description: 'The notices that wait for the queue `on_dead`, if any wait or were dropped.'}
         dropped_notices: {type: integer, format: int64, description: The notices that were dropped because too many were waiting.}

@@ -67,7 +67,7 @@ func (d queueDetails) object() object {
 	if bytes := q.GetOpenBytes() + q.GetFinishedBytes(); d.hasBytes || bytes > 0 {
 		o = append(o, member{"bytes", bytes}, member{"finished_bytes", q.GetFinishedBytes()})
 	}
-	o = append(o, member{"stalled", q.GetStalled()}, member{"demand", d.demand})
+	o = append(o, member{"stalled", q.GetStalled()}, member{"held_back", q.GetHeldBack()}, member{"demand", d.demand})
 	if n := q.GetNeededBy(); n != nil {
 		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
 	}

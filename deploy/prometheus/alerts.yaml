@@ -340,6 +340,16 @@ groups:
           description: Its jobs kept growing at three times max_bytes. Raise the quota, or cancel jobs.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuestalled
 
+      # A hold ends for a moment whenever jobs finish, so short gaps do not count.
+      - alert: FastQueueQueueHeldBack
+        expr: max by (job, queue) (max_over_time(fastqueue_queue_held_back_jobs[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} holds back new jobs because of its quota
+          description: Jobs wait in it at 1.5 times max_bytes. Let them finish, or raise the quota.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueheldback
+
       - alert: FastQueueQueuesWithoutMetrics
         expr: count by (job) (fastqueue_queue_max_length{queue="_other"}) > 0
         for: 15m

@@ -473,6 +473,8 @@ tests:
       - {series: 'fastqueue_quota_max_bytes{job="fastqueue",instance="n1",prefix="kept."}', values: '100x20'}
       - {series: 'fastqueue_queue_stalled{job="fastqueue",instance="n1",queue="crawl"}', values: '1x18 0 1'}
       - {series: 'fastqueue_queue_stalled{job="fastqueue",instance="n1",queue="brief"}', values: '0x16 1 0 0 0'}
+      - {series: 'fastqueue_queue_held_back_jobs{job="fastqueue",instance="n1",queue="orders"}', values: '7x18 0 7'}
+      - {series: 'fastqueue_queue_held_back_jobs{job="fastqueue",instance="n1",queue="brief"}', values: '0x16 7 7 0 0'}
       - {series: 'fastqueue_queue_max_length{job="fastqueue",instance="n1",queue="_other"}', values: '1000x20'}
     promql_expr_test:
       - expr: sum by (alertname, prefix, queue) (ALERTS{alertstate="firing"})
@@ -481,6 +483,7 @@ tests:
           - {labels: '{alertname="FastQueueQuotaNearLimit",prefix="bytes."}', value: 1}
           - {labels: '{alertname="FastQueueQuotaNearLimit",prefix="objects."}', value: 1}
           - {labels: '{alertname="FastQueueQueueStalled",queue="crawl"}', value: 1}
+          - {labels: '{alertname="FastQueueQueueHeldBack",queue="orders"}', value: 1}
           - {labels: '{alertname="FastQueueQueuesWithoutMetrics"}', value: 1}
 
   - name: a relay with short interruptions causes no alerts

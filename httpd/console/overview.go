@@ -53,6 +53,9 @@ func (q *queue) note() (n note, err error) {
 	case q.Flag == isStalled:
 		n.Text = "Workers receive nothing, because the jobs kept growing far beyond their quota. Have the quota raised, or delete jobs."
 		n.Button, n.Link = "Show quotas", link("/usage")+"#quotas"
+	case q.Flag == isHeldBack:
+		n.Text = count(q.HeldBack, "ready job") + " cannot begin, because the quota is exceeded. Let the waiting jobs finish, or have the quota raised."
+		n.Button, n.Link = "Show quotas", link("/usage")+"#quotas"
 	case q.Flag == isFull:
 		n.Text, n.Button, n.Link = "It has "+count(q.Length(), "message")+" and rejects sends.", "Change its limit", q.Link("/settings")
 	case q.Flag == isBlocked:

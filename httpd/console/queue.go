@@ -41,6 +41,7 @@ var (
 	isBlocked   = flag{"Blocked", "bad", 8}
 	isFailing   = flag{"Failing", "bad", 7}
 	isBehind    = flag{"Behind", "warn", 6}
+	isHeldBack  = flag{"Held back", "warn", 6}
 	hasNoWorker = flag{"No workers", "warn", 5}
 	hasDead     = flag{"Dead letters", "warn", 4}
 	isRetrying  = flag{"Retrying", "info", 3}
@@ -110,6 +111,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 		q.Flag = isRetrying
 	case q.Dead > 0 && recent.sum(died) > 0, q.Failed >= max(5, out):
 		q.Flag = isFailing
+	case q.HeldBack > 0:
+		q.Flag = isHeldBack
 	case q.Wait > noWorkerAfter && q.Leased == 0 && q.Idle == 0 && out == 0 && !p.Stale && !q.IsLimited:
 		q.Flag = hasNoWorker
 	case q.IsLate:
@@ -205,6 +208,8 @@ func (q *queue) Problem() string {
 	switch {
 	case q.Flag == isStalled:
 		return "is stalled"
+	case q.Flag == isHeldBack:
+		return "is held back"
 	case q.Flag == isFull:
 		return "is full"
 	case q.Flag == isBlocked:

@@ -35,15 +35,19 @@ func (crowdedCluster) Processes(context.Context, []*fsmpb.Right, string, uint32)
 func (crowdedCluster) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	settings, out := &fsmpb.QueueSettings{MaxLength: 9}, &fsmpb.QueryResult{}
 	large := &fsmpb.QueueInfo{Name: "crawl", Settings: settings, OpenBytes: 2 << 30, FinishedBytes: 1 << 30, Stalled: true}
+	held := &fsmpb.QueueInfo{Name: "bills", Settings: settings, OpenBytes: 1 << 30, Ready: 2, HeldBack: 2}
 	switch op := q.Op.(type) {
 	case *fsmpb.Query_CheckPrincipal:
 		out.Value = &fsmpb.QueryResult_Caller{Caller: &fsmpb.Caller{Can: []*fsmpb.Right{{Verb: fsmpb.Verb_ADMIN}}}}
 	case *fsmpb.Query_GetQueue:
 		out.Value = &fsmpb.QueryResult_Queue{Queue: large}
+		if op.GetQueue.Name == held.Name {
+			out.Value = &fsmpb.QueryResult_Queue{Queue: held}
+		}
 	case *fsmpb.Query_ListQuotas:
 		out.Value = &fsmpb.QueryResult_Quotas{Quotas: &fsmpb.QuotaList{Counting: true}}
 	case *fsmpb.Query_ListQueues:
-		list := &fsmpb.QueueList{Queues: []*fsmpb.QueueInfo{{Name: "bills", Settings: settings, OpenBytes: 1 << 30}, large}}
+		list := &fsmpb.QueueList{Queues: []*fsmpb.QueueInfo{held, large}}
 		if op.ListQueues.After == "" {
 			list = &fsmpb.QueueList{More: true}
 			for i := range maxItems {
@@ -61,9 +65,10 @@ func TestPagesShowSizes(t *testing.T) {
 		path, want string
 	}{
 		{fsm.QuotaLevel, "", "The largest queue is crawl . It holds 3.0 GiB of the 4.0 GiB"},
-		{fsm.QuotaLevel, "/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills 0 1.0 GiB 0 B 1.0 GiB Busiest"},
+		{fsm.QuotaLevel, "/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills Held back 2 1.0 GiB 0 B 1.0 GiB Busiest"},
 		{fsm.QuotaLevel, "/usage", "still counting"},
 		{fsm.QuotaLevel, "/queue?name=crawl", "crawl Stalled Workers receive nothing"},
+		{fsm.QuotaLevel, "/queue?name=bills", "bills Held back 2 ready jobs cannot begin"},
 		{fsm.QuotaLevel, "/queue?name=crawl", "holds 3.0 GiB , of which finished jobs take 1.0 GiB."},
 		{fsm.QuotaLevel - 1, "/usage", "appear when all nodes are upgraded"},
 	} {

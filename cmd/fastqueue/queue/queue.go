@@ -142,6 +142,8 @@ func stateOf(q *client.QueueDetails) string {
 		state = "paused"
 	case q.Stalled:
 		state = "stalled"
+	case q.HeldBack > 0:
+		state = "held back"
 	}
 	if q.DeleteWhenIdle > 0 {
 		state += ", temporary"

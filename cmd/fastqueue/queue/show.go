@@ -56,6 +56,9 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 		if q.Stalled {
 			fmt.Fprintln(t, "stalled\tyes, its quota stops deliveries; see \"fastqueue quota list\"")
 		}
+		if q.HeldBack > 0 {
+			fmt.Fprintf(t, "held back\t%d of the ready jobs, by its quota; see \"fastqueue quota list\"\n", q.HeldBack)
+		}
 		fmt.Fprintf(t, "messages\t%d of %d\n", q.MessageCount, q.MaxLength)
 		fmt.Fprintf(t, "  delayed\t%d\n", q.Delayed)
 		if q.Waiting > 0 {

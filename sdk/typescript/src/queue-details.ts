@@ -28,6 +28,8 @@ export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>
   finishedBytes?: number;
   /** The quota of the queue stops its deliveries. */
   stalled?: boolean;
+  /** The ready jobs that the quota does not let begin yet. */
+  heldBack?: number;
   /** The leased jobs, and the ready ones that could start now. */
   demand?: number;
   /** The jobs that a topic has accepted. */
