@@ -86,10 +86,12 @@ func TestStreamsAndPollsShareConnections(t *testing.T) {
 	runOnRealNode(t, []rigTest{{"one leaks polls and another streams", func(r *rig) {
 		r.serve(Config{Limits: Limits{Connections: 64}})
 		connections := r.server.connections
+		id, _ := r.startJob(r.queue, kept)
+		wait := fmt.Sprintf(`{"Action":"PeekMessage","WaitTimeSeconds":20,"MessageId":%q}`, id)
 		ctx, cancel := context.WithCancel(r.t.Context())
 		defer cancel()
 		for range 48 {
-			r.begin(ctx, "POST", "/v1/queue/"+r.queue, `{"Action":"ReceiveMessage","WaitTimeSeconds":20}`)
+			r.begin(ctx, "POST", "/v1/queue/"+r.queue, wait)
 		}
 		r.until("the long polls", func() bool { return usedOf(connections) == 48 })
 		leaking, _ := r.newKey()
