@@ -28,6 +28,7 @@ func (s *Server) openStream(ctx context.Context, r *request) (any, error) {
 			return nil, err
 		}
 	}
+	r.connection.Release() // the stream counts this connection from now on
 	admitted, err := s.streams.Admit(r.http, r.caller.ID, p.Get("session"))
 	if err != nil {
 		return nil, err // reply would accept even an empty Upgrade
