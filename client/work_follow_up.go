@@ -11,8 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 // waitLogPause is the time between two reports of a job that waits for room.
@@ -98,8 +96,7 @@ func (e *ending) rejection(err error) error {
 // missingTarget returns the error of an App's job that sends to a missing queue, and otherwise nil.
 // Only the attempt fails, because another part of the application may be deployed later.
 func (w *worker) missingTarget(e *ending, err error) error {
-	queues, _ := w.values.Value(apphook.Queues{}).([]string)
-	if !hasCode(err, CodeQueueNotFound) || !slices.Contains(queues, w.queue) {
+	if !hasCode(err, CodeQueueNotFound) || !w.isOfApp() {
 		return nil
 	}
 	queue, _ := e.obstacle(err)

@@ -32,6 +32,7 @@ type job struct {
 
 	polled    bool // it comes from a request
 	verifying bool // see verify
+	isLong    bool // see warnIfLong
 
 	blockedSaves int16 // steps that wait for room for their messages
 

@@ -107,6 +107,7 @@ func (w *worker) check(j *job, now time.Time) {
 		if limit := w.o.TimeLimit; limit > 0 && j.timeUsed(now) >= limit {
 			j.end(ErrTimeLimit, now.Add(limitHangTime))
 		}
+		w.warnIfLong(j, now)
 		w.checkLease(j, now)
 	}
 }

@@ -49,7 +49,7 @@ func (c *Client) WorkQueues(ctx context.Context, o WorkerOptions, handlers ...Ha
 		own.Concurrency, own.TimeLimit = min(cmp.Or(h.Concurrency, o.Concurrency), o.Concurrency), cmp.Or(h.TimeLimit, o.TimeLimit)
 		workers[i] = c.newWorker(ctx, h.Queue, own, h.Job, mu)
 	}
-	if len(workers) > 1 {
+	if len(workers) > 1 && !workers[0].isOfApp() { // an App has slots for all its queues
 		shareSlots(workers, o)
 	}
 	defer stopWhenEmpty(workers)()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -107,20 +106,6 @@ func TestRunJob(t *testing.T) {
 	report := app.Define[app.Dead[doc], app.Dead[doc]](app.New("a"), "report").Handle(echo)
 	got, _ := clienttest.RunJob(t.Context(), report, dead)
 	equal(t, got, dead)
-}
-
-func TestLongRunWarnsOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		logged := captureLog(t)
-		job := app.Define[time.Duration, app.None](app.New("a"), "sleep")
-		job.Handle(func(_ context.Context, _ client.Delivery, d time.Duration) (app.None, error) {
-			time.Sleep(d)
-			return nil, nil
-		})
-		clienttest.RunJob(t.Context(), job, 9*time.Minute)
-		clienttest.RunJob(t.Context(), job, time.Hour)
-		equal(t, strings.Count(logged.String(), "ten minutes"), 1)
-	})
 }
 
 type positive int

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -39,10 +38,6 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	for name, value := range attributes {
 		*value = d.Attributes[name].StringValue
 	}
-	id := d.MessageID
-	defer time.AfterFunc(10*time.Minute, func() {
-		slog.Warn("fastqueue: a job has run for ten minutes; see TimeLimit", "queue", j.name, "id", id)
-	}).Stop()
 	out, err := j.handle(ctx, d, in)
 	if _, isNone := any(out).(None); err != nil || isNone || !d.IsKept() {
 		return err

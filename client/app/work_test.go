@@ -10,11 +10,9 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
-	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/client/app"
-	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
 // testHealth starts a worker before its node can be reached, and stops it during a job.
@@ -64,27 +62,4 @@ func testHealth(s scene) {
 	finish <- 7
 	equal(s, <-ended, nil)
 	equal(s, must(ref.Result(s.ctx)), 7)
-}
-
-// BenchmarkWork compares the worker of an App with a plain one on the same queue.
-func BenchmarkWork(b *testing.B) {
-	node := clienttest.Start(b)
-	captureLog(b)
-	for _, layer := range []string{"client", "app"} {
-		b.Run(layer, func(b *testing.B) {
-			a, ctx := app.New("bench"), b.Context()
-			node.Bind(b, a)
-			job := app.Define[int, int](a, "job").Handle(echo)
-			for left := b.N; left > 0; left -= client.MaxBatch {
-				must(job.SendBatch(ctx, make([]int, min(left, client.MaxBatch))))
-			}
-			b.ResetTimer()
-			if layer == "app" {
-				equal(b, a.Work(ctx, app.WorkOptions{UntilEmpty: true}), nil)
-			} else {
-				o := client.WorkerOptions{Concurrency: 10, UntilEmpty: true}
-				equal(b, node.Client.Work(ctx, job.Queue(), o, client.JSONJob(echo[int])), nil)
-			}
-		})
-	}
 }
