@@ -1,11 +1,14 @@
+import asyncio
 import itertools
 import threading
 import time
+from unittest.mock import Mock
 
 import pytest
 from conftest import PATIENCE
 
 from fastqueue import Client, InvalidError, Worker
+from fastqueue._engine._share import Share
 
 
 @pytest.fixture
@@ -59,6 +62,23 @@ def test_short_jobs_of_one_queue_do_not_starve_another(queues):
         queue.send_many(range(3000))
     run(queues, lambda job: ran.append(job.queue), concurrency=2)
     assert len(ran) == 6000 and len(list(itertools.groupby(ran))) > 3
+
+
+def test_a_queue_fetches_ahead_only_while_the_others_are_empty():
+    async def check():
+        share = Share(10, True, Mock())
+        busy = Mock(concurrency=10, held=0, load=lambda: (0, 0, 30), own_room=lambda: (10, 20))
+        other = Mock(concurrency=10, held=0, load=lambda: (0, 0, 0), own_room=lambda: (10, 0))
+        share.add(busy)
+        share.add(other)
+        for now in range(4):  # neither fills its offer
+            share._plan(now)
+        assert share.room(busy) == (10, 20)
+        share.deliver(busy, 10)
+        share.deliver(other, 10)
+        assert share.room(busy) == (10, 0)
+
+    asyncio.run(check())
 
 
 def test_until_empty_follows_jobs_but_skips_paused_and_delayed_ones(queues, fastqueue_client, key_with):

@@ -23,6 +23,7 @@ _names = itertools.count(1)
 
 class Member(Protocol):
     concurrency: int
+    held: int
 
     def load(self) -> tuple[int, int, int]:
         """Returns how many of its jobs have a slot, how many could take one, and how many began in the last step."""
@@ -50,6 +51,7 @@ class Share:
         """Makes the streams ask for the room of all queues."""
         self._takes_turns = takes_turns
         self._line: list[Member] = []  # the first one has the turn
+        self.busy: list[Member] = []  # those of the line that can have jobs, so that idle queues slow no job
         self._offers: dict[Member, _Offer] = {}
         self._rooms: dict[Member, tuple[int, int]] = {}
         self._lent: set[object] = set()  # running jobs whose slots others can use
@@ -65,7 +67,7 @@ class Share:
     def free_for(self, member: Member) -> int:
         """Returns the free slots, without those that the queues before this one are about to take."""
         free, is_before = self.limit + len(self._lent), True
-        for one in self._line:
+        for one in self.busy:
             running, startable, _ = one.load()
             is_before = is_before and one is not member
             free -= running + (startable if is_before else 0)
@@ -75,14 +77,16 @@ class Share:
         if self._takes_turns and now - self._turned > _SHORTEST_TURN:
             after = self._line.index(member) + 1
             self._line, self._turned = self._line[after:] + self._line[:after], now
+            self.busy.sort(key=self._line.index)
             self._start_others(member)
 
     def free(self, member: Member) -> None:
-        self._start_others(member)
+        if len(self.busy) > 1:
+            self._start_others(member)
         self.wake()
 
     def _start_others(self, member: Member) -> None:
-        for one in self._line:
+        for one in self.busy:
             if one is not member:
                 one.start_next()
 
@@ -110,6 +114,8 @@ class Share:
         self.wake()
 
     def deliver(self, member: Member, count: int) -> None:
+        if member not in self.busy:
+            self.busy = sorted([*self.busy, member], key=self._line.index)
         offer = self._offers[member]
         if count >= offer.size:
             offer.since, offer.empty_at = math.inf, None
@@ -124,6 +130,7 @@ class Share:
         return self._rooms[member]
 
     def _plan(self, now: float) -> None:
+        self.busy = [one for one in self.busy if one.held or one.load()[0]]
         running, startable, begun = map(sum, zip(*(one.load() for one in self._line), strict=True))
         running -= len(self._lent)
         is_fast = self.limit > 0 and begun >= self.limit * max(4, len(self._line) / 2)
@@ -136,7 +143,7 @@ class Share:
             if left <= 0 or (is_asking and not seems_empty):
                 size = ahead = 0
             elif not is_fast:
-                size, ahead = max(min(size, left), 0), 0
+                size, ahead = max(min(size, left), 0), ahead if ahead and self._has_no_rival(one) else 0
                 if offer.empty_at is None:
                     left -= size
                 elif size and now - offer.empty_at > _FRESH:
@@ -149,6 +156,10 @@ class Share:
             self._rooms[one] = size, ahead
         if due < math.inf and self._timer is None:
             self._timer = self._loop.call_later(due - now + 0.001, self._ring)
+
+    def _has_no_rival(self, member: Member) -> bool:
+        """Such a queue fetches ahead as with its own slots. Otherwise the round trips to a distant node would limit its rate."""
+        return self._takes_turns and all(one is member or offer.empty_at is not None for one, offer in self._offers.items())
 
     def _ring(self) -> None:
         self._timer = None

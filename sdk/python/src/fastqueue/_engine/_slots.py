@@ -186,8 +186,8 @@ class Slots:
         if gate.is_closed or not self._waiting:
             return 0
         free = self.concurrency - len(self._running) - len(self._deleting)
-        if self._share:
-            free = min(free, self._share.free_for(self))
+        if (share := self._share) and (len(share.busy) > 1 or share.limit < self.concurrency):
+            free = min(free, share.free_for(self))
         return min(free, len(self._waiting)) if free > 0 else 0
 
     def start_next(self) -> None:
@@ -205,17 +205,18 @@ class Slots:
                 self._is_stalled = False
                 self._stream.wake()
             while (self._confirmed or self._startable()) and not self._is_stopped():
+                now = time.monotonic()
                 if self._confirmed:
                     lease = self._confirmed.popleft()
                 else:
                     self._running.add(lease := self._waiting.popleft())
                     gate.running += 1
                     if self._share:
-                        self._share.begin(self, time.monotonic())
+                        self._share.begin(self, now)
                     if lease.is_last:
                         self._renew(lease)
                         continue
-                if (now := time.monotonic()) > lease.renew_at:  # the process was suspended
+                if now > lease.renew_at:  # the process was suspended
                     self._return_unbegun(lease)
                     continue
                 lease.began = now
