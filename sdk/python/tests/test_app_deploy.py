@@ -76,6 +76,21 @@ def test_rename_and_prune(fastqueue_client, warnings):
     assert app.sync(prune=True) == [] and mail.queue.details()["ready"] == 1
 
 
+def test_only_sync_keeps_a_subscription_ended(key_with):
+    old, _, mail = declare()
+    old.sync()
+    new = App("a")
+    new.job(nothing, name="mail")
+    new.sync()
+    old.work(until_empty=True)
+    assert mail.queue.details()["topics"] == []
+    subprocess.run(["fastqueue", "apply", "-f", "-"], input=json.dumps(new.export()), text=True, check=True)
+    with pytest.raises(AuthError, match=r"a\.mail"):
+        declare(key_with("send a.*", "receive a.*"))[1].send(1)
+    old.work(until_empty=True)
+    assert mail.queue.details()["topics"] == ["a.ready"]
+
+
 def test_small_api_keys_work_after_export(key_with, warnings):
     app, topic, mail = declare(key_with("send a.*", "receive a.*"))
     for request in mail.send, topic.send, app.work, app.sync:
