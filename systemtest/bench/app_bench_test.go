@@ -1,30 +1,38 @@
+//go:build linux
+
 package bench
 
 import (
-	"fmt"
-	"os"
+	"flag"
+	"math"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-const appQueue = "bench.count"
+const appPython = "../../sdk/python/.venv/bin/python"
 
-// BenchmarkAppWorker compares the worker of App with that of the client. An iteration is one round
-// with both. It needs "check.sh install" of the libraries for Python and TypeScript.
+var (
+	appTypes = flag.Int("app-types", 12, "the job types of BenchmarkAppWorker, of which one has jobs")
+	appLayer = flag.String("app-layer", "app", `"client" compares the client's worker with itself`)
+)
+
+// BenchmarkAppWorker compares the worker of App with that of the client. An iteration starts both,
+// and lets them drain their queues in turn for eight seconds. It needs "check.sh install" of the
+// libraries for Python and TypeScript.
 func BenchmarkAppWorker(b *testing.B) {
-	const python = "../../sdk/python/.venv/bin/python"
 	for _, kind := range []string{"threads", "asyncio"} {
-		b.Run("python-"+kind, func(b *testing.B) { compareWorkers(b, python, "testdata/worker.py", kind) })
+		b.Run("python-"+kind, func(b *testing.B) { compareWorkers(b, appPython, "testdata/worker.py", kind) })
 	}
 	b.Run("typescript", func(b *testing.B) { compareWorkers(b, "node", "testdata/worker.mjs") })
 	b.Run("go", func(b *testing.B) {
@@ -38,103 +46,114 @@ func BenchmarkAppWorker(b *testing.B) {
 }
 
 func compareWorkers(b *testing.B, program ...string) {
-	const firstJobs, secondsPerRun = 10_000, 1.5
-	c := harness.StartNodes(b, harness.Program(b), 1)
-	w := appWorkers{b: b, api: harness.AdminClient(b, c), program: program}
-	key, err := w.api.CreateAPIKey(b.Context(), "bench", []string{"manage bench.*"}, 0)
-	must(b, err)
-	w.env = []string{"FASTQUEUE_URL=" + c.URLs(0)[0], "FASTQUEUE_API_KEY=" + key.Key}
-	w.finish(w.start("sync"))
-	jobs := int(w.drain("client", firstJobs).jobsPerSecond * secondsPerRun)
-
-	var rateRatios, cpuRatios []float64
+	const warmUpJobs, jobs, timePerIteration = 10_000, 2000, 8 * time.Second
+	node := startAppNode(b)
+	start := func(command, app string) *nodes.Process {
+		return node.start(".", slices.Concat(program, []string{command, app, strconv.Itoa(*appTypes)})...)
+	}
+	apps := []string{"a", "b"}
+	for _, app := range apps {
+		node.finish(start("sync", app))
+	}
+	var rateRatios, cpuRatios, rates, cpuTimes []float64
 	for b.Loop() {
-		// In this order, a node that slows down with its finished jobs affects both workers equally.
-		client1, app1 := w.drain("client", jobs), w.drain("app", jobs)
-		app2, client2 := w.drain("app", jobs), w.drain("client", jobs)
-		b.Logf("%d jobs; client: %v and %v; App: %v and %v", jobs, client1, client2, app1, app2)
-		rateRatios = append(rateRatios,
-			(app1.jobsPerSecond+app2.jobsPerSecond)/(client1.jobsPerSecond+client2.jobsPerSecond))
-		cpuRatios = append(cpuRatios, (app1.cpuSecondsPerJob+app2.cpuSecondsPerJob)/
-			(client1.cpuSecondsPerJob+client2.cpuSecondsPerJob))
+		slices.Reverse(apps)
+		workers := []*nodes.Process{start("client", apps[0]), start(*appLayer, apps[1])}
+		for i := range workers {
+			node.drain(workers[i], apps[i]+".job0", warmUpJobs)
+		}
+		for began := time.Now(); time.Since(began) < timePerIteration; {
+			var seconds, cpu [2]float64
+			for i := range workers {
+				seconds[i], cpu[i] = node.drain(workers[i], apps[i]+".job0", jobs)
+			}
+			rateRatios = append(rateRatios, seconds[0]/seconds[1])
+			cpuRatios = append(cpuRatios, cpu[1]/cpu[0])
+			rates, cpuTimes = append(rates, jobs/seconds[0]), append(cpuTimes, cpu[0]/jobs)
+		}
+		for _, worker := range workers {
+			must(b, worker.Signal(syscall.SIGTERM))
+			node.finish(worker)
+		}
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(median(rateRatios), "rate-ratio")
-	b.ReportMetric(median(cpuRatios), "cpu-ratio")
+	b.Logf("client: %.0f jobs/s, %.1f CPU µs/job", median(rates), median(cpuTimes)*1e6)
+	reportMedian(b, "rate-ratio", rateRatios)
+	reportMedian(b, "cpu-ratio", cpuRatios)
 }
 
-type drainRun struct{ jobsPerSecond, cpuSecondsPerJob float64 }
-
-func (r drainRun) String() string {
-	return fmt.Sprintf("%.0f jobs/s, %.1f CPU µs/job", r.jobsPerSecond, r.cpuSecondsPerJob*1e6)
+// reportMedian also logs the median's confidence interval, which assumes independent rounds.
+func reportMedian(b *testing.B, unit string, values []float64) {
+	slices.Sort(values)
+	n := len(values)
+	outside := max(0, int(float64(n)/2-0.98*math.Sqrt(float64(n)))-1)
+	b.Logf("%s: %.3f to %.3f (95 %%, %d rounds)", unit, values[outside], values[n-1-outside], n)
+	b.ReportMetric(median(values), unit)
 }
 
-// appWorkers runs one of the programs in testdata.
-type appWorkers struct {
-	b            *testing.B
-	api          *client.Client
-	program, env []string
+// appNode is a node with programs that use it.
+type appNode struct {
+	b   *testing.B
+	api *client.Client
+	env []string
 }
 
-func (w appWorkers) start(argument string) *nodes.Process {
-	cmd := exec.CommandContext(w.b.Context(), w.program[0], w.program[1:]...)
-	cmd.Args, cmd.Env = append(cmd.Args, argument), w.env
-	p, err := nodes.StartProcess(argument, cmd, filepath.Join(w.b.TempDir(), "output"), nil)
-	must(w.b, err)
+func startAppNode(b *testing.B) appNode {
+	c := harness.StartNodes(b, harness.Program(b), 1)
+	api := harness.AdminClient(b, c)
+	key, err := api.CreateAPIKey(b.Context(), "bench", []string{"manage *"}, 0)
+	must(b, err)
+	return appNode{b, api, []string{"FASTQUEUE_URL=" + c.URLs(0)[0], "FASTQUEUE_API_KEY=" + key.Key}}
+}
+
+func (n appNode) start(dir string, command ...string) *nodes.Process {
+	cmd := exec.CommandContext(n.b.Context(), command[0], command[1:]...)
+	cmd.Dir, cmd.Env = dir, n.env
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	p, err := nodes.StartProcess(cmd.String(), cmd, filepath.Join(n.b.TempDir(), "output"), nil)
+	must(n.b, err)
 	return p
 }
 
-func (w appWorkers) finish(p *nodes.Process) {
-	if code, err := p.Wait(w.b.Context()); err != nil || code != 0 {
-		w.b.Fatalf("%s: %s\n%s", p.Name, p.Result(), p.LastOutput())
+func (n appNode) finish(p *nodes.Process) {
+	if code, err := p.Wait(n.b.Context()); err != nil || code != 0 {
+		n.b.Fatalf("%s: %s\n%s", p.Name, p.Result(), p.LastOutput())
 	}
 }
 
-// drain fills the queue, and measures a new worker from 20 % to 95 % of the jobs.
-func (w appWorkers) drain(worker string, jobs int) drainRun {
+// drain fills a paused queue, and measures its worker from the resume until the queue is empty.
+func (n appNode) drain(worker *nodes.Process, queue string, jobs int) (seconds, cpuSeconds float64) {
+	n.setPaused(queue, true)
 	all := slices.Repeat([]client.Message{{Body: `{"number":7}`}}, jobs)
 	for batch := range slices.Chunk(all, client.MaxBatch) {
-		_, err := w.api.SendBatch(w.b.Context(), appQueue, batch)
-		must(w.b, err)
+		_, err := n.api.SendBatch(n.b.Context(), queue, batch)
+		must(n.b, err)
 	}
-	p := w.start(worker)
-	leftAtStart := w.waitUntilLeft(p, jobs*4/5)
-	began, cpuAtStart := time.Now(), processCPU(w.b, p)
-	done := float64(leftAtStart - w.waitUntilLeft(p, jobs/20))
-	run := drainRun{done / time.Since(began).Seconds(), (processCPU(w.b, p) - cpuAtStart) / done}
-	if done < float64(jobs)/3 {
-		w.b.Fatalf("only %.0f of %d jobs were measured", done, jobs)
-	}
-	w.waitUntilLeft(p, 0)
-	must(w.b, p.Signal(syscall.SIGTERM))
-	w.finish(p)
-	return run
-}
-
-// waitUntilLeft returns the length of the queue as soon as it is at most limit.
-func (w appWorkers) waitUntilLeft(worker *nodes.Process, limit int) int {
-	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		q, err := w.api.Queue(w.b.Context(), appQueue)
-		must(w.b, err)
-		if int(q.MessageCount) <= limit {
-			return int(q.MessageCount)
+	began, cpuAtStart := time.Now(), processCPU(n.b, worker)
+	n.setPaused(queue, false)
+	for {
+		q, err := n.api.Queue(n.b.Context(), queue)
+		must(n.b, err)
+		if q.MessageCount == 0 {
+			return time.Since(began).Seconds(), processCPU(n.b, worker) - cpuAtStart
 		}
 		if worker.Exited() || time.Since(began) > harness.Patience {
-			w.b.Fatalf("%s has left %d jobs:\n%s", worker.Name, q.MessageCount, worker.LastOutput())
+			n.b.Fatalf("%s has left %d jobs:\n%s", worker.Name, q.MessageCount, worker.LastOutput())
 		}
+		time.Sleep(time.Millisecond + time.Duration(q.Ready)*5*time.Microsecond) // most exact at the end
 	}
 }
 
-// processCPU returns the CPU seconds of a running process.
-func processCPU(b *testing.B, p *nodes.Process) (seconds float64) {
-	const ticksPerSecond = 100
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
-	must(b, err)
-	_, afterName, _ := strings.Cut(string(stat), ")")
-	for _, field := range strings.Fields(afterName)[11:13] { // utime and stime
-		ticks, err := strconv.ParseFloat(field, 64)
-		must(b, err)
-		seconds += ticks / ticksPerSecond
-	}
-	return seconds
+func (n appNode) setPaused(queue string, paused bool) {
+	_, err := n.api.UpdateQueue(n.b.Context(), queue, client.QueueUpdate{Paused: &paused})
+	must(n.b, err)
+}
+
+// processCPU returns the CPU seconds of a running process. /proc would round them to 10 ms.
+func processCPU(b *testing.B, p *nodes.Process) float64 {
+	clock := int32(^p.PID()<<3 | 2) // what clock_getcpuclockid returns
+	var used unix.Timespec
+	must(b, unix.ClockGettime(clock, &used))
+	return time.Duration(used.Nano()).Seconds()
 }

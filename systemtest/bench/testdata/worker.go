@@ -1,4 +1,5 @@
-// A worker of BenchmarkAppWorker. Its argument is "sync", "app" or "client".
+// A worker of BenchmarkAppWorker. Its arguments are "sync", "app" or "client", the name of the App,
+// and the number of job types.
 package main
 
 import (
@@ -6,6 +7,8 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"strconv"
+	"sync"
 	"syscall"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -21,20 +24,32 @@ func count(_ context.Context, _ client.Delivery, in item) (int, error) { return 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	bench := app.New("bench")
-	app.Define[item, int](bench, "count").Handle(count)
-	c, err := bench.Client()
-	if err != nil {
-		log.Fatal(err)
+	bench := app.New(os.Args[2])
+	types, err := strconv.Atoi(os.Args[3])
+	check(err)
+	var queues []string
+	for i := range types {
+		queues = append(queues, app.Define[item, int](bench, "job"+strconv.Itoa(i)).Handle(count).Queue())
 	}
+	c, err := bench.Client()
+	check(err)
 	switch os.Args[1] {
 	case "sync":
 		_, err = bench.Sync(ctx)
+		check(err)
 	case "app":
-		err = bench.Work(ctx)
+		check(bench.Work(ctx))
 	default:
-		err = c.Work(ctx, "bench.count", client.WorkerOptions{Concurrency: 10}, client.JSONJob(count))
+		var workers sync.WaitGroup
+		options := client.WorkerOptions{Concurrency: 10}
+		for _, queue := range queues {
+			workers.Go(func() { check(c.Work(ctx, queue, options, client.JSONJob(count))) })
+		}
+		workers.Wait()
 	}
+}
+
+func check(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}

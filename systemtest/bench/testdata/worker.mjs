@@ -1,14 +1,18 @@
-// A worker of BenchmarkAppWorker. Its argument is "sync", "app" or "client".
+// A worker of BenchmarkAppWorker. Its arguments are "sync", "app" or "client", the name of the App,
+// and the number of job types.
 import { App, Client } from "../../../sdk/typescript/dist/index.js";
 
 const validate = (value) => (Number.isInteger(value?.number) ? { value } : { issues: [{ message: "no number" }] });
 const payload = { "~standard": { version: 1, vendor: "bench", validate } };
 const count = async (job) => job.data.number;
 
-const app = new App("bench");
-app.job("count", { payload }, count);
+const [command, name, types] = process.argv.slice(2);
+const app = new App(name);
+const jobs = Array.from({ length: Number(types) }, (_, i) => app.job(`job${i}`, { payload }, count));
 
-const command = process.argv[2];
 if (command === "sync") await app.sync();
 else if (command === "app") await app.work();
-else await new Client().queue("bench.count", { payload }).work(count, { concurrency: 10 });
+else {
+  const client = new Client();
+  await Promise.all(jobs.map((job) => client.queue(job.name, { payload }).work(count, { concurrency: 10 })));
+}

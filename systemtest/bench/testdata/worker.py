@@ -1,10 +1,10 @@
-"""A worker of BenchmarkAppWorker. Arguments: "threads" or "asyncio", and "sync", "app" or "client"."""
+"""A worker of BenchmarkAppWorker. Arguments: "threads" or "asyncio", and then those of worker.go."""
 
 import sys
 from dataclasses import dataclass
 from typing import Any
 
-from fastqueue import App, Client, Job
+from fastqueue import App, Client, Job, Worker
 
 
 @dataclass
@@ -20,14 +20,17 @@ async def count_async(job: Job[Item]) -> int:
     return job.data.number
 
 
-kind, command = sys.argv[1:]
+kind, command, name, types = sys.argv[1:]
 handler: Any = count if kind == "threads" else count_async
-app = App("bench")
-app.job(name="count")(handler)
+app = App(name)
+jobs = [app.job(name=f"job{i}")(handler) for i in range(int(types))]
 
 if command == "sync":
     app.sync()
 elif command == "app":
     app.work()
 else:
-    Client().queue("bench.count", payload=Item, result=int).work(handler, concurrency=10)
+    client, worker = Client(), Worker()
+    for one in jobs:
+        worker.add(client.queue(one.name, payload=Item, result=int), handler, concurrency=10)
+    worker.run()
