@@ -60,9 +60,10 @@ func (n *Node) spareBytes(r *replica.Replica) int64 {
 	return 0
 }
 
-// trimmingHelps reports whether sends can go on although disks are low.
+// trimmingHelps reports whether sends can go on although disks are low. Spared jobs give one
+// grace, but do not prolong it.
 func (n *Node) trimmingHelps(r *replica.Replica) bool {
-	if r.FSM().FinishedJobs() > 0 {
+	if r.FSM().CanTrim(n.spareBytes(r)) || r.FSM().FinishedJobs() > 0 && !n.mostDisksLow.Load() {
 		n.hadFinished.Store(new(time.Now()))
 	}
 	had := n.hadFinished.Load()

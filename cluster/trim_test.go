@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -118,5 +119,22 @@ func TestSendsFailIfTrimmingFreesNothing(t *testing.T) {
 		c.sendUntil("time to pass", after(trimGrace-4*diskInterval))
 		time.Sleep(6 * diskInterval)
 		c.wantSendsRejected()
+	})
+}
+
+func TestSparedJobsDoNotProlongTheGrace(t *testing.T) {
+	t.Parallel()
+	disks := newTestDisks()
+	virtual(t, "bolt", 3, disks.use, func(c *virtualCluster) {
+		c.finishJobs(1)
+		c.send(0, "q", strings.Repeat("x", 50_000))
+		time.Sleep(2 * diskInterval)
+		disks.setAll(veryLow)
+		c.sendUntil("time to pass", after(trimGrace-4*diskInterval))
+		time.Sleep(8 * diskInterval)
+		c.wantSendsRejected()
+		if c.finishedJobs() != 1 {
+			c.t.Error("the finished job was not spared")
+		}
 	})
 }

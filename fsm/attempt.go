@@ -29,7 +29,7 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	if isRetry && m.mustEnd && !died && to == q {
 		next, at = cancelled, 0
 	}
-	m.resumes, m.output = m.resumes && !isRetry, ""
+	m.resumes, m.output = m.resumes && !isRetry || q.retriesFirst(m), ""
 	if reason == "" {
 		s.uncount(q, m)
 		s.takeBackTries(q, m)

@@ -16,7 +16,7 @@ func Demand(q *fsmpb.QueueInfo, clusterPaused bool) uint64 {
 	leases := cmp.Or(settings.GetMaxLeased(), MaxLeasesPerQueue)
 	more := min(q.Ready-q.HeldBack, leases-min(leases, q.Leased))
 	for _, rate := range [...]uint64{uint64(settings.GetMaxPerSecond()), uint64(settings.GetMaxPerPeriod())} {
-		more = min(more, cmp.Or(rate, more))
+		more = min(more, q.Resuming+cmp.Or(rate, more))
 	}
 	return q.Leased + more
 }

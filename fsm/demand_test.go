@@ -11,6 +11,7 @@ func TestDemand(t *testing.T) {
 	for name, test := range map[string]struct {
 		settings          *settings
 		ready, held, want uint64
+		resuming          uint64
 		stalled, paused   bool
 	}{
 		"no limits":          {ready: 100, want: 105},
@@ -22,11 +23,12 @@ func TestDemand(t *testing.T) {
 		"max_per_period":     {settings: &settings{MaxPerSecond: 7, MaxPerPeriod: 3}, ready: 100, want: 8},
 		"paused queue":       {settings: &settings{Paused: 1}, ready: 100, want: 5},
 		"paused cluster":     {paused: true, ready: 100, want: 5},
+		"resuming":           {settings: &settings{MaxPerSecond: 1}, ready: 300, resuming: 200, want: 206},
 		"held back":          {ready: 100, held: 98, want: 7},
 		"stalled":            {stalled: true, ready: 100, want: 5},
 	} {
 		q := &fsmpb.QueueInfo{Settings: test.settings, Ready: test.ready, Leased: 5, Delayed: 9, Dead: 9, Stalled: test.stalled}
-		q.HeldBack = test.held
+		q.HeldBack, q.Resuming = test.held, test.resuming
 		if got := Demand(q, test.paused); got != test.want {
 			t.Errorf("%s: the demand is %d, want %d", name, got, test.want)
 		}

@@ -7,7 +7,7 @@ import (
 
 // With IfExists_ONCE, a key is the ID of a workflow. A send is a duplicate of each job with the key
 // that has run or still can: an open, dead or done one, and a dead letter. The deduplication window
-// remembers a done job that is not kept.
+// remembers a done job that is not kept, and a trimmed one gets a window for the rest of its time.
 
 // earlierRun returns the job of which a send with IfExists_ONCE is a duplicate, or 0. except is a
 // sender that is about to end. If that has the key itself, only open jobs count, so it can continue.
@@ -54,5 +54,37 @@ func (s *state) forgetOnce(q *queue, m *message) {
 	}
 	if own.queue != q {
 		s.removeNote(own.queue, m.number)
+	}
+}
+
+// onceKeyOf returns the text of the key that must outlast a finished job if it is trimmed, or "".
+func (s *state) onceKeyOf(q *queue, j finishedJob) string {
+	if j.flags.state() != done || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
+		return ""
+	}
+	m, _ := s.storedOrFinished(q, j.number)
+	if !m.once {
+		return ""
+	}
+	value, _ := s.batch.Get(store.IndexOfKey(q.rec.Id, j.number))
+	if e, ok := decodeIndexEntry(value); ok { // saves reading the content
+		return e.text
+	}
+	return keyText(q.rec.Settings, m.group, s.content(q, j.number).Key)
+}
+
+// rememberOnce takes the key of a trimmed job, unless it has it for as long or another job has it.
+func (s *state) rememberOnce(q *queue, text string, k takenKey) {
+	value, isTaken := s.batch.Get(store.KeyKey(q.rec.Id, text))
+	old, _ := decodeKey(value)
+	if isTaken && (old.number != k.number || old.until >= k.until) {
+		return
+	}
+	if isTaken {
+		s.endWindow(q, old.moment(), text)
+	}
+	// After a change of deduplicate_per_group, the job's window can have another text.
+	if _, exists := s.batch.Get(store.TimelineKey(q.rec.Id, byte(taken), k.until, k.number)); !exists {
+		s.writeKey(q, text, k)
 	}
 }

@@ -114,6 +114,14 @@ func (s *state) takeKey(q *queue, m *message, key string, window uint32) {
 		m.uniqueKey = text
 	} else {
 		k.until = s.now + int64(window)*1000
+	}
+	s.writeKey(q, text, k)
+	s.changes.Subjects = append(s.changes.Subjects, Subject{Name: key})
+}
+
+// writeKey writes the records of a key that was free.
+func (s *state) writeKey(q *queue, text string, k takenKey) {
+	if k.until != 0 {
 		at := k.moment()
 		s.batch.Add(store.TimelineKey(q.rec.Id, byte(taken), at.at, at.number), []byte(text))
 		q.keys.insert(at)
@@ -121,7 +129,6 @@ func (s *state) takeKey(q *queue, m *message, key string, window uint32) {
 	}
 	s.batch.Add(store.KeyKey(q.rec.Id, text), k.encode())
 	q.rec.Keys++
-	s.changes.Subjects = append(s.changes.Subjects, Subject{Name: key})
 }
 
 // freeUnique frees the key that belongs to a message, if there is one.

@@ -30,7 +30,7 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 		}
 		a, e := s.admitMessage(by, q, m, parent)
 		if e == nil && parent == nil {
-			if err := s.rejectsSend(by, q, m, a.older); err != nil {
+			if err := s.rejectsSend(by, q, m, a); err != nil {
 				e = &fsmpb.SendException{Error: err}
 			}
 		}

@@ -143,7 +143,11 @@ func olderFinished(a, b *modelMessage) int {
 func (m *model) trim(q *modelQueue) {
 	q.toTrim = max(0, q.toTrim-1)
 	q.trimmed++
-	m.removeEarly(q, slices.MinFunc(q.finished, olderFinished))
+	x := slices.MinFunc(q.finished, olderFinished)
+	m.removeEarly(q, x)
+	if x.once && x.place == "done" && x.atMS > m.now {
+		m.rememberRun(q, x)
+	}
 }
 
 func (m *model) trimFinished(percent int, spare int64) *fsmpb.Result {

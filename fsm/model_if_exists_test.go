@@ -169,3 +169,14 @@ func (m *model) warnOfLost(signals []*fsmpb.Step) {
 		m.warn(WarnUnreadSignals, e.Name)
 	}
 }
+
+// rememberRun keeps the key of a trimmed job taken until the job would have expired.
+func (m *model) rememberRun(q *modelQueue, x *modelMessage) {
+	text := cmp.Or(x.name, q.inGroup(x.group, x.key))
+	m.freeKeys(q, func(k *modelKey) bool { return k.text == text && k.number == x.number && k.untilMS < x.atMS })
+	collides := func(k *modelKey) bool { return k.text == text || k.number == x.number && k.cleanupMS() == x.atMS }
+	if !slices.ContainsFunc(q.keys, collides) {
+		q.keys = append(q.keys, &modelKey{text, x.number, x.atMS})
+		m.wakeBy(q, "keys", x.atMS)
+	}
+}

@@ -21,7 +21,8 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 		}
 		if x := m.receiver(q, n, nil); x != nil {
 			e := &fsmpb.SendException{Index: uint32(i), Error: m.cannotTake(x, sentSignal(by, n))}
-			if parent == nil && m.quotaRejects(by, q, n, nil) {
+			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule
+			if parent == nil && (isBraked || m.isAt(q, 2) && !x.wait.endsWith(sentSignal(by, n))) {
 				e.Error = &fsmpb.Error{Code: CodeQueueFull}
 			}
 			if e.Error == nil || parent != nil {

@@ -24,6 +24,7 @@ func (m *model) put(q *modelQueue, x *modelMessage, place string, at int64) {
 		q.served[x.group] = q.turn
 	}
 	x.joined = joined
+	q.keepOrder()
 }
 
 // holds reports whether a message is one of those that a group cannot have at the same time in a FIFO queue.

@@ -113,10 +113,12 @@ func (c *comparison) succeed(t *rapid.T, _ string, x *modelMessage) {
 	}
 }
 
-// grow saves a step, goes on with any job of the queue, and often ends the first one.
+// grow saves steps, goes on with any job of the queue, and often ends the first one.
 func (c *comparison) grow(t *rapid.T, _ string, x *modelMessage) {
 	if queue, r := c.lease(t, x.number); r != nil {
-		c.say(t, saveStep(queue, r, &fsmpb.Step{Name: c.speaker.stepName(t)}))
+		for range draw(t, "steps", 1, 3) {
+			c.say(t, saveStep(queue, r, &fsmpb.Step{Name: c.speaker.stepName(t)}))
+		}
 		c.say(t, c.speaker.flowCommand(t, queue))
 		if rarely(t, "end", 2) {
 			c.say(t, mergedAlone(queue, &fsmpb.Operation{Delete: r, Result: c.speaker.result(t)}))

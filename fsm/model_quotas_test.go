@@ -133,9 +133,16 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueu
 	}
 }
 
+func (m *model) isAtCeiling(q *modelQueue) bool {
+	return m.isAt(q, 3) && m.usageOf(m.quotaOf(q)).OpenBytes >= m.quotaOf(q).Ceiling
+}
+
 // mayStall runs before a step or a restart changes a job.
 func (m *model) mayStall(q *modelQueue) {
-	if q.stalledAbove == 0 && m.isAt(q, 3) {
+	if t := m.quotaOf(q); m.isAt(q, 3) && t.Ceiling == 0 {
+		t.Ceiling = m.usageOf(t).OpenBytes + m.usageOf(t).OpenBytes/3
+	}
+	if q.stalledAbove == 0 && m.isAtCeiling(q) {
 		q.stalledAbove = max(1, m.openBytes(q))
 	}
 }
@@ -148,18 +155,22 @@ func (m *model) resumesFirst(q *modelQueue) bool {
 }
 
 // mayHold reports whether a queue can hold back new jobs after a wait has begun.
-func (m *model) mayHold(q *modelQueue) bool {
+func (m *model) mayHold(q *modelQueue, from uint64) bool {
 	t := m.quotaOf(q)
 	if t.GetMaxBytes() == 0 || q.hasRate() && !q.isWorkflow() {
 		return false
 	}
+	begun := q.waiting() + q.count("leased")
+	for _, n := range q.resuming() {
+		begun += uint64(n)
+	}
 	hasChildren := slices.ContainsFunc(q.messages, (*modelMessage).isAwaited)
-	return 2*m.usageOf(t).OpenBytes >= 3*t.MaxBytes && q.waiting() > 0 && !hasChildren
+	return 2*m.usageOf(t).OpenBytes >= 3*t.MaxBytes && q.waiting() > 0 && begun >= from && !hasChildren
 }
 
 func (q *modelQueue) heldBack() (n uint64) {
 	for _, x := range q.messages {
-		if q.holdsNew && x.place == "ready" && !x.resumes {
+		if q.holdsFrom > 0 && x.place == "ready" && !x.resumes {
 			n++
 		}
 	}
@@ -169,7 +180,7 @@ func (q *modelQueue) heldBack() (n uint64) {
 func (m *model) endStalls(t *fsmpb.Quota) {
 	for _, q := range m.queues {
 		if m.quotaOf(q) == t {
-			q.stalledAbove, q.holdsNew = 0, false
+			q.stalledAbove, q.holdsFrom = 0, 0
 		}
 	}
 }
@@ -178,15 +189,20 @@ func (m *model) endStalls(t *fsmpb.Quota) {
 func (m *model) settleQuotas() {
 	m.reached = map[*modelQueue]bool{}
 	for _, q := range m.queues {
-		m.reached[q], q.holdsNew = m.isAt(q, 1), q.holdsNew && m.mayHold(q)
+		if m.reached[q] = m.isAt(q, 1); !m.mayHold(q, q.holdsFrom) {
+			q.holdsFrom = 0
+		}
 		m.note("a quota holds back new jobs", q.heldBack() > 0)
-		if q.stalledAbove != 0 && (m.openBytes(q) <= q.stalledAbove || !m.isAt(q, 3)) {
+		if q.stalledAbove != 0 && (m.openBytes(q) <= q.stalledAbove || !m.isAtCeiling(q)) {
 			m.note("a stalled queue shrinks", m.isAt(q, 3))
 			q.stalledAbove = 0
 		}
 		m.note("a stalled queue has ready jobs", q.stalledAbove != 0 && q.count("ready") > 0)
 	}
 	for _, t := range m.quotas {
+		if t.MaxBytes == 0 || m.usageOf(t).OpenBytes < 3*t.MaxBytes {
+			t.Ceiling = 0
+		}
 		if t.DueMs == 0 && m.keepsTooMuch(t) {
 			m.planTrim(t, m.now+100)
 		}
@@ -247,8 +263,8 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 		if want := [...]int64{m.openBytes(q), m.finishedBytes(q), q.stalledAbove}; got != want {
 			t.Fatalf("the open, finished and stalling bytes of %s are %d, in the model %d", name, got, want)
 		}
-		if rec.HoldsNew != q.holdsNew {
-			t.Fatalf("%s holds back new jobs: %t, in the model %t", name, rec.HoldsNew, q.holdsNew)
+		if rec.HoldsFrom != q.holdsFrom {
+			t.Fatalf("%s holds back new jobs while %d wait, in the model %d", name, rec.HoldsFrom, q.holdsFrom)
 		}
 		finished += rec.FinishedBytes
 	}

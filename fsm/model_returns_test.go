@@ -159,7 +159,7 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 		x.place = "expired"
 		return
 	}
-	x.resumes = x.resumes && !failed && r.GetDelayS() == 0
+	x.resumes = x.resumes && !failed && r.GetDelayS() == 0 || x.hasSteps() && !q.hasRate() && m.reached[q]
 	wait := int64(r.GetDelayS()) * 1000
 	if failed && r.DelayS == nil {
 		seconds := math.Min(float64(q.settings.RetryDelayS)*math.Pow(2, float64(x.attempts-1)), float64(q.settings.MaxRetryDelayS))

@@ -251,7 +251,10 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	default:
 		m.hold(q, x, "delayed", int64(*r.DelayS)*1000)
 	}
-	q.holdsNew = q.holdsNew || m.mayHold(q)
+	steps := x.bytes() - JobOverhead - int64(len(x.content))
+	if from := uint64(max(2, m.openBytes(q)/(5*(steps+256)))); q.waiting() >= from && m.mayHold(q, from) {
+		q.holdsFrom = from
+	}
 	return nil
 }
 

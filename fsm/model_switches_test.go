@@ -92,7 +92,7 @@ func (m *model) room(q *modelQueue) int {
 
 // allowed returns how many deliveries the rates of a queue allow now.
 func (m *model) allowed(q *modelQueue) int {
-	if q.holdsNew {
+	if q.holdsFrom > 0 {
 		return 0
 	}
 	room := MaxLeasesPerQueue

@@ -86,8 +86,8 @@ type modelQueue struct {
 	notices        []*fsmpb.NewMessage // that wait for the queue on_dead
 	droppedNotices uint64
 
-	stalledAbove int64 // open bytes; 0: it delivers
-	holdsNew     bool
+	stalledAbove int64  // open bytes; 0: it delivers
+	holdsFrom    uint64 // waiting jobs; 0: no hold
 
 	hidesSteps bool            // whoever has named its dead-letter queue could not receive there
 	purgeIDs   [2]uint64       // of the timers for its children and its parents after a purge; 0: none needed so far
@@ -403,13 +403,17 @@ func (m *model) deleteQueue(q *modelQueue) *fsmpb.Result {
 
 func (m *model) showQueue(name string) *fsmpb.Result {
 	q := m.queues[name]
+	var resuming uint64
+	for _, n := range q.resuming() {
+		resuming += uint64(n)
+	}
 	return &fsmpb.Result{Value: &fsmpb.Result_Queue{Queue: &fsmpb.QueueInfo{
 		Name: name, Settings: proto.CloneOf(q.settings), CreatedMs: q.createdMS, ModifiedMs: q.changedMS,
 		Ready: q.count("ready"), Leased: q.count("leased"), Delayed: q.count("delayed"), Dead: q.count("dead"),
 		Expired: q.switches.expired, Finished: uint64(len(q.finished)), Trimmed: q.trimmed, Waiting: q.waiting(),
 		Topics: unlessEmpty(q.topics), PendingNotices: uint64(len(q.notices)), DroppedNotices: q.droppedNotices,
 		OpenBytes: m.openBytes(q), FinishedBytes: m.finishedBytes(q), Stalled: q.stalledAbove != 0,
-		HeldBack: q.heldBack(),
+		HeldBack: q.heldBack(), Resuming: resuming,
 	}}}
 }
 

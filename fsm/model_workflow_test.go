@@ -120,3 +120,13 @@ func (m *model) takeBackTries(x *modelMessage) {
 	}
 	x.dropTries("")
 }
+
+// keepOrder lets only the oldest ready job of each FIFO group resume.
+func (q *modelQueue) keepOrder() {
+	for _, x := range q.messages {
+		isBefore := func(o *modelMessage) bool { return o.place == "ready" && o.group == x.group && o.inLine() < x.inLine() }
+		if q.settings.Fifo != 0 && x.resumes && x.place == "ready" && slices.ContainsFunc(q.messages, isBefore) {
+			x.resumes = false
+		}
+	}
+}

@@ -16,6 +16,9 @@ func (s *state) enter(q *queue, m *message, state fsmpb.MessageState, at int64) 
 	if m.state == delayed && m.deliveries == 0 {
 		s.startAge(m, m.at)
 	}
+	if state == ready && q.isFIFO() {
+		s.keepOrder(q, m)
+	}
 	m.state, m.at, m.since = state, at, s.now
 	*q.counter(state)++
 	m.listedSteps = uint32(m.stepWeight())

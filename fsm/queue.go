@@ -311,7 +311,8 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(), Waiting: rec.Steps.GetWaiting(),
 		PendingNotices: pendingNotices(rec), DroppedNotices: rec.Notices.GetDropped(),
 		OpenBytes: rec.OpenBytes, FinishedBytes: rec.FinishedBytes, Stalled: rec.StalledAbove != 0, HeldBack: heldBack(rec),
-		Topics: proto.CloneOf(rec.Topics), // the next send changes it
+		Resuming: rec.Steps.GetResuming(),
+		Topics:   proto.CloneOf(rec.Topics), // the next send changes it
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 // producers first and workers last, and never what does not grow the prefix, so workers can drain it:
 //
 //	max_bytes      direct sends, and moves from another quota
-//	1.5 times      new jobs of a queue in which others wait (see quota_hold.go)
+//	1.5 times      new jobs of a queue in which many others wait (see quota_hold.go)
 //	twice that     signals, copies, schedules, notices, follow-up jobs and children
-//	three times    deliveries of a queue whose jobs have grown since
+//	three times    after some headroom, deliveries of a queue whose jobs keep growing
 //
 // So that workflows can end, a signal that ends a wait always passes, and children for a queue without
 // ready jobs pass until the last limit.
@@ -48,17 +48,19 @@ func (q *queue) overQuota(code string, f fillFactor) *fsmpb.Error {
 }
 
 // rejectsSend returns an error if the quota of a queue or topic has no room for a message that is
-// no follow-up job. older is the job that it replaces, or nil.
-func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, older *message) *fsmpb.Error {
+// no follow-up job.
+func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, a admission) *fsmpb.Error {
 	sharesQuota := func(one subscriber) bool { return one.q.quota == q.quota }
 	switch {
-	case q.quota == nil, bytesOfNew(n.Content)+int64(n.Omitted.GetBytes()) <= freedByReplacing(older):
+	case q.quota == nil, bytesOfNew(n.Content)+int64(n.Omitted.GetBytes()) <= freedByReplacing(a.older):
 		return nil
 	case !by.isSchedule && q.quota.rec.Load().Full:
 		return &fsmpb.Error{Code: CodeQueueFull, Queue: q.rec.Name, Quota: q.quota.rec.Load().Prefix}
 	case !q.quota.isAt(forSends), q.isTopic() && !slices.ContainsFunc(s.topics.subscribers[q.rec.Name], sharesQuota):
 		return nil
-	case by.isSchedule:
+	case a.receiver != nil && a.receiver.isWokenBy(&fsmpb.Step{Kind: fsmpb.StepKind_SIGNAL, Name: SentSignal}):
+		return nil
+	case by.isSchedule, a.receiver != nil:
 		return q.overQuota(CodeQueueFull, forWorkers)
 	}
 	return q.overQuota(CodeQueueFull, forSends)
@@ -118,7 +120,7 @@ func (s *state) rejectsObject(name string) *fsmpb.Error {
 
 func (q *queue) isStalled() bool { return q.rec.StalledAbove != 0 }
 
-func (q *queue) isRestricted() bool { return q.isStalled() || q.rec.HoldsNew }
+func (q *queue) isRestricted() bool { return q.isStalled() || q.rec.HoldsFrom != 0 }
 
 // restrict runs before a queue is stalled or holds back new jobs, so that settleQuotas can end that.
 func (s *state) restrict(q *queue) {
@@ -129,10 +131,19 @@ func (s *state) restrict(q *queue) {
 	}
 }
 
-// jobMayGrow runs before a step or a restart changes a job. At the last limit, its queue then
+// isAtCeiling reports whether a quota, which can be nil, has used up its headroom.
+func (t *quota) isAtCeiling() bool {
+	return t.isAt(forSteps) && t.rec.Load().Ceiling != 0 && t.open.Load() >= t.rec.Load().Ceiling
+}
+
+// jobMayGrow runs before a step or a restart changes a job. The first one at the last limit gives
+// all queues of the quota together a third of its usage as headroom. Beyond that, the job's queue
 // delivers only when it is no larger than now, which is usually when that job has ended.
 func (s *state) jobMayGrow(q *queue) {
-	if q.quota.isAt(forSteps) && !q.isStalled() {
+	if t := q.quota; t.isAt(forSteps) && t.rec.Load().Ceiling == 0 {
+		s.editQuota(t, func(rec *fsmpb.Quota) { rec.Ceiling = t.open.Load() * 4 / 3 })
+	}
+	if q.quota.isAtCeiling() && !q.isStalled() {
 		s.restrict(q)
 		q.rec.StalledAbove = max(1, q.rec.OpenBytes)
 	}
@@ -154,11 +165,14 @@ func (t *quota) mustTrim() bool {
 func (s *state) settleQuotas() {
 	for _, t := range s.quotas.changed {
 		t.changed, t.wasReached = false, t.isAt(forSends)
+		if t.rec.Load().Ceiling != 0 && !t.isAt(forSteps) {
+			s.editQuota(t, func(rec *fsmpb.Quota) { rec.Ceiling = 0 })
+		}
 		t.restricted = slices.DeleteFunc(t.restricted, func(q *queue) bool {
-			if !t.isAt(forSteps) || q.rec.OpenBytes <= q.rec.StalledAbove {
+			if !t.isAtCeiling() || q.rec.OpenBytes <= q.rec.StalledAbove {
 				s.endStall(q)
 			}
-			if !q.mayHold() {
+			if !q.mayHold(q.rec.HoldsFrom) {
 				s.endHold(q)
 			}
 			return !q.isRestricted()

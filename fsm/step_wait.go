@@ -57,7 +57,7 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	} else {
 		s.enterWait(q, m, kind, r)
 	}
-	s.waitBegan(q)
+	s.waitBegan(q, m)
 	return nil
 }
 

@@ -57,7 +57,7 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 		}
 		a, e := s.admitMessage(by, topic, n, parent)
 		if e == nil && parent == nil { // checkFollowUps has decided for a follow-up job
-			if err := cmp.Or(s.uncopyable(all, n), s.rejectsSend(by, topic, n, nil), fullSubscriber(all)); err != nil {
+			if err := cmp.Or(s.uncopyable(all, n), s.rejectsSend(by, topic, n, admission{}), fullSubscriber(all)); err != nil {
 				e = &fsmpb.SendException{Error: err}
 			}
 		}

@@ -23,10 +23,10 @@ func (v *queueVerifier) byteCounters() {
 	rec := v.q.rec
 	v.counts(v.name, "bytes of open jobs", uint64(rec.OpenBytes), uint64(v.openBytes+rec.Notices.GetBytes()))
 	v.counts(v.name, "bytes of finished jobs", uint64(rec.FinishedBytes), uint64(v.finishedBytes))
-	if rec.HoldsNew && !v.q.mayHold() {
+	if rec.HoldsFrom != 0 && !v.q.mayHold(rec.HoldsFrom) {
 		v.report("%s holds back new jobs without a reason", v.name)
 	}
-	if v.q.isStalled() && (rec.OpenBytes <= rec.StalledAbove || !v.q.quota.isAt(forSteps)) {
+	if v.q.isStalled() && (rec.OpenBytes <= rec.StalledAbove || !v.q.quota.isAtCeiling()) {
 		v.report("%s delivers nothing, although its quota allows it", v.name)
 	}
 }
@@ -40,6 +40,9 @@ func (v *verifier) quotas() {
 		v.storedUnder(name, key, store.QuotaKey(rec.Prefix))
 		v.hasID(name, rec.Id)
 		v.recordsTimer(name, store.Due{At: rec.DueMs, Kind: store.DueQuota, Owner: rec.Id})
+		if rec.Ceiling != 0 && !v.s.quotas.byPrefix[rec.Prefix].isAt(forSteps) {
+			v.report("%s has a ceiling without a reason", name)
+		}
 		if v.s.quotas.byPrefix[rec.Prefix].mustTrim() {
 			v.needsTimer(name, store.Due{At: v.s.now + trimDelayMS, Kind: store.DueQuota, Owner: rec.Id})
 		}

@@ -60,6 +60,7 @@ func (v *queueVerifier) wait(m *message, content *fsmpb.Message) {
 		v.waiting++
 	} else if m.resumes && m.state == ready {
 		v.resuming++
+		v.keepsOrder(m)
 	}
 	v.must(m.waitsOn == noWait || m.state == delayed, m, "waits, but is not delayed")
 	v.must((m.waitsOn == onChildren) == (m.open > 0), m, "has a wrong count of children")
@@ -137,4 +138,16 @@ func (v *verifier) parents() {
 	if expected != v.awaited {
 		v.report("a job has a wrong count of the children for which it waits")
 	}
+}
+
+// keepsOrder checks that a ready job that resumes passes no older one of its FIFO group.
+func (v *queueVerifier) keepsOrder(m *message) {
+	if !v.q.isFIFO() {
+		return
+	}
+	lower, upper := store.ReadyAfter(v.id, hashOfGroup(m.group), m.priority, 0)
+	v.Scan(lower, upper, func(key, _ []byte) bool {
+		v.must(store.Number(key) > m.ready().number, m, "overtakes an older job of its group")
+		return false
+	})
 }

@@ -237,7 +237,7 @@ func TestVerifyFindsWrongBytes(t *testing.T) {
 	findsEdits(s, store.QueueKey("q"), map[string]func(*fsmpb.Queue){
 		"bytes of open jobs":     func(q *fsmpb.Queue) { q.OpenBytes++ },
 		"bytes of finished jobs": func(q *fsmpb.Queue) { q.FinishedBytes-- },
-		"holds back":             func(q *fsmpb.Queue) { q.HoldsNew = true },
+		"holds back":             func(q *fsmpb.Queue) { q.HoldsFrom = 2 },
 		"delivers nothing":       func(q *fsmpb.Queue) { q.StalledAbove = 1 },
 	})
 	findsEdits(s, store.QueueKey("noticed"), map[string]func(*fsmpb.Queue){
@@ -245,6 +245,7 @@ func TestVerifyFindsWrongBytes(t *testing.T) {
 	})
 	findsEdits(s, store.QuotaKey("q"), map[string]func(*fsmpb.Quota){
 		"relies on a timer": func(q *fsmpb.Quota) { q.DueMs++ },
+		"has a ceiling":     func(q *fsmpb.Quota) { q.Ceiling, q.MaxBytes = 1, 0 },
 		"the ID 1,":         func(q *fsmpb.Quota) { q.Id = 1 },
 	})
 	id := s.fsm.state.queues["q"].rec.Id

@@ -58,3 +58,31 @@ func (s *state) canResume(q *queue) bool {
 	turn, ok := s.nextTurn(q)
 	return ok && s.first(q, s.group(q, turn.Group)).priority > MaxPriority
 }
+
+// retriesFirst reports whether a retry resumes, so that no hold stops it. A rate counts each retry.
+func (q *queue) retriesFirst(m *message) bool {
+	return m.hasSteps() && !q.hasRate() && q.resumesFirst()
+}
+
+// keepOrder runs before a job of a FIFO queue gets ready. Only the oldest ready job of a group can
+// resume, because any other would overtake it.
+func (s *state) keepOrder(q *queue, m *message) {
+	if !m.resumes && q.rec.Steps.GetResuming() == 0 {
+		return
+	}
+	g := s.groupOf(q, m)
+	if g.rec.Ready == 0 {
+		return
+	}
+	switch first := s.first(q, g); {
+	case first.number < m.ready().number:
+		m.resumes = false
+	case first.priority > MaxPriority:
+		newer := s.messageOf(q, g, first)
+		s.leaveGroup(q, &newer)
+		newer.resumes = false
+		q.rec.Steps.Resuming--
+		s.enterGroup(q, &newer)
+		s.storeState(q, &newer)
+	}
+}

@@ -67,7 +67,7 @@ func TestRejectionsNameTheQuota(t *testing.T) {
 		"not moved, because the queue ads.a has no room. ")
 	rejects(a.beginWait(h, callOf("ads.a", "{"+body+"}"), ""),
 		"No child was sent, because the queue ads.a has no room. ")
-	a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"ads.b"}`), 409, "limit_reached", `quota "ads." has 2 queues`)
+	a.rejectsWith(a.do("POST", "/v1/queues", `{"name":"ads.b"}`), 409, "limit_reached", `quota "ads." counts queues, schedules and open sets. It has 2,`)
 	a.wantIn("POST", "/v1/queue/ads.a", `{"Action":"SendMessageBatch","Entries":[{"Id":"a",`+body+`}]}`,
 		200, `"Code":"queue_full","Message":"The quota \"ads.\" has 103 bytes`)
 
@@ -105,6 +105,7 @@ func TestQueueShowsDemandAndStall(t *testing.T) {
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"bytes":412,"stalled":false,"demand":2}`)
 	a.must("PATCH", "/v1/quotas/q", `{"max_bytes":1}`)
 	a.shows(a.saveStep(h, `"Name":"a"`), `{}`)
+	a.shows(a.saveStep(h, `"Name":"b"`), `{}`) // the first one has used up the headroom
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"stalled":true,"demand":1}`)
 	a.must("DELETE", "/v1/quotas/q", "")
 	a.use(pausedNode{a.server.node.(*stateNode)})

@@ -5752,6 +5752,7 @@ type QueueInfo struct {
 	FinishedBytes  int64                  `protobuf:"varint,21,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
 	Stalled        bool                   `protobuf:"varint,22,opt,name=stalled,proto3" json:"stalled,omitempty"`                   // its quota stops its deliveries
 	HeldBack       uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"` // ready jobs that its quota does not let begin yet
+	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                 // ready jobs that no rate applies to
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5943,6 +5944,13 @@ func (x *QueueInfo) GetStalled() bool {
 func (x *QueueInfo) GetHeldBack() uint64 {
 	if x != nil {
 		return x.HeldBack
+	}
+	return 0
+}
+
+func (x *QueueInfo) GetResuming() uint64 {
+	if x != nil {
+		return x.Resuming
 	}
 	return 0
 }
@@ -7398,6 +7406,7 @@ type Quota struct {
 	MaxObjects    int64                  `protobuf:"varint,4,opt,name=max_objects,json=maxObjects,proto3" json:"max_objects,omitempty"` // queues, schedules and open sets; 0: no limit
 	Full          bool                   `protobuf:"varint,5,opt,name=full,proto3" json:"full,omitempty"`                               // direct sends are rejected
 	DueMs         int64                  `protobuf:"varint,6,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`                // when finished jobs are trimmed; 0: there is no need
+	Ceiling       int64                  `protobuf:"varint,7,opt,name=ceiling,proto3" json:"ceiling,omitempty"`                         // open bytes at which growing queues stall; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7470,6 +7479,13 @@ func (x *Quota) GetFull() bool {
 func (x *Quota) GetDueMs() int64 {
 	if x != nil {
 		return x.DueMs
+	}
+	return 0
+}
+
+func (x *Quota) GetCeiling() int64 {
+	if x != nil {
+		return x.Ceiling
 	}
 	return 0
 }
@@ -8238,7 +8254,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xfb\x06\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x9d\a\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8267,7 +8283,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"open_bytes\x18\x14 \x01(\x03B\x04\x88\xb5\x18\x04R\topenBytes\x12+\n" +
 	"\x0efinished_bytes\x18\x15 \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12\x1e\n" +
 	"\astalled\x18\x16 \x01(\bB\x04\x88\xb5\x18\x04R\astalled\x12!\n" +
-	"\theld_back\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x04R\bheldBackB\r\n" +
+	"\theld_back\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x04R\bheldBack\x12 \n" +
+	"\bresuming\x18\x18 \x01(\x04B\x04\x88\xb5\x18\x04R\bresumingB\r\n" +
 	"\v_long_polls\"\\\n" +
 	"\n" +
 	"Subscriber\x12\x14\n" +
@@ -8416,7 +8433,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	" \x01(\tR\aaddress\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\v \x01(\tR\trequestId\x12\x14\n" +
-	"\x05count\x18\f \x01(\rR\x05count\"\xbc\x01\n" +
+	"\x05count\x18\f \x01(\rR\x05count\"\xdc\x01\n" +
 	"\x05Quota\x12\x14\n" +
 	"\x02id\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x04R\x02id\x12\x1c\n" +
 	"\x06prefix\x18\x02 \x01(\tB\x04\x88\xb5\x18\x04R\x06prefix\x12!\n" +
@@ -8424,7 +8441,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vmax_objects\x18\x04 \x01(\x03B\x04\x88\xb5\x18\x04R\n" +
 	"maxObjects\x12\x18\n" +
 	"\x04full\x18\x05 \x01(\bB\x04\x88\xb5\x18\x04R\x04full\x12\x1b\n" +
-	"\x06due_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x04R\x05dueMs\"\xaa\x01\n" +
+	"\x06due_ms\x18\x06 \x01(\x03B\x04\x88\xb5\x18\x04R\x05dueMs\x12\x1e\n" +
+	"\aceiling\x18\a \x01(\x03B\x04\x88\xb5\x18\x04R\aceiling\"\xaa\x01\n" +
 	"\bPutQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12 \n" +
 	"\tmax_bytes\x18\x02 \x01(\x03H\x00R\bmaxBytes\x88\x01\x01\x12$\n" +

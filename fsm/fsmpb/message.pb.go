@@ -3036,10 +3036,10 @@ type Queue struct {
 	HidesSteps  bool                   `protobuf:"varint,34,opt,name=hides_steps,json=hidesSteps,proto3" json:"hides_steps,omitempty"`      // whoever has set dead_letter_queue could not receive there
 	Notices     *Notices               `protobuf:"bytes,35,opt,name=notices,proto3" json:"notices,omitempty"`                               // absent: no notice has ever had to wait
 	// See fsm/bytes.go.
-	OpenBytes     int64 `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
-	FinishedBytes int64 `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	StalledAbove  int64 `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
-	HoldsNew      bool  `protobuf:"varint,39,opt,name=holds_new,json=holdsNew,proto3" json:"holds_new,omitempty"`             // see fsm/quota_hold.go
+	OpenBytes     int64  `protobuf:"varint,36,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
+	FinishedBytes int64  `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
+	StalledAbove  int64  `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
+	HoldsFrom     uint64 `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`          // new jobs are held back while so many wait; 0: no hold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3333,11 +3333,11 @@ func (x *Queue) GetStalledAbove() int64 {
 	return 0
 }
 
-func (x *Queue) GetHoldsNew() bool {
+func (x *Queue) GetHoldsFrom() uint64 {
 	if x != nil {
-		return x.HoldsNew
+		return x.HoldsFrom
 	}
-	return false
+	return 0
 }
 
 // Notices has the positions of the notices that wait for the queue on_dead. See fsm/on_dead.go.
@@ -4643,7 +4643,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xf7\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xf9\n" +
 	"\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
@@ -4692,8 +4692,9 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\n" +
 	"open_bytes\x18$ \x01(\x03B\x04\x88\xb5\x18\x04R\topenBytes\x12+\n" +
 	"\x0efinished_bytes\x18% \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12)\n" +
-	"\rstalled_above\x18& \x01(\x03B\x04\x88\xb5\x18\x04R\fstalledAbove\x12!\n" +
-	"\tholds_new\x18' \x01(\bB\x04\x88\xb5\x18\x04R\bholdsNew\"z\n" +
+	"\rstalled_above\x18& \x01(\x03B\x04\x88\xb5\x18\x04R\fstalledAbove\x12#\n" +
+	"\n" +
+	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\"z\n" +
 	"\aNotices\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x15\n" +

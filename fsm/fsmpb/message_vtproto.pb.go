@@ -2703,13 +2703,8 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.HoldsNew {
-		i--
-		if m.HoldsNew {
-			dAtA[i] = 1
-		} else {
-			dAtA[i] = 0
-		}
+	if m.HoldsFrom != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HoldsFrom))
 		i--
 		dAtA[i] = 0x2
 		i--
@@ -5126,8 +5121,8 @@ func (m *Queue) SizeVT() (n int) {
 	if m.StalledAbove != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.StalledAbove))
 	}
-	if m.HoldsNew {
-		n += 3
+	if m.HoldsFrom != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.HoldsFrom))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13590,9 +13585,9 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 			}
 		case 39:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field HoldsNew", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field HoldsFrom", wireType)
 			}
-			var v int
+			m.HoldsFrom = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -13602,12 +13597,11 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				v |= int(b&0x7F) << shift
+				m.HoldsFrom |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
-			m.HoldsNew = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

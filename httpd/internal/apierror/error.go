@@ -138,7 +138,7 @@ var Explanations = map[string]explanation{
 	fsm.CodeTooManyWaits:       {http.StatusConflict, "{count} callers are waiting for jobs and sets, and the limit is {limit}. Retry later, or ask without waiting."},
 	fsm.CodeTooManyIssuers:     {http.StatusConflict, "The cluster has {count} trusted issuers, and the limit is {limit}. Delete one first."},
 	fsm.CodeTooManyQuotas:      {http.StatusConflict, "The cluster has {count} quotas, and the limit is {limit}. Delete a quota first."},
-	fsm.CodeTooManyObjects:     {http.StatusConflict, `The quota "{quota}" has {count} queues, schedules and open sets, and its max_objects is {limit}. Delete some, or ask an admin to raise the quota.`},
+	fsm.CodeTooManyObjects:     {http.StatusConflict, `The quota "{quota}" counts queues, schedules and open sets. It has {count}, and its max_objects is {limit}. Delete some, or ask an admin to raise the quota.`},
 	fsm.CodeTooManySchedules:   {http.StatusConflict, "The cluster has {count} schedules, and the limit is {limit}. Delete a schedule first."},
 	fsm.CodeTooManyTasks:       {http.StatusConflict, "The cluster has {count} tasks that have not ended, and the limit is {limit}. Cancel a task first."},
 	fsm.CodeUserExists:         {http.StatusConflict, "A user with this name already exists. Choose another name."},
