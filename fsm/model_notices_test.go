@@ -39,6 +39,7 @@ func (m *model) notify(q *modelQueue, x *modelMessage, reason string) {
 	if q.settings.OnDead == "" || x.place == "dead" {
 		return
 	}
+	x.tries = nil // they end with the death, so the notice does not pay for them
 	m.moved += m.moveCost(x)
 	q.notices = append(q.notices, modelNotice(m.nameOf(q), x, reason))
 	switch n := len(q.notices); {
