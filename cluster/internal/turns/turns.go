@@ -30,6 +30,14 @@ type Order struct {
 	now      int64
 	finishes map[uint64]int64 // the time of each caller's last command
 	bytes    [2]int           // waiting bytes, by Kind
+	ownBytes int              // the part of bytes[Other] that is the cluster's own work
+}
+
+func (o *Order) count(t Turn, sign int) {
+	o.bytes[t.Kind] += sign * t.bytes
+	if t.Class == (Class{Kind: Other}) {
+		o.ownBytes += sign * t.bytes
+	}
 }
 
 // maxIdleCallers is roughly how many callers without a waiting command an Order remembers.
@@ -44,7 +52,7 @@ func (o *Order) Next(class Class, bytes, cost int) Turn {
 	t := Turn{Class: class, bytes: bytes, start: max(o.now, o.finishes[class.Caller])}
 	t.finish = t.start + int64(cost)
 	o.finishes[class.Caller] = t.finish
-	o.bytes[class.Kind] += bytes
+	o.count(t, 1)
 	return t
 }
 
@@ -59,13 +67,17 @@ func Insert[E element](queue []E, e E) []E {
 }
 
 // Shed removes the last commands of a kind until the others of that kind fit into limit bytes.
+// Sends also give way to the cluster's own commands.
 func Shed[E element](o *Order, queue []E, kind Kind, limit int) (kept, rejected []E) {
+	if kind == Send {
+		limit -= o.ownBytes
+	}
 	for i := len(queue) - 1; i >= 0 && o.bytes[kind] > limit; i-- {
 		t := queue[i].turn()
 		if t.Kind != kind {
 			continue
 		}
-		o.bytes[kind] -= t.bytes
+		o.count(t, -1)
 		if o.finishes[t.Caller] == t.finish {
 			o.finishes[t.Caller] = t.start
 		}
@@ -78,14 +90,14 @@ func Shed[E element](o *Order, queue []E, kind Kind, limit int) (kept, rejected 
 // Serve notes that the owner removes the first n commands of a queue.
 func Serve[E element](o *Order, queue []E, n int) {
 	if n == len(queue) {
-		o.now, o.bytes = 0, [2]int{}
+		o.now, o.bytes, o.ownBytes = 0, [2]int{}, 0
 		clear(o.finishes)
 		return
 	}
 	for _, e := range queue[:n] {
 		t := e.turn()
 		o.now = max(o.now, t.start)
-		o.bytes[t.Kind] -= t.bytes
+		o.count(t, -1)
 	}
 	if len(o.finishes) > len(queue)+maxIdleCallers {
 		o.now = max(o.now, queue[n].turn().finish)
