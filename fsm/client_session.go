@@ -84,6 +84,17 @@ func (c *client) recall(number uint64, out *fsmpb.OperationResult) bool {
 	return found
 }
 
+// awaitsAny reports whether one of these operations has no result yet, and is not closed.
+func (c *client) awaitsAny(numbers []uint64) bool {
+	return slices.ContainsFunc(numbers, func(number uint64) bool {
+		if c == nil {
+			return true
+		}
+		_, found := c.position(number)
+		return !found && number >= c.rec.Floor
+	})
+}
+
 // hasLater reports whether a message with a higher number was sent in the same line.
 func (c *client) hasLater(number, line uint64) bool {
 	i, _ := c.position(number)

@@ -97,6 +97,7 @@ const (
 	CodeCopiesTooLarge     = "message_too_long.copies"  // of one message, or of the follow-up jobs of one job
 	CodeTooManyCopies      = "busy.copies"              // for this log entry; the node tries again
 	CodeNeedsContent       = "busy.content"             // a probe is not rejected; the node sends the whole message
+	CodeTooEarly           = "busy.order"               // it would overtake an operation of its session; the node tries again
 	CodeTooManyTopics      = "limit_reached.topics"
 	CodeTooManySubscribers = "limit_reached.subscribers"
 	CodeTaskRunning        = "task_running"

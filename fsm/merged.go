@@ -13,6 +13,9 @@ import (
 // StreamLevel is the level of merged commands and of pushed jobs.
 const StreamLevel = 2
 
+// AfterLevel is the level from which a part can name the operations that it must follow.
+const AfterLevel = 4
+
 // PartDone gets one result for each operation of a part, or an error for all of them. With doubt, an earlier attempt of the node
 // may have been applied. It must not block.
 type PartDone func(results []*fsmpb.OperationResult, doubt bool, err *Error)
@@ -25,7 +28,7 @@ const CodeDiskLow = "disk_low"
 func IsUndecided(e *fsmpb.Error) bool {
 	switch e.GetCode() {
 	case CodeSessionExpired, CodeSessionsFull, CodeNumberClosed, CodeNumberTooHigh, CodeTooManyMoves, CodeTooManyCopies, CodeDiskLow,
-		CodeNeedsContent:
+		CodeNeedsContent, CodeTooEarly:
 		return true
 	}
 	return false
@@ -40,6 +43,7 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 	for _, part := range c.Parts {
 		session := s.clients.byName[clientName{by.id, part.Session}]
 		s.closeOperations(session, part.LowestOpen)
+		isEarly := session.awaitsAny(part.After)
 		for _, o := range part.Operations {
 			result, queue := &all[len(results)], cmp.Or(o.Queue, part.Queue)
 			if len(results) > 0 && results[len(results)-1].Error.GetCode() == CodeNeedsContent {
@@ -54,6 +58,10 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 				continue
 			}
 			if session.recall(o.Number, result) {
+				continue
+			}
+			if isEarly {
+				result.Error = reject(CodeTooEarly)
 				continue
 			}
 			if session, result.Error = s.admit(by, session, part, o); result.Error != nil {

@@ -70,11 +70,13 @@ func (x *Merged) GetParts() []*Part {
 
 // Part has operations of one client, in its order.
 type Part struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Session       string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`                          // chosen by the client. Empty: it does not repeat its operations
-	LowestOpen    uint64                 `protobuf:"varint,2,opt,name=lowest_open,json=lowestOpen,proto3" json:"lowest_open,omitempty"` // the client will not repeat lower numbers
-	Operations    []*Operation           `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`
-	Queue         string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"` // of the operations that name none
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Session    string                 `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`                          // chosen by the client. Empty: it does not repeat its operations
+	LowestOpen uint64                 `protobuf:"varint,2,opt,name=lowest_open,json=lowestOpen,proto3" json:"lowest_open,omitempty"` // the client will not repeat lower numbers
+	Operations []*Operation           `protobuf:"bytes,3,rep,name=operations,proto3" json:"operations,omitempty"`
+	Queue      string                 `protobuf:"bytes,4,opt,name=queue,proto3" json:"queue,omitempty"` // of the operations that name none
+	// Numbers of earlier operations of the session that were in flight. The part does not overtake them.
+	After         []uint64 `protobuf:"varint,5,rep,packed,name=after,proto3" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -135,6 +137,13 @@ func (x *Part) GetQueue() string {
 		return x.Queue
 	}
 	return ""
+}
+
+func (x *Part) GetAfter() []uint64 {
+	if x != nil {
+		return x.After
+	}
+	return nil
 }
 
 // Operation has one of send, signal, delete, return and change. The last three name a message only by the receipt of a delivery.
@@ -529,7 +538,7 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"\x16fsm/fsmpb/merged.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x14fsm/fsmpb/step.proto\"9\n" +
 	"\x06Merged\x12)\n" +
-	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\x91\x01\n" +
+	"\x05parts\x18\x02 \x03(\v2\x13.fastqueue.fsm.PartR\x05partsJ\x04\b\x01\x10\x02\"\xad\x01\n" +
 	"\x04Part\x12\x18\n" +
 	"\asession\x18\x01 \x01(\tR\asession\x12\x1f\n" +
 	"\vlowest_open\x18\x02 \x01(\x04R\n" +
@@ -537,7 +546,8 @@ const file_fsm_fsmpb_merged_proto_rawDesc = "" +
 	"\n" +
 	"operations\x18\x03 \x03(\v2\x18.fastqueue.fsm.OperationR\n" +
 	"operations\x12\x14\n" +
-	"\x05queue\x18\x04 \x01(\tR\x05queue\"\xe9\x04\n" +
+	"\x05queue\x18\x04 \x01(\tR\x05queue\x12\x1a\n" +
+	"\x05after\x18\x05 \x03(\x04B\x04\x88\xb5\x18\x04R\x05after\"\xe9\x04\n" +
 	"\tOperation\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x12-\n" +
