@@ -191,12 +191,9 @@ func (t *appendTransport) serve(conn net.Conn) {
 	c, responses := transport.NewFrameConn(conn, maxAppendFrame), make(chan raft.RPCResponse, 1)
 	patience := time.NewTimer(raftTimeout)
 	defer patience.Stop()
+	reader := appendReader{conn: c}
 	for {
-		frame, err := c.Receive()
-		if err != nil {
-			return
-		}
-		args, err := decodeAppend(frame)
+		args, count, err := reader.read()
 		if err != nil {
 			return
 		}
@@ -208,8 +205,10 @@ func (t *appendTransport) serve(conn net.Conn) {
 		}
 		select {
 		case r := <-responses:
-			if c.Send(encodeAppendResponse(r)) != nil {
-				return
+			for range count {
+				if c.Send(encodeAppendResponse(r)) != nil {
+					return
+				}
 			}
 		case <-t.ctx.Done():
 			return

@@ -54,6 +54,8 @@ type coalescer struct {
 	m     *Metrics
 	// follow can add receives to an entry that is about to be proposed. It is optional. Set it before the first command.
 	follow func(batch []proposal) []proposal
+	// isDistant is optional, too. See mayOverlap.
+	isDistant func() bool
 
 	mu          sync.Mutex
 	queue       []proposal
@@ -68,6 +70,7 @@ type coalescer struct {
 	pending     int  // commands that have no result yet
 	paused      bool // during a leadership transfer: reject new commands
 	closed      bool
+	writing     bool // the leader's disk has not finished the last entry
 }
 
 func newCoalescer(apply func([]byte, time.Duration) raft.ApplyFuture, stamp func() int64, after func(error), limit time.Duration, m *Metrics) *coalescer {
@@ -126,7 +129,11 @@ func (c *coalescer) enqueue(p proposal) (rejected []proposal, err *fsm.Error) {
 func (c *coalescer) mayPropose() bool {
 	waiting := len(c.queue)
 	switch {
-	case waiting == c.patient || c.inFlight >= maxInFlight:
+	case waiting == c.patient:
+		return false
+	case c.mayOverlap():
+		return !c.writing
+	case c.inFlight >= maxInFlight:
 		return false
 	case c.keepsPlaceFree():
 		return len(c.queue[0].data) <= smallEntryBytes
@@ -192,6 +199,7 @@ func (c *coalescer) take() (batch, expired []proposal) {
 	batch, expired = withoutExpired(batch, time.Now())
 	if len(batch) > 0 {
 		c.inFlight++
+		c.writing = true
 		c.flying += len(batch)
 		c.flyingBytes += bytesOf(batch)
 	}
@@ -316,11 +324,11 @@ func (c *coalescer) close() {
 func (c *coalescer) hold() (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inFlight += maxInFlight
+	c.inFlight += maxOverlapping
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.inFlight -= maxInFlight
+		c.inFlight -= maxOverlapping
 		c.turn.Signal()
 	}
 }

@@ -78,7 +78,7 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 	}
 	l.writes = newCoalescer(apply, l.clock.stamp, l.applied, commitTimeout, r.config.Metrics)
 	l.polls = newLongPolls(l.readyMessages, l.proposeReceive)
-	l.writes.follow = l.addReceives
+	l.writes.follow, l.writes.isDistant = l.addReceives, r.IsDistant
 	go l.tickWhenDue()
 	go l.fireSchedules()
 	go l.slewClock()

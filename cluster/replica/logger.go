@@ -10,6 +10,8 @@ import (
 const (
 	// failedHeartbeat is what Raft logs several times a second while a member is down. Its first value is the member.
 	failedHeartbeat = "failed to heartbeat to"
+	// endedPipeline is what Raft logs when it returns to single calls, which report their own failures.
+	endedPipeline = "failed to pipeline appendEntries"
 	// reminderInterval is the time between two such warnings. A standby can be away for days.
 	reminderInterval = time.Minute
 )
@@ -25,6 +27,10 @@ func newQuietLogger(log hclog.Logger) quietLogger { return quietLogger{log, &syn
 
 // Error implements hclog.Logger.
 func (q quietLogger) Error(msg string, args ...any) {
+	if msg == endedPipeline {
+		q.Logger.Debug(msg, args...)
+		return
+	}
 	if msg == failedHeartbeat && len(args) > 1 {
 		if last, ok := q.warned.Load(args[1]); ok && time.Since(last.(time.Time)) < reminderInterval {
 			q.Logger.Debug(msg, args...)

@@ -30,6 +30,7 @@ import (
 type leaderLog struct {
 	logstore.Store
 	leads func() bool // reports whether this node leads
+	wrote func()      // called after each parallel write
 	sizes entrySizes
 
 	mu      sync.Mutex
@@ -43,7 +44,7 @@ type leaderLog struct {
 }
 
 func newLeaderLog(s logstore.Store, leads func() bool) *leaderLog {
-	l := &leaderLog{Store: s, leads: leads}
+	l := &leaderLog{Store: s, leads: leads, wrote: func() {}}
 	l.changed = sync.NewCond(&l.mu)
 	return l
 }
@@ -69,6 +70,7 @@ func (l *leaderLog) StoreLogs(logs []*raft.Log) error {
 
 func (l *leaderLog) write(logs []*raft.Log) {
 	err := l.Store.StoreLogs(logs)
+	defer l.wrote()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.failed = err; err == nil {

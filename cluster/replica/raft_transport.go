@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/fastqueue/fastqueue/cluster/transport"
 )
 
 // retryInterval is the pause between two attempts to reach a member.
@@ -29,6 +31,9 @@ type retryingTransport struct {
 	written func() uint64             // leaderLog.written
 	hanging func() uint64             // leaderLog.hanging
 	getLog  func(uint64, *raft.Log) error
+
+	connect   func(raft.ServerAddress) (*transport.FrameConn, error) // for pipelines; nil: none
+	isDistant func() bool
 
 	confirmed confirmedEntries
 	commits   toldCommits
@@ -63,12 +68,17 @@ func (t *retryingTransport) AppendEntries(id raft.ServerID, at raft.ServerAddres
 		}
 		return t.memberTransport.AppendEntries(id, at, args, resp)
 	}
+	t.prepare(id, args)
+	return t.retry(id, at, args, resp)
+}
+
+// prepare decides which entries and which commit index a member gets.
+func (t *retryingTransport) prepare(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, t.written())
 	t.fillForNonvoter(id, args)
 	withholdRemoval(id, args)
 	args.Entries = args.Entries[:entriesPerRequest(args.Entries)]
 	t.commits.withhold(id, args)
-	return t.retry(id, at, args, resp)
 }
 
 // entriesPerRequest returns how many entries fit into maxRequestBytes, but at least one. Raft sends
@@ -132,7 +142,7 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 }
 
 // newRaftTransport allows one request in flight. With more, one rejected AppendEntries stops
-// replication to that member forever (hashicorp/raft#611 and #612).
+// replication to that member forever (hashicorp/raft#611 and #612). See pipeline instead.
 func newRaftTransport(stream raft.StreamLayer, timeout time.Duration, log hclog.Logger) *raft.NetworkTransport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,

@@ -74,6 +74,7 @@ type Replica struct {
 	notify    chan bool
 
 	leadership atomic.Pointer[Leadership]
+	distant    atomic.Bool
 	agreed     atomic.Pointer[clockReading] // last reliable sample of the voters' clocks, or nil
 	lag        atomic.Uint64                // entries to keep, see KeepLog
 	keepFrom   atomic.Uint64                // request of ShortenLog; 0: none
@@ -100,6 +101,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 		return nil, fmt.Errorf("open log: %w", err)
 	}
 	r.logs = newLeaderLog(c.WrapLog(logs), r.Leads)
+	r.logs.wrote = r.diskIsFree
 	r.fsm, err = fsm.Open(c.StateDir, fsm.Options{
 		Logger: c.Logger.Named("state"), Fatal: c.Fatal, Restart: c.Restart, Log: r.logs, OnCommit: r.wakePolls, OnChange: r.wakeWaits,
 		Clock: time.Now, OnFlush: c.Metrics.flushed,
@@ -112,6 +114,7 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 	}
 	go r.watchLeadership()
 	go r.watchProgress()
+	go r.watchDistance()
 	return r, nil
 }
 
@@ -126,6 +129,7 @@ func (r *Replica) start(bootstrap bool) error {
 	library := newRaftTransport(r.conns, raftTimeout, log)
 	network := newAppendTransport(library, r.port.AppendLayer(), r.transport.admitCandidate)
 	r.transport.memberTransport = redialingTransport{memberTransport: network, ctx: r.ctx, stream: r.conns, log: log}
+	r.transport.connect, r.transport.isDistant = network.connection, r.IsDistant
 	config := r.raftConfig()
 	if bootstrap {
 		if err := r.bootstrap(config); err != nil {

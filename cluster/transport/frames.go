@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 )
 
 // framesProtocol is the ALPN name with which two nodes agree on a FrameConn. Nodes before version 0.4 do not offer it.
@@ -73,6 +74,17 @@ func (c *FrameConn) Receive() ([]byte, error) {
 	b := make([]byte, size)
 	_, err = io.ReadFull(c.reader, b)
 	return b, err
+}
+
+// HasFrame reports whether a further frame of at most limit bytes has begun to arrive in the buffers
+// of this process. It does not wait, and clears the read deadline.
+func (c *FrameConn) HasFrame(limit int) bool {
+	if c.SetReadDeadline(time.Unix(1, 0)) != nil {
+		return false
+	}
+	head, err := c.reader.Peek(lengthBytes)
+	_ = c.SetReadDeadline(time.Time{}) // otherwise the next read fails
+	return err == nil && uint64(binary.BigEndian.Uint32(head)) <= uint64(limit)
 }
 
 func (c *FrameConn) readLength() (int, error) {
