@@ -67,7 +67,7 @@ func storedNumbers(sent *fsmpb.SendResult, count int) (numbers []uint64) {
 
 func isPutOff(r *fsmpb.OperationResult) bool {
 	code := r.Error.GetCode()
-	return code == fsm.CodeTooManyCopies || code == fsm.CodeNeedsContent
+	return code == fsm.CodeTooManyCopies || code == fsm.CodeNeedsContent || code == fsm.CodeTooEarly
 }
 
 // rest returns the operations of a part that these results have put off. When they are done, so is the whole part.

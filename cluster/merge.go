@@ -37,25 +37,21 @@ type part struct {
 	deadline time.Time
 	done     fsm.PartDone
 	alone    bool // the leader may reject its command (see TooNew)
+
+	follows []*flight // the commands in flight that have earlier operations of its session
 }
 
-// laneParts are the parts of a lane that have no results yet.
-type laneParts struct {
-	current []part // in the command under way
-	waiting []part
-}
-
-// merger has the parts that wait for a command. A lane has one command under way, so it keeps the order of its operations, and
-// needs no timer: the next command takes all that has gathered in the meantime.
+// merger has the parts that wait for a command. It needs no timer: the next command of a lane takes
+// all that has gathered in the meantime.
 type merger struct {
-	propose func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error)
-	explain func(*fsm.Error) *fsm.Error
-	prober  *probe.Prober
+	propose   func([]byte, lane, time.Time, *partDeadlines) ([]*fsmpb.OperationResult, *fsm.Error)
+	explain   func(*fsm.Error) *fsm.Error
+	prober    *probe.Prober
+	isDistant func() bool
+	level     func() uint32
 
 	mu    sync.Mutex
 	lanes map[lane]*laneParts // only those with a command under way
-	// passing has a key for each client whose send passes its lane (merge_pass.go). The value has its later parts.
-	passing map[laneClient][]part
 
 	sends atomic.Int32 // calls of proposeSend
 }
@@ -77,30 +73,8 @@ func (n *Node) Merge(by *fsmpb.Principal, operations *fsmpb.Part, patient bool, 
 		encoded, _ := by.Subject.MarshalVT() // never fails
 		l.subject = string(encoded)
 	}
-	p := part{operations, operations.SizeVT(), deadline, done, TooNew(n.Level(), operations.Operations...)}
+	p := part{operations, operations.SizeVT(), deadline, done, TooNew(n.Level(), operations.Operations...), nil}
 	n.merger.add(by, l, p)
-}
-
-func (m *merger) add(by *fsmpb.Principal, l lane, p part) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.pass(by, l, p) {
-		m.joinLane(by, l, p)
-	}
-}
-
-// joinLane adds parts to a lane, and starts it if necessary. The caller holds the mutex of the merger.
-func (m *merger) joinLane(by *fsmpb.Principal, l lane, parts ...part) {
-	if busy := m.lanes[l]; busy != nil {
-		busy.waiting = append(busy.waiting, parts...)
-		return
-	}
-	m.lanes[l] = &laneParts{waiting: slices.Clone(parts)}
-	go func() {
-		for parts := m.take(l); parts != nil; parts = m.take(l) {
-			m.proposeParts(by, l, parts)
-		}
-	}()
 }
 
 // IsSend reports whether an operation belongs into a command with sends. A signal does: it adds to the disk, and can make a
@@ -118,43 +92,16 @@ func TooNew(level uint32, operations ...*fsmpb.Operation) bool {
 	return !fsm.Known(command, level)
 }
 
-// take removes the parts of the next command from a lane. If there are none, the lane ends.
-func (m *merger) take(l lane) []part {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	own := m.lanes[l]
-	waiting := own.waiting
-	if len(waiting) == 0 {
-		delete(m.lanes, l)
-		return nil
-	}
-	count, operations, bytes := 0, 0, 0
-	for _, p := range waiting {
-		operations, bytes = operations+len(p.Operations), bytes+p.bytes
-		if count > 0 && (operations > maxMergedOperations || bytes > maxMergedBytes) {
-			break
-		}
-		if count > 0 && (p.alone || waiting[0].alone) {
-			break
-		}
-		count++
-	}
-	if count == len(waiting) {
-		own.current, own.waiting = waiting, nil
-		return waiting
-	}
-	own.current, own.waiting = slices.Clone(waiting[:count]), waiting[count:]
-	clear(waiting[:count]) // sends can be large
-	return own.current
-}
-
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
 // another command before the lane goes on, so they keep their order. So do those whose probe was not rejected.
 func (m *merger) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
 	mayProbe := l.sends
 	for parts = failExpired(parts); len(parts) > 0; parts = failExpired(parts) {
-		parts = m.proposeCommand(by, l, parts, mayProbe)
-		mayProbe = false
+		again := m.proposeCommand(by, l, parts, mayProbe)
+		if len(again) > 0 {
+			awaitFollowed(parts)
+		}
+		parts, mayProbe = again, false
 	}
 }
 
@@ -181,6 +128,9 @@ func (m *merger) proposeCommand(by *fsmpb.Principal, l lane, parts []part, mayPr
 	}
 	if mayProbe {
 		merged.Parts = m.prober.Shorten(by, merged.Parts)
+	}
+	for i, p := range parts {
+		merged.Parts[i] = withAfter(merged.Parts[i], p.follows)
 	}
 	c := &fsmpb.Command{Principal: by, Op: &fsmpb.Command_Merged{Merged: merged}}
 	if l.sends {

@@ -91,7 +91,7 @@ func New(c Config) *Node {
 	n.prober = probe.New(n.Level)
 	n.merger = merger{
 		propose: n.proposeMerged, explain: n.explain, prober: n.prober,
-		lanes: map[lane]*laneParts{}, passing: map[laneClient][]part{},
+		lanes: map[lane]*laneParts{}, isDistant: n.IsDistant, level: n.Level,
 	}
 	n.backups = backupWriter{
 		config: &n.config, log: n.log,

@@ -40,10 +40,11 @@ func (s *state) applyMerged(p *fsmpb.Principal, by *caller, c *fsmpb.Merged) *fs
 		count += len(part.Operations)
 	}
 	all, results := make([]fsmpb.OperationResult, count), make([]*fsmpb.OperationResult, 0, count)
+	isEarly := false // also for the following parts, which must not overtake the early one
 	for _, part := range c.Parts {
 		session := s.clients.byName[clientName{by.id, part.Session}]
 		s.closeOperations(session, part.LowestOpen)
-		isEarly := session.awaitsAny(part.After)
+		isEarly = isEarly || session.awaitsAny(part.After)
 		for _, o := range part.Operations {
 			result, queue := &all[len(results)], cmp.Or(o.Queue, part.Queue)
 			if len(results) > 0 && results[len(results)-1].Error.GetCode() == CodeNeedsContent {

@@ -29,15 +29,21 @@ type modelOperation struct {
 func mergedOf(c *fsmpb.Command) *fsmpb.Merged { return cmp.Or(c.GetMerged(), c.GetMergedSends()) }
 
 func (m *model) merged(p *fsmpb.Principal, by *modelCaller, c *fsmpb.Merged) *fsmpb.Result {
-	all := &fsmpb.MergedResult{}
+	all, early := &fsmpb.MergedResult{}, false
 	for _, part := range c.Parts {
 		if l := m.clients[clientName{by.id, part.Session}]; l != nil {
 			l.floor = max(l.floor, part.LowestOpen)
 			maps.DeleteFunc(l.results, func(number uint64, _ *fsmpb.OperationResult) bool { return number < l.floor })
 		}
+		known := cmp.Or(m.clients[clientName{by.id, part.Session}], &modelClient{})
+		for _, number := range part.After {
+			early = early || known.results[number] == nil && number >= known.floor
+		}
 		for _, o := range part.Operations {
 			if part.Session == "" {
 				all.Results = append(all.Results, m.operation(p, cmp.Or(o.Queue, part.Queue), o))
+			} else if early && known.results[o.Number] == nil {
+				all.Results = append(all.Results, failedWith("busy"))
 			} else {
 				all.Results = append(all.Results, m.operationOnce(p, by, cmp.Or(o.Queue, part.Queue), part, o))
 			}

@@ -33,6 +33,9 @@ func (s *speaker) merged(t *rapid.T, queue string) *fsmpb.Command {
 			s.clients[part.Session] = l
 		}
 		part.LowestOpen = l.next - min(l.next, one(t, "open before", []uint64{30, 30, 12, 12, 4, 0}))
+		if part.Session != "" && l.next > 1 && s.atLevel4(t, "follows", 12) {
+			part.After = []uint64{l.next - 1}
+		}
 		for range draw(t, "operations", 1, 4) {
 			if len(l.said[queue]) > 0 && draw(t, "repeat", 0, 2) == 0 {
 				part.Operations = append(part.Operations, latest(t, "which", l.said[queue]))

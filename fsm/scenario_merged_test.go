@@ -24,6 +24,7 @@ func (s *scenario) streamCommand(verb string, args []string, a arguments) string
 // merged applies one merged command and prints a line for each operation. A word like s/3 begins a part of the session s with the
 // lowest open number 3, and / one without a session. The other words are operations like 4:send:body, 5:delete:r1, 6:return:r1,
 // 7:change:r1, 8:renew:r1 and 9:signal:m1. The options count for all of them. 4:send:body@QUEUE is an operation on another queue.
+// after:3 lets the part follow operation 3.
 //
 // An operation keeps the time at which the scenario first named its session and number. age=DURATION makes that time earlier.
 func (s *scenario) merged(queue string, words []string, a arguments) string {
@@ -35,6 +36,10 @@ func (s *scenario) merged(queue string, words []string, a arguments) string {
 			continue
 		}
 		part := c.Parts[len(c.Parts)-1]
+		if number, err := strconv.ParseUint(strings.TrimPrefix(word, "after:"), 10, 64); err == nil {
+			part.After = append(part.After, number)
+			continue
+		}
 		word, other, _ := strings.Cut(word, "@")
 		o := s.operation(word, a)
 		o.Queue = other
