@@ -30,6 +30,7 @@ type runOptions struct {
 	binary, next       string
 	nodes              int
 	interval           time.Duration
+	roundTrip          time.Duration
 	given              string // value of --binary
 	temporary          bool   // --dir is not set
 	flags              []string
@@ -63,6 +64,7 @@ queues and checks what the clients saw.`,
 	f.StringVar(&o.dir, "dir", "", "directory for data and logs; the command keeps those of failed rounds (default: a temporary directory)")
 	f.StringVar(&o.binary, "binary", "", "FastQueue binary to test (default: built from this checkout)")
 	f.StringVar(&o.next, "next-binary", "", "FastQueue binary of another version for the fault upgrade (default: the same binary)")
+	f.DurationVar(&o.roundTrip, "round-trip", 0, "add this time to all round trips between nodes, as across zones; needs a fault between the nodes")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.DurationVar(&o.interval, "interval", 0, "let all clients start their next requests together at this interval, which leaves CPU time for other rounds (default: no pause)")
 	f.StringArrayVar(&o.flags, "node-flag", nil, "extra flag for all nodes, for example --drain-time=1s")
@@ -151,7 +153,7 @@ func (o *runOptions) round(ctx context.Context, out io.Writer, seed uint64, stor
 	dir := filepath.Join(o.dir, fmt.Sprintf("%d-%s", seed, store))
 	p := trial.Plan{
 		Binary: o.binary, Next: o.next, Dir: dir, Seed: seed, LogStore: store, Nodes: o.nodes, Flags: o.nodeFlags(seed), Faults: faults, Injections: o.injections,
-		Load: load.Everything(), Sends: trial.MinAcknowledged, Deletes: trial.MinAcknowledged,
+		Load: load.Everything(), Sends: trial.MinAcknowledged, Deletes: trial.MinAcknowledged, RoundTrip: o.roundTrip,
 	}
 	if p.Load.Interval = o.interval; !o.streams {
 		p.Load.Streams, p.Load.Subscribers = false, 0

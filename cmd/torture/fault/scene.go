@@ -25,7 +25,11 @@ type Scene struct {
 	Logf    func(format string, args ...any)
 	// NextBinary is the FastQueue binary to which nodes upgrade. Empty means the same one.
 	NextBinary string
-	LogStore   string
+	// RoundTrip is the time that the network adds to each round trip between nodes, also without a fault.
+	RoundTrip time.Duration
+	// IsDelayed reports whether a fault has prepared a network with that delay.
+	IsDelayed bool
+	LogStore  string
 
 	expected map[*nodes.Process]bool
 	linkType string // what forwards the connections between nodes and clients

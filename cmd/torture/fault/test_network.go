@@ -57,6 +57,7 @@ func (w *testNetwork) prepare(s *Scene, network bool) (release func() error, err
 		if w.network, err = netns.Open(0, w.seed); err != nil {
 			return w.release, err
 		}
+		w.network.Distance, s.IsDelayed = s.RoundTrip/2, true
 	}
 	for _, n := range s.Cluster.Nodes {
 		if err := w.place(n); err != nil {

@@ -8,12 +8,16 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const maxNodes = 250
 
 // Network connects nodes, which are numbered from 0. All methods are safe for concurrent use.
 type Network struct {
+	// Distance delays all packets of the nodes that are added later, also without a fault.
+	Distance time.Duration
+
 	seed    uint64
 	failed  atomic.Uint64
 	ctx     context.Context // ends with Close
@@ -64,6 +68,7 @@ func (n *Network) Add() (int, error) {
 // lay creates the pipe of a pair. The caller must hold n.mu.
 func (n *Network) lay(k pair) {
 	p := newPipe(n.writer(k.to), n.writer(k.from), n.seed, uint64(k.from*maxNodes+k.to))
+	p.distance = n.Distance
 	n.pipes[k] = p
 	n.running.Go(func() { p.run(n.ctx) })
 }

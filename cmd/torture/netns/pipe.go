@@ -11,6 +11,8 @@ import (
 
 // pipe transports the packets from one node to another.
 type pipe struct {
+	distance time.Duration // see Network.Distance
+
 	deliver func(packet []byte) // to the receiver; must not keep packet
 	back    func(packet []byte) // to the sender
 	wake    chan struct{}       // signals that the first late packet has changed
@@ -114,11 +116,14 @@ func (p *pipe) push(due time.Time, packet []byte) {
 	if p.rule.Jitter > 0 {
 		due = due.Add(time.Duration(p.random.Float64() * float64(p.rule.Jitter)))
 	}
-	if len(p.late) == 0 && !time.Now().Before(due) {
+	isLate := time.Now().Before(due) || len(p.late) > 0 && p.distance == 0
+	if isLate {
+		p.flow.Late++
+	} else if p.distance == 0 {
 		p.deliverNow(p.sent, packet)
 		return
 	}
-	p.flow.Late++
+	due = due.Add(p.distance)
 	heap.Push(&p.late, latePacket{due: due, number: p.sent, packet: bytes.Clone(packet)})
 	if p.late[0].number == p.sent {
 		select {

@@ -16,6 +16,8 @@ import (
 
 // Plan describes one round.
 type Plan struct {
+	RoundTrip time.Duration // see fault.Scene
+
 	Binary   string
 	Next     string // binary to which nodes upgrade; empty: the same one
 	Dir      string // for data and logs; must be empty or missing

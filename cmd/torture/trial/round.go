@@ -48,6 +48,7 @@ func (r *round) run(ctx context.Context) (err error) {
 	}
 	// A separate random source keeps the schedule independent of the load.
 	r.scene = &fault.Scene{Cluster: r.cluster, Random: rand.New(rand.NewPCG(r.Seed, 1<<63)), Short: r.Short, NextBinary: r.Next, LogStore: r.LogStore, Logf: r.logf}
+	r.scene.RoundTrip = r.RoundTrip
 	order := r.schedule(r.scene.Random)
 	release, err := r.prepare(ctx, order)
 	defer func() {
@@ -104,6 +105,9 @@ func (r *round) prepare(ctx context.Context, faults []fault.Fault) (release func
 		if err != nil {
 			return release, fmt.Errorf("prepare %s: %w", f.Name(), err)
 		}
+	}
+	if r.RoundTrip > 0 && !r.scene.IsDelayed {
+		return release, errors.New("--round-trip needs a fault between the nodes, such as isolate-leader")
 	}
 	return release, nil
 }
