@@ -5,6 +5,7 @@ package replica
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,7 @@ type pipeline struct {
 	room     *semaphore.Weighted                 // each request in flight holds one
 	inFlight chan *pipelined
 	answered chan raft.AppendFuture
+	running  sync.WaitGroup
 }
 
 // pipelined is a request of a pipeline. Raft sees it only when it has a response.
@@ -65,7 +67,7 @@ func (t *retryingTransport) AppendEntriesPipeline(id raft.ServerID, at raft.Serv
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.conn.Store(conn)
-	go p.collect()
+	p.running.Go(p.collect)
 	return p, nil
 }
 
@@ -76,6 +78,7 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answered }
 func (p *pipeline) Close() error {
 	p.cancel()
 	p.hangUp(p.conn.Load())
+	p.running.Wait()
 	return nil
 }
 
