@@ -142,7 +142,12 @@ type hinderedNode struct {
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
 	patient                         atomic.Int64 // operations that nobody has waited for
+	distant                         atomic.Bool
+	open, asked                     atomic.Int64 // receives in progress, and the messages that they ask for
+	onePoll                         atomic.Bool  // its leader rejects the next long poll that overlaps another
 }
+
+func (n *hinderedNode) IsDistant() bool { return n.distant.Load() }
 
 func (n *hinderedNode) Draining() bool { return n.stopping.Load() }
 
@@ -195,6 +200,12 @@ func (n *hinderedNode) Merge(by *fsmpb.Principal, part *fsmpb.Part, patient bool
 func (n *hinderedNode) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	n.most.Store(int64(c.GetReceiveMessage().GetMax()))
 	n.polls.Add(1)
+	n.asked.Add(int64(c.GetReceiveMessage().GetMax()))
+	defer n.asked.Add(-int64(c.GetReceiveMessage().GetMax()))
+	defer n.open.Add(-1)
+	if n.open.Add(1) > 1 && n.onePoll.Swap(false) {
+		return nil, &fsm.Error{Code: fsm.CodeTooManyLongPolls}
+	}
 	defer time.Sleep(time.Duration(n.stall.Swap(0)))
 	return n.Node.Receive(ctx, c, wait)
 }

@@ -74,6 +74,13 @@ func (q *Quota) Usage() (users int, n int64) {
 	return len(q.users), n
 }
 
+// IsHalfUsed reports whether requests hold more than half of the quota.
+func (q *Quota) IsHalfUsed() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.held > q.Max/2
+}
+
 // enter locks the quota and returns the part of a user. Call leave afterwards.
 func (q *Quota) enter(user uint64) *userQuota {
 	q.mu.Lock()

@@ -6,7 +6,9 @@
 //	frame.go          reads a frame and starts its operations
 //	quick.go          a faster decoder for the usual frames
 //	write.go          validates each write as its request would be, and proposes it
-//	subscription.go   keeps one long poll while a worker has credit, and pushes the jobs
+//	subscription.go   keeps a long poll while a worker has credit, and pushes the jobs
+//	poll.go           one long poll, and the credit that it reserves
+//	poll_overlap.go   gives a busy subscription a second poll if the nodes are distant
 //	heartbeat.go      tells a worker which jobs it has lost
 //	peek.go           reads a message or waits for it
 //	patient.go        delays deletes that nobody waits for, so that they share a log entry

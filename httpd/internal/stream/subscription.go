@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strconv"
 	"time"
 
 	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/httpd/internal/apierror"
 	"github.com/fastqueue/fastqueue/httpd/internal/decode"
 	"github.com/fastqueue/fastqueue/httpd/internal/quota"
@@ -65,7 +63,7 @@ type setCredit struct {
 // unsubscribe is the JSON of Unsubscribe. Its number is that of the subscription.
 type unsubscribe struct{ numbered }
 
-// subscription pushes the jobs of a queue to a worker. It has one long poll while the worker has credit.
+// subscription pushes the jobs of a queue to a worker. It has a long poll while the worker has credit.
 type subscription struct {
 	st            *stream
 	number        uint64
@@ -79,13 +77,12 @@ type subscription struct {
 	since         time.Time
 	cancel        context.CancelCauseFunc
 	more          chan struct{} // holds a token after a change of the credit
-	lease         cluster.Lease // of the latest receive
+	recent        recentPolls   // only the goroutine of run uses it
 
 	// The mutex of the stream guards these fields.
 	credit, ahead, pushed int64
 	aheadUntil            time.Time
-	lowered               bool               // the credit, since the current receive began
-	endPoll               context.CancelFunc // of that receive
+	polls                 []*poll // the open ones, oldest first. Only the goroutine of run changes the list
 }
 
 // errUnsubscribed ends a subscription at the wish of its client.
@@ -219,9 +216,11 @@ func (in *setCredit) validate() error {
 
 func (st *stream) setCredit(in *setCredit) {
 	st.withSubscription(in.Number, func(u *subscription) {
-		if !u.lowered && in.Credit.Value < u.credit && u.endPoll != nil { // it would lease jobs that the worker does not take
-			u.lowered = true
-			time.AfterFunc(pollGrace, u.endPoll)
+		for _, p := range u.polls {
+			if !p.lowered && in.Credit.Value < u.credit { // it would lease jobs that the worker does not take
+				p.lowered = true
+				time.AfterFunc(pollGrace, p.cancel)
+			}
 		}
 		u.credit, u.ahead, u.aheadUntil = in.Credit.Value, in.Ahead.Value, time.Now().Add(aheadLife)
 		select {
@@ -236,91 +235,37 @@ func (u *subscription) run(ctx context.Context) error {
 	if err := u.authorize(ctx); err != nil {
 		return err
 	}
-	ctx = cluster.WithLease(ctx, &u.lease)
-	limited := true // until a receive says otherwise
-	idle, emptied := true, false
-	for {
-		poll, endPoll := context.WithCancel(ctx)
-		most, valid := u.awaitCredit(ctx, limited, endPoll)
-		if most == 0 {
-			endPoll()
-			return ctx.Err()
-		}
-		if emptied {
-			poll = cluster.AfterEmptying(poll)
-		}
-		received, err := u.receive(poll, most, min(valid, pollTime(idle)))
-		ended := poll.Err() != nil && ctx.Err() == nil
-		if endPoll(); err != nil && ended {
+	u.recent = recentPolls{limited: true, idle: true} // until a receive says otherwise
+	for ctx.Err() == nil {
+		p := u.beginPoll(ctx, false)
+		if p == nil {
+			select {
+			case <-u.more:
+			case <-ctx.Done():
+			}
 			continue
-		} else if err != nil {
-			return err
 		}
-		emptied = !received.GetLimited() && len(received.GetDeliveries()) < int(most)
-		if idle = len(received.GetDeliveries()) == 0; !idle {
-			limited, err = received.GetLimited(), u.push(ctx, received)
-		}
-		if u.st.hub.Node.Draining() {
-			u.st.end(errMove)
+		u.receive(p)
+		err := u.finishPoll(ctx, p)
+		if err == nil && u.shouldOverlap() {
+			err = u.overlapPolls(ctx)
 		}
 		if err != nil {
 			return err
 		}
 	}
-}
-
-// awaitCredit returns how many jobs the worker wants and for how long, or 0 if ctx ends first.
-func (u *subscription) awaitCredit(ctx context.Context, limited bool, endPoll context.CancelFunc) (uint32, time.Duration) {
-	for ctx.Err() == nil {
-		u.st.mu.Lock()
-		u.lowered = false
-		most, valid := u.credit-u.pushed, fsm.MaxSubscriptionWait
-		if left := time.Until(u.aheadUntil); !limited && u.ahead > 0 && left > 0 {
-			most, valid = most+u.ahead, left
-		}
-		if u.endPoll = nil; most > 0 {
-			u.endPoll = endPoll
-		}
-		u.st.mu.Unlock()
-		if most > 0 {
-			return uint32(min(most, fsm.MaxReceive)), valid
-		}
-		select {
-		case <-u.more:
-		case <-ctx.Done():
-		}
-	}
-	return 0, 0
-}
-
-// pollTime returns the length of a long poll. An idle subscription waits longer than a request can, and the node then saves memory at
-// the cost of CPU time.
-func pollTime(idle bool) time.Duration {
-	if idle {
-		return fsm.MaxSubscriptionWait - rand.N(fsm.MaxSubscriptionWait/4) // so that the polls of many workers do not end together
-	}
-	return fsm.MaxWait
-}
-
-// receive waits for jobs.
-func (u *subscription) receive(ctx context.Context, most uint32, wait time.Duration) (*fsmpb.ReceiveResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, wait+wire.RequestTime)
-	defer cancel()
-	result, err := u.st.caller.Receive(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
-		Queue: u.queue, Max: most, Worker: u.worker, VisibilityTimeoutS: &u.visibility, Pushed: true,
-		Tries: u.st.countsTries && u.st.hub.Node.Level() >= fsm.WorkflowLevel,
-	}}}, wait)
-	return withoutPurged(result.GetReceive()), err
+	return ctx.Err()
 }
 
 // errNoCredit means that the worker has lowered its credit during a receive.
 var errNoCredit = errors.New("no credit")
 
 // spend counts jobs as pushed, unless the worker no longer wants so many.
-func (u *subscription) spend(jobs []*fsmpb.Delivery) bool {
+func (u *subscription) spend(p *poll) bool {
+	jobs := p.received.GetDeliveries()
 	u.st.mu.Lock()
 	defer u.st.mu.Unlock()
-	if u.lowered && u.pushed+int64(len(jobs)) > u.credit {
+	if p.lowered && u.pushed+int64(len(jobs)) > u.credit {
 		return false
 	}
 	if u.pushed += int64(len(jobs)); u.patient {
@@ -330,9 +275,9 @@ func (u *subscription) spend(jobs []*fsmpb.Delivery) bool {
 }
 
 // push writes jobs. If they have certainly not left this node, they are ready again.
-func (u *subscription) push(ctx context.Context, received *fsmpb.ReceiveResult) error {
-	h := u.st.hub
-	err := u.write(ctx, received)
+func (u *subscription) push(ctx context.Context, p *poll) error {
+	h, received := u.st.hub, p.received
+	err := u.write(ctx, p)
 	if err == nil {
 		h.Metrics.Delivered(received.GetDeliveries())
 		return nil
@@ -344,8 +289,8 @@ func (u *subscription) push(ctx context.Context, received *fsmpb.ReceiveResult) 
 	return err
 }
 
-func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult) error {
-	st, h := u.st, u.st.hub
+func (u *subscription) write(ctx context.Context, p *poll) error {
+	st, h, received := u.st, u.st.hub, p.received
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -359,8 +304,8 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 		return err
 	}
 	defer held.Release()
-	leased := time.Now().Add(-u.lease.Age())
-	if u.lease.IsHalfOver() {
+	leased := time.Now().Add(-p.lease.Age())
+	if p.lease.IsHalfOver() {
 		return wire.ErrLate
 	}
 	buffer := h.Buffers.Sized(int(text))
@@ -375,7 +320,7 @@ func (u *subscription) write(ctx context.Context, received *fsmpb.ReceiveResult)
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err
 	}
-	if !u.spend(received.GetDeliveries()) {
+	if !u.spend(p) {
 		return errNoCredit
 	}
 	if !st.writeWithResults(append(b, '}')) {
