@@ -1,6 +1,7 @@
 import { FastQueueError, toError } from "./errors.js";
 import { JobHandle, type JobName, type JobSource } from "./job-handle.js";
 import { type Entry, maxMessageBytes, sizeOf } from "./message.js";
+import { requestSend, type SendResponse } from "./net/send-request.js";
 
 /** Some messages of sendMany have failed. */
 export class BatchError<Out = unknown> extends FastQueueError {
@@ -19,11 +20,6 @@ export class BatchError<Out = unknown> extends FastQueueError {
   }
 }
 
-interface BatchResponse {
-  Successful: { Id: string; MessageId: string; Duplicate?: boolean }[];
-  Failed?: { Id: string; Code: string; Message: string }[];
-}
-
 const maxBatchEntries = 1000;
 
 /** @internal Sends any number of messages in their order. It throws only if the first request fails as a whole. */
@@ -37,7 +33,7 @@ export async function sendEntries<Out>(source: JobSource, entries: Entry[]): Pro
     const isFirstOfSeveral = jobs.length === 0 && batch.length < entries.length;
     if (isFirstOfSeveral && entries.some((entry) => entry.IfExists)) await source.http.requireLevel(3, "ifExists");
     try {
-      jobs.push(...(await sendBatch<Out>(source, batch)));
+      jobs.push(...jobsOf<Out>(source, batch, await requestSend(source.http, source.path, batch)));
     } catch (error) {
       if (jobs.length === 0 || !(error instanceof FastQueueError)) throw error;
       const unsent = new FastQueueError({ code: "not_sent", detail: "An earlier request has failed. Send this message again." });
@@ -68,20 +64,14 @@ function* batchesOf(entries: Entry[]): Generator<Entry[]> {
   if (batch.length > 0) yield batch;
 }
 
-/** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
-async function sendBatch<Out>(source: JobSource, batch: Entry[]): Promise<(JobHandle<Out> | FastQueueError)[]> {
-  const body = { Action: "SendMessageBatch", Entries: batch.map((entry, i) => ({ Id: String(i), ...entry })) };
-  let hasDoubt = false;
-  const onDoubt = () => (hasDoubt = true);
-  const call = { method: "POST", path: source.path, body, expect: "Successful", hasIdempotencyKey: true, onDoubt } as const;
-  const response = await source.http.call<BatchResponse>(call);
+/** @internal Returns a handle or an error for each entry of a request. */
+export function jobsOf<Out>(source: JobSource, batch: Entry[], response: SendResponse): (JobHandle<Out> | FastQueueError)[] {
   const jobs = new Array<JobHandle<Out> | FastQueueError>(batch.length);
   for (const { Id, MessageId, Duplicate } of response.Successful) {
     jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate, keyOf(batch[Number(Id)] as Entry));
   }
-  // The cluster keeps no result for a batch that has stored nothing, so an earlier attempt can still succeed.
-  const outcome = hasDoubt && response.Successful.length === 0 ? "unknown" : "not_applied";
-  for (const { Id, Code, Message } of response.Failed ?? []) {
+  const outcome = response.hasDoubt ? "unknown" : "not_applied";
+  for (const { Id, Code, Message } of response.Failed) {
     const entry = batch[Number(Id)] as Entry;
     const isSkipped = Code === "set_sealed" && source.http.sealedSets.has(entry.Set ?? ""); // an earlier attempt has sent all members
     jobs[Number(Id)] = isSkipped

@@ -1,4 +1,5 @@
 import { JobSet } from "./job-set.js";
+import { Combiner } from "./net/combiner.js";
 import { Http } from "./net/http.js";
 import { type Connection, Queue, type QueueOptions } from "./queue.js";
 import { type FoundJob, find } from "./search.js";
@@ -18,7 +19,8 @@ export class Client {
     const isUrl = first === undefined || typeof first === "string" || Array.isArray(first) || first instanceof URL;
     const options = (isUrl ? { url: first, ...second } : first) as ClientOptions;
     const settings = readSettings(options);
-    this.#connection = { id: ++clients, http: new Http(settings), settings, logger: options.logger ?? console };
+    const http = new Http(settings);
+    this.#connection = { id: ++clients, http, combiner: new Combiner(http), settings, logger: options.logger ?? console };
   }
 
   /** Returns a queue of plain strings, without a request. Call `create` if it may not exist. */

@@ -1,4 +1,4 @@
-import { BatchError, sendEntries } from "./batch.js";
+import { BatchError, jobsOf, sendEntries } from "./batch.js";
 import { checkKey, checkName, checkOptions } from "./check.js";
 import { type QueueParts, workOn } from "./engine/work.js";
 import { FastQueueError, hasCode, invalid, UnavailableError } from "./errors.js";
@@ -7,6 +7,7 @@ import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
 import type { Module } from "./module.js";
+import type { Combiner } from "./net/combiner.js";
 import { camelCase, type Http, pathOf, snakeCase } from "./net/http.js";
 import { newestLast } from "./newest-last.js";
 import type { QueueDetails } from "./queue-details.js";
@@ -37,6 +38,7 @@ export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned =
 export interface Connection {
   id: number;
   http: Http;
+  combiner: Combiner;
   settings: Settings;
   logger: Logger;
 }
@@ -110,8 +112,11 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
     return this.#traced(async (trace) => {
       const entry = await toEntry(this.payload, data, options);
       trace?.inject(entry);
-      const send = () => sendEntries<Out>(this.#source, [entry]);
-      const [job] = await (entry.IfExists === "replace" || entry.IfExists === "update" ? newestLast(this.#source, entry, send) : send());
+      const source = this.#source;
+      const [job] =
+        entry.IfExists === "replace" || entry.IfExists === "update"
+          ? await newestLast(source, entry, () => sendEntries<Out>(source, [entry]))
+          : jobsOf<Out>(source, [entry], await this.#connection.combiner.send(source.path, entry));
       if (!(job instanceof JobHandle)) throw job;
       trace?.set("messaging.message.id", job.id);
       return job;

@@ -42,6 +42,8 @@ export class Http {
   readonly waits = new Lane();
   /** The sets that existOk has found sealed, until the caller repeats the seal. */
   readonly sealedSets = new Set<string>();
+  /** The latest attempt has got a response with a request ID. So there is no outage, and no mock that knows only single sends. */
+  hearsNode = false;
   readonly #calls = new Lane();
   readonly #settings: Settings;
   readonly #credential: Credential;
@@ -57,6 +59,11 @@ export class Http {
   constructor(settings: Settings) {
     this.#settings = settings;
     this.#credential = new Credential(settings);
+  }
+
+  /** The index of the address at which the next call begins. */
+  get node(): number {
+    return this.#node;
   }
 
   async call<T>(call: Call): Promise<T> {
@@ -190,6 +197,7 @@ export class Http {
       let isConnected = false;
       const fail = (error: Error) => {
         clearTimeout(timer);
+        this.hearsNode = false;
         if (call.signal?.aborted) reject(error);
         else resolve({ failure: networkFailure(url, error, isConnected) });
         request.destroy();
@@ -209,7 +217,8 @@ export class Http {
           const failure = isSuccess
             ? undefined
             : responseFailure(url, response, value, this.#knowsRealNode || this.#settings.urls.length > 1);
-          this.#knowsRealNode ||= Boolean(failure ? failure.requestId : response.headers["x-request-id"]);
+          this.hearsNode = Boolean(failure ? failure.requestId : response.headers["x-request-id"]);
+          this.#knowsRealNode ||= this.hearsNode;
           resolve(failure ? { failure } : { value: value ?? {} });
         }, fail);
       });

@@ -1,0 +1,21 @@
+import type { Entry } from "../message.js";
+import type { Http } from "./http.js";
+
+/** What a node has done with the entries of a request. Their Id is their position. */
+export interface SendResponse {
+  Successful: { Id: string; MessageId: string; Duplicate?: boolean }[];
+  Failed: { Id: string; Code: string; Message: string }[];
+  /** An earlier attempt can still store the entries that have failed. */
+  hasDoubt: boolean;
+}
+
+/** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
+export async function requestSend(http: Http, path: string, entries: Entry[]): Promise<SendResponse> {
+  const body = { Action: "SendMessageBatch", Entries: entries.map((entry, i) => ({ Id: String(i), ...entry })) };
+  let hasDoubt = false;
+  const onDoubt = () => (hasDoubt = true);
+  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, onDoubt } as const;
+  const { Successful, Failed } = await http.call<SendResponse>(call);
+  // The cluster keeps no result for a batch that has stored nothing.
+  return { Successful, Failed: Failed ?? [], hasDoubt: hasDoubt && Successful.length === 0 };
+}
