@@ -25,6 +25,7 @@ from ._errors import (
 )
 from ._message import MAX_MESSAGE_BYTES, Message, SendOptions, entry, seconds, size
 from ._net._calls import IN_DOUBT, Api, Call, log
+from ._net._combiner import request_send, send_combined
 from ._net._lanes import Lane
 from ._option_names import with_position
 from ._queue_settings import SETTING_LEVELS, QueueSettings, QueueUpdate
@@ -181,10 +182,12 @@ class QueueCalls(Generic[In, Out]):
         return [handle(result) for result in results if isinstance(result, Sent)]
 
     def _send_batch(self, entries: list[dict[str, Any]], before: int | None = None) -> Call[list[Sent | FastQueueError]]:
-        """Single messages are batches, too, because old nodes reject unknown fields only there."""
-        fields = {"Action": "SendMessageBatch", "Entries": [{"Id": str(i), **one} for i, one in enumerate(entries)]}
+        """before counts the messages in earlier batches of send_many, and is None for a single send."""
         try:
-            response = yield from self._api.request("POST", f"/v1/queue/{self.name}", fields, effect="keyed", expect="Successful")
+            if before is None and len(entries) == 1:
+                response = yield from send_combined(self._api, self.name, entries[0])
+            else:
+                response = yield from request_send(self._api, self.name, entries)
         except FastQueueError as error:
             error.detail = with_position(error.detail, before)
             error.args = (error.detail,)

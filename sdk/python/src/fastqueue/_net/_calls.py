@@ -28,7 +28,7 @@ from .._errors import (
 )
 from .._settings import Settings
 from ._caller import is_same_caller
-from ._http import AsyncConnections, Connections, Request, Response
+from ._http import AsyncConnections, Connections, NodeResponse, Request, Response
 from ._lanes import Lanes, Turn
 
 T = TypeVar("T")
@@ -49,10 +49,21 @@ class Api:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.sealed_sets: set[str] = set()  # that exist_ok has found sealed, until the caller repeats the seal
+        # The latest attempt has got a response with a request ID. So there is no outage, and no mock that knows only single sends.
+        self.hears_node = False
         self._node = 0  # the one that responded last
         self._heard = -math.inf  # when a node has last responded
         self._blocking = Connections(settings)
         self._async = AsyncConnections(settings)
+
+    @property
+    def node(self) -> int:
+        """The index of the address at which the next call begins."""
+        return self._node
+
+    def leave_node(self, node: int) -> None:
+        if self._node == node:
+            self._node = (node + 1) % len(self.settings.addresses)
 
     def request(
         self,
@@ -119,9 +130,9 @@ class Api:
                 try:
                     response = yield Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
                 except GeneratorExit:  # the caller has given up, maybe on a frozen node
-                    if self._node == node:
-                        self._node = (node + 1) % len(settings.addresses)
+                    self.leave_node(node)
                     raise
+                self.hears_node = isinstance(response, NodeResponse)
                 if isinstance(response, FastQueueError):
                     error = response
                 elif (decoded := _decode(response)) is not None and (not expect or expect in decoded):

@@ -40,6 +40,10 @@ class Response(NamedTuple):
     body: bytes
 
 
+class NodeResponse(Response):
+    """A response with the header X-Request-Id."""
+
+
 class _Exchange:
     """The bytes of one request and its response. h11 would double the CPU time of a call, so it reads only unusual responses."""
 
@@ -72,8 +76,10 @@ class _Exchange:
                 elif isinstance(event, h11.Data):
                     self._body += event.data
                 elif isinstance(event, h11.EndOfMessage) and self._head:
-                    retry_after = dict(self._head.headers).get(b"retry-after") if self._head.status_code >= 400 else None
-                    return Response(self._head.status_code, retry_after.decode("latin-1") if retry_after else None, bytes(self._body))
+                    status, headers = self._head.status_code, dict(self._head.headers)
+                    retry_after = headers.get(b"retry-after", b"").decode("latin-1") if status >= 400 else ""
+                    kind = NodeResponse if b"x-request-id" in headers else Response
+                    return kind(status, retry_after or None, bytes(self._body))
         except h11.RemoteProtocolError as error:
             if self._head is None:
                 raise invalid(f"{self._address.url} does not speak HTTP. Check the port in FASTQUEUE_URL.", "bad_response") from None
@@ -89,7 +95,8 @@ def _usual_response(data: bytes) -> Response | None:
     head, end, body = data.partition(b"\r\n\r\n")
     head = head.lower() + b"\r\n"
     is_plain = end and head.startswith(b"http/1.1 200 ") and b"close" not in head and b"transfer-encoding" not in head
-    return Response(200, None, body) if is_plain and b"\r\ncontent-length: %d\r\n" % len(body) in head else None
+    kind = NodeResponse if b"\r\nx-request-id:" in head else Response
+    return kind(200, None, body) if is_plain and b"\r\ncontent-length: %d\r\n" % len(body) in head else None
 
 
 def _close_all(idle: dict[Address, deque[tuple[socket.socket, float]]]) -> None:
@@ -169,7 +176,7 @@ class _LoopConnections:
 
     def __init__(self) -> None:
         self.idle: dict[Address, list[tuple[asyncio.StreamReader, asyncio.StreamWriter, float]]] = defaultdict(list)
-        self.lanes = Lanes(asyncio.get_running_loop().create_future)
+        self.lanes = Lanes(asyncio.get_running_loop().create_future, combines_sends=True)
         self.thread = threading.current_thread()
         self.life = self._live()
 

@@ -75,7 +75,8 @@ class Lane:
 class Lanes:
     """Waits have their own lane, so they hold up no send."""
 
-    def __init__(self, new_future: Callable[[], Future]) -> None:
+    def __init__(self, new_future: Callable[[], Future], *, combines_sends: bool = False) -> None:
+        self.send_lines: dict[tuple[int, str], Any] | None = {} if combines_sends else None  # belongs to _combiner.py
         self.calls = Lane(new_future)
         self.waits = Lane(new_future)
         self.moved = 0.0  # when a node last processed a call
