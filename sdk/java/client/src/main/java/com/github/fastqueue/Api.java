@@ -12,7 +12,7 @@ final class Api {
     Fields look(int waitSeconds, double deadline);
   }
 
-  private static final int LANE_WIDTH = 64;
+  static final int LANE_WIDTH = 64;
   private static final int LONGEST_WAIT = 20; // seconds of one request
   private static final double POLLS_PER_SECOND = 300; // of all waits outside their lane
   private static final double LONGEST_OUTAGE = 60; // of a wait, once a node has responded
@@ -21,12 +21,23 @@ final class Api {
   final AtomicInteger node = new AtomicInteger(); // the one that responded last
   volatile double heard = Clock.LONG_AGO; // when a node has last responded
 
+  /**
+   * The latest attempt has got a response with a request ID. So there is no outage, and no mock
+   * that knows only single sends.
+   */
+  volatile boolean hearsNode;
+
   private final Semaphore calls = new Semaphore(LANE_WIDTH, true);
   private final Semaphore waits = new Semaphore(LANE_WIDTH, true);
   private volatile double moved; // when a node has last processed a call
 
   Api(Settings settings) {
     this.settings = settings;
+  }
+
+  /** Lets the next call begin at the address after this one. */
+  void leaveNode(int index) {
+    node.compareAndSet(index, (index + 1) % settings.addresses.size());
   }
 
   Fields call(Request request) {

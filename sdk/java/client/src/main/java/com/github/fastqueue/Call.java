@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/** The attempts of one request, which keep the producer contract. It belongs to one thread. */
+/** The attempts of one request, which keep the producer contract. One thread runs it at a time. */
 final class Call {
   private static final double LONGEST_DOUBT = 90; // an idempotency key lasts at least two minutes
 
@@ -38,6 +38,9 @@ final class Call {
   }
 
   Fields run() {
+    if (Clock.now() > forgotten) { // another thread has begun this call
+      throw Errors.noResponse("No node has confirmed the request in time.").inDoubt(true);
+    }
     try {
       for (int round = 0; ; round++) {
         var errors = new ArrayList<FastQueueException>();
@@ -85,7 +88,7 @@ final class Call {
           throw error;
         }
         errors.add(error);
-        api.node.compareAndSet(node, (node + 1) % size);
+        api.leaveNode(node);
         node = (node + 1) % size;
         // The other nodes would pass it to the same busy leader.
         boolean isBusy =
@@ -109,16 +112,23 @@ final class Call {
     if (request.path().matches("/v1/queues?/.*")) {
       Errors.nameQueue(error, request.path().split("/", -1)[3]);
     }
-    if (request.effect() != Request.Effect.NONE && error.isInDoubt() && !isInDoubt) {
-      isInDoubt = true;
-      forgotten = began + LONGEST_DOUBT;
-      giveUp = Math.min(giveUp, forgotten);
+    if (error.isInDoubt()) {
+      doubt(began);
     }
     error.inDoubt(isInDoubt);
     if (isInDoubt && request.effect() == Request.Effect.ONCE) {
       throw error;
     }
     return error;
+  }
+
+  /** Records that an attempt may have had an effect. */
+  private void doubt(double began) {
+    if (request.effect() != Request.Effect.NONE && !isInDoubt) {
+      isInDoubt = true;
+      forgotten = began + LONGEST_DOUBT;
+      giveUp = Math.min(giveUp, forgotten);
+    }
   }
 
   private Fields attempt(int node) throws InterruptedException {
@@ -139,12 +149,14 @@ final class Call {
     try {
       response = settings.transport.send(builder, seconds);
     } catch (IOException e) {
+      api.hearsNode = false;
       throw Errors.ofConnection(url, e, true);
     } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node
-      api.node.compareAndSet(node, (node + 1) % settings.addresses.size());
-      isInDoubt |= request.effect() != Request.Effect.NONE;
+      api.leaveNode(node);
+      doubt(began);
       throw e;
     }
+    api.hearsNode = response.headers().firstValue("X-Request-Id").isPresent();
     int status = response.statusCode();
     Fields fields = status / 100 == 2 ? Fields.parse(status == 204 ? "{}" : response.body()) : null;
     if (fields == null

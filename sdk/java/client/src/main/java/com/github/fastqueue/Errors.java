@@ -106,6 +106,24 @@ final class Errors {
     return error.inDoubt(fields.text("outcome").equals("unknown"));
   }
 
+  /** Returns the error of a request for one more caller, with the stack of that caller. */
+  static FastQueueException copy(FastQueueException error) {
+    FastQueueException copy;
+    if (error instanceof FastQueueException.Unavailable) {
+      copy = new FastQueueException.Unavailable(error.code, "");
+    } else if (error instanceof FastQueueException.Invalid) {
+      copy = new FastQueueException.Invalid(error.code, "");
+    } else if (error instanceof FastQueueException.Auth) {
+      copy = new FastQueueException.Auth(error.code, "");
+    } else {
+      copy = of(error.status, error.code, "");
+    }
+    copy.detail = error.detail;
+    copy.requestId = error.requestId;
+    copy.retryAfter = error.retryAfter;
+    return copy.withStatus(error.status).inDoubt(error.isInDoubt());
+  }
+
   static FastQueueException ofEntry(Fields failed) {
     int status =
         switch (failed.text("Code")) {

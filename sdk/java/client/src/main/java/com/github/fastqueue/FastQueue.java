@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 public final class FastQueue {
   final Settings settings;
   final Api api;
+  final Combiner combiner;
 
   /** The sets that a retried handler has found sealed, until it repeats the seal. */
   final Set<String> sealedSets = ConcurrentHashMap.newKeySet();
@@ -23,6 +24,7 @@ public final class FastQueue {
   private FastQueue(ClientOptions options) {
     settings = new Settings(options, System.getenv());
     api = new Api(settings);
+    combiner = new Combiner(api);
   }
 
   /** Creates a client from the variables FASTQUEUE_URL and FASTQUEUE_API_KEY, without a request. */

@@ -22,10 +22,8 @@ final class Outgoing {
   Outgoing(String body, Consumer<SendOptions> given) {
     this.body = body;
     given.accept(options);
-    Object ifExists = option("IfExists");
-    // FIFO queues can make keys, and take neither of these values.
-    boolean needsKey = "replace".equals(ifExists) || "update".equals(ifExists);
-    if (needsKey && option("MessageDeduplicationId") == null) {
+    // FIFO queues can make keys, and take no replacement.
+    if (replaces() && option("MessageDeduplicationId") == null) {
       throw Errors.invalid("ifExists needs a key, which names the older job.");
     }
     size = Text.size(body);
@@ -67,6 +65,10 @@ final class Outgoing {
 
   Object option(String name) {
     return options.fields.get(name);
+  }
+
+  boolean replaces() {
+    return "replace".equals(option("IfExists")) || "update".equals(option("IfExists"));
   }
 
   boolean needsLevel4() {

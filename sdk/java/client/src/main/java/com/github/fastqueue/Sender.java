@@ -1,15 +1,11 @@
 package com.github.fastqueue;
 
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
 
-/**
- * Sends messages in batches. A single one is a batch, too, because old nodes reject unknown fields
- * only there.
- */
+/** Sends the messages of one call, and turns their results into handles and errors. */
 final class Sender<O> {
   private static final int MAX_BATCH = 1000;
 
@@ -28,7 +24,7 @@ final class Sender<O> {
         queue.name(),
         List.of(message),
         () -> {
-          send(List.of(message), 0);
+          record(0, message, client.combiner.send(queue.path(), message));
           if (!failed.isEmpty()) {
             throw failed.get(0);
           }
@@ -91,43 +87,22 @@ final class Sender<O> {
   }
 
   private void send(List<Outgoing> batch, int start) {
-    var entries = new ArrayList<Map<String, Object>>();
-    for (Outgoing message : batch) {
-      Map<String, Object> entry = message.fields();
-      entry.put("Id", String.valueOf(entries.size()));
-      entries.add(entry);
+    List<SendRequest.Result> results = new SendRequest(client.api, queue.path(), batch).run();
+    for (int i = 0; i < batch.size(); i++) {
+      record(start + i, batch.get(i), results.get(i));
     }
-    var body = Map.of("Action", "SendMessageBatch", "Entries", entries);
-    var call =
-        new Call(
-            client.api,
-            new Request("POST", queue.path(), body, Request.Effect.KEYED, "Successful"));
-    Fields response = client.api.call(call);
-    List<Fields> successes = response.list("Successful");
-    List<Fields> failures = response.list("Failed");
-    if (successes.size() + failures.size() != batch.size()) {
-      throw Errors.badResponse("The server does not respond like FastQueue. Check FASTQUEUE_URL.")
-          .inDoubt(true);
-    }
-    for (Fields one : successes) {
-      stored.put(
-          start + one.count("Id"),
-          handle(batch.get(one.count("Id")), one.text("MessageId"), one.has("Duplicate")));
-    }
-    for (Fields one : failures) {
-      Outgoing message = batch.get(one.count("Id"));
-      if (one.text("Code").equals("set_sealed")
-          && message.option("Set") instanceof String set
-          && client.sealedSets.contains(set)) {
-        stored.put(
-            start + one.count("Id"), handle(message, null, true)); // an earlier attempt has sent it
-      } else {
-        // The cluster keeps no result for a batch that has stored nothing, so an earlier attempt
-        // can still succeed.
-        failed.put(
-            start + one.count("Id"),
-            Errors.ofEntry(one).inDoubt(call.isInDoubt && successes.isEmpty()));
-      }
+  }
+
+  private void record(int position, Outgoing message, SendRequest.Result result) {
+    Fields one = result.fields();
+    if (result.isSuccess()) {
+      stored.put(position, handle(message, one.text("MessageId"), one.has("Duplicate")));
+    } else if (one.text("Code").equals("set_sealed")
+        && message.option("Set") instanceof String set
+        && client.sealedSets.contains(set)) {
+      stored.put(position, handle(message, null, true)); // an earlier attempt has sent it
+    } else {
+      failed.put(position, Errors.ofEntry(one).inDoubt(result.isInDoubt()));
     }
   }
 

@@ -1,0 +1,60 @@
+package com.github.fastqueue;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * One request with messages. A single one is a batch, too, because old nodes reject unknown fields
+ * only there.
+ */
+final class SendRequest {
+  /**
+   * What a node has done with one message.
+   *
+   * @param isInDoubt an earlier attempt can still store the message that has failed
+   */
+  record Result(Fields fields, boolean isSuccess, boolean isInDoubt) {}
+
+  private final Api api;
+  private final Call call;
+  private final int size;
+
+  SendRequest(Api api, String path, List<Outgoing> messages) {
+    var entries = new ArrayList<Map<String, Object>>();
+    for (Outgoing message : messages) {
+      Map<String, Object> entry = message.fields();
+      entry.put("Id", String.valueOf(entries.size()));
+      entries.add(entry);
+    }
+    var body = Map.of("Action", "SendMessageBatch", "Entries", entries);
+    this.api = api;
+    this.call = new Call(api, new Request("POST", path, body, Request.Effect.KEYED, "Successful"));
+    this.size = messages.size();
+  }
+
+  /**
+   * Returns the results in the order of the messages. After an interrupt, another thread can call
+   * it again, and continues with the same idempotency key.
+   */
+  List<Result> run() {
+    Fields response;
+    try {
+      response = api.call(call);
+    } catch (FastQueueException e) {
+      throw e.inDoubt(e.isInDoubt() || call.isInDoubt);
+    }
+    List<Fields> successes = response.list("Successful");
+    List<Fields> failures = response.list("Failed");
+    if (successes.size() + failures.size() != size) {
+      throw Errors.badResponse("The server does not respond like FastQueue. Check FASTQUEUE_URL.")
+          .inDoubt(true);
+    }
+    // The cluster keeps no result for a batch that has stored nothing.
+    boolean isInDoubt = call.isInDoubt && successes.isEmpty();
+    var results = new Result[size];
+    successes.forEach(one -> results[one.count("Id")] = new Result(one, true, false));
+    failures.forEach(one -> results[one.count("Id")] = new Result(one, false, isInDoubt));
+    return List.of(results);
+  }
+}
