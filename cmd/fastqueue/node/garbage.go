@@ -101,7 +101,8 @@ func adaptCollector(ctx context.Context, seconds <-chan time.Time) {
 		}
 		garbage, release := budget.update(heap.allocated-allocated, scanned)
 		allocated = heap.allocated
-		if percent := garbagePercent(garbage, heap.live); percent != current {
+		// Half the usual garbage needs the same share as twice the live memory.
+		if percent := garbagePercent(heap.live * usualGarbageBytes / garbage); percent != current {
 			debug.SetGCPercent(percent)
 			current = percent
 		}
@@ -138,7 +139,7 @@ func readHeap() heapBytes {
 	}
 }
 
-// garbagePercent returns the value of GOGC for this much garbage and live memory, in steps of ten.
-func garbagePercent(garbageBytes, liveBytes uint64) int {
-	return int(min(max(garbageBytes*10/(liveBytes+1)*10, leastGarbageShare), mostGarbageShare))
+// garbagePercent returns the value of GOGC for this much live memory, in steps of ten.
+func garbagePercent(liveBytes uint64) int {
+	return int(min(max(usualGarbageBytes*10/(liveBytes+1)*10, leastGarbageShare), mostGarbageShare))
 }
