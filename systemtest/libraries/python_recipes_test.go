@@ -18,10 +18,10 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// TestSystemPythonRecipes runs the web servers of docs/python.md, and sends SIGTERM during a job.
+// TestSystemPythonRecipes runs the web servers of docs/python-reference.md, and sends SIGTERM during a job.
 func TestSystemPythonRecipes(t *testing.T) {
 	t.Parallel()
-	guide := fixture.RepositoryFile(t, "docs/python.md")
+	guide := fixture.RepositoryFile(t, "docs/python-reference.md")
 	// The job goes on until the worker has noticed the stop, however slow the machine is.
 	const untilReleased = `while not __import__("os").path.exists("released"): `
 	for _, recipe := range []struct {

@@ -1,4 +1,4 @@
-// The programs of docs/typescript.md and docs/app-typescript.md, with the package from its tarball.
+// The programs of the manual's TypeScript pages, with the package from its tarball.
 
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { test } from "vitest";
 import { newFolder, root, startProcess } from "./helpers.mjs";
 
-const guide = ["typescript.md", "app-typescript.md"].map((page) => readFileSync(join(root, "../../docs", page), "utf8")).join("");
+const pages = ["typescript-reference.md", "typescript.md", "app-typescript.md"];
+const guide = pages.map((page) => readFileSync(join(root, "../../docs", page), "utf8")).join("");
 const examples = [...guide.matchAll(/^```ts\n(.*?)^```\n(?:```text\n(.*?)^```)?/gms)].map(([, code, output = ""], i) => {
   return { code, output, name: code.match(/^\/\/ (\w+)\.mts/)?.[1] ?? `example${i}${code.includes('"vitest"') ? ".test" : ""}` };
 });
@@ -47,7 +48,7 @@ test("the examples have correct types and print what the guide shows", async (t)
     for (const { child } of workers) child.kill("SIGTERM");
     for (const worker of workers.splice(0)) await worker.succeeds();
   };
-  await run(examples[1]); // the worker of the next one
-  await Promise.all(examples.toSpliced(1, 1).map(run));
+  await run(examples[0]); // the worker of the next one
+  await Promise.all(examples.slice(1).map(run));
   await stopWorkers();
 });
