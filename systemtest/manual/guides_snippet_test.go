@@ -31,7 +31,8 @@ func snippets(t *testing.T) (all []snippet) {
 	t.Helper()
 	isCode := func(b harness.Example) bool { return slices.Contains(snippetLanguages, b.Language) }
 	for _, page := range guides(t) {
-		blocks := append(harness.BlocksOf(t, "docs/"+page), harness.Example{}) // the last one ends the page
+		_, blocks := cutOpeningExample(t, page)
+		blocks = append(blocks, harness.Example{}) // the last one ends the page
 		for i := 0; i >= 0; i = slices.IndexFunc(blocks, isCode) {
 			blocks = blocks[i:]
 			s := snippet{page: page, code: map[string]string{}}
@@ -56,6 +57,16 @@ func snippets(t *testing.T) (all []snippet) {
 		}
 	}
 	return all
+}
+
+// cutOpeningExample separates the example with App that can open a guide, a block of Python with its own output, from the other blocks.
+func cutOpeningExample(t *testing.T, page string) (opening []snippet, rest []harness.Example) {
+	t.Helper()
+	blocks := harness.BlocksOf(t, "docs/"+page)
+	if len(blocks) < 2 || blocks[0].Language != "python" || blocks[1].Language != "text" {
+		return nil, blocks
+	}
+	return []snippet{{page: page, code: map[string]string{"python": blocks[0].Text}, output: blocks[1].Text}}, blocks[2:]
 }
 
 // goFrame is a program whose argument selects a snippet.

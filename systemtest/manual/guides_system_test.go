@@ -101,3 +101,19 @@ func typeScriptPrograms(t *testing.T, all []snippet) func(int) string {
 	}
 	return func(i int) string { return "node " + paths[i][:len(paths[i])-len("mts")] + "mjs" }
 }
+
+// TestSystemQuickOpeningExamples runs the examples with App that open the guides. They must print the same when a reader runs them again.
+func TestSystemQuickOpeningExamples(t *testing.T) {
+	t.Parallel()
+	var all []snippet
+	for _, page := range guides(t) {
+		opening, _ := cutOpeningExample(t, page)
+		all = append(all, opening...)
+	}
+	if len(all) == 0 {
+		t.Fatal("no guide opens with an example with App")
+	}
+	r, command := harness.NewReader(t), pythonPrograms(t, all)
+	runSnippets(r, all, command)
+	runSnippets(r, all, command)
+}
