@@ -96,7 +96,7 @@ var streamLimitRows = map[string]string{
 
 // unlistedLimits are the exported constants of fsm/limits.go that have no row.
 var unlistedLimits = []string{
-	"MinRetention", "MaxTraceHeaderBytes", "MaxSubscriptionWait", // in the text of reference.md, sqs.md and stream.md
+	"MinRetention", "MaxTraceHeaderBytes", "MaxSubscriptionWait", // in the text of reference.md, sqs-reference.md and stream.md
 	"MaxTaskMessages", "MaxTaskBytes", "MaxIndexedKeys", "MaxSessionResults", "MaxSessionsPerMember", // users do not meet them
 }
 

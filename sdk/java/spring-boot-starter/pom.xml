@@ -123,7 +123,7 @@
         <artifactId>maven-surefire-plugin</artifactId>
         <configuration>
           <systemPropertyVariables>
-            <fastqueue.guide>${project.basedir}/../../../docs/spring.md</fastqueue.guide>
+            <fastqueue.guide>${project.basedir}/../../../docs/spring-reference.md</fastqueue.guide>
           </systemPropertyVariables>
           <classpathDependencyExcludes>
             <exclude>org.springframework.boot:spring-boot-health</exclude>
