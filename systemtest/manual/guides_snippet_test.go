@@ -18,7 +18,7 @@ var snippetLanguages = []string{"python", "ts", "go"}
 
 // snippet is one example of a guide: a block in each of the snippetLanguages, and then a block of text with what each of them
 // prints. If they print nothing, a block of commands comes before the text, and shows what they have done.
-// A block of Java can follow that of Go.
+// A block of Java can follow that of Go, and a second block of Python, which uses App, can come first.
 type snippet struct {
 	page     string
 	code     map[string]string // by language
@@ -36,6 +36,9 @@ func snippets(t *testing.T) (all []snippet) {
 		for i := 0; i >= 0; i = slices.IndexFunc(blocks, isCode) {
 			blocks = blocks[i:]
 			s := snippet{page: page, code: map[string]string{}}
+			if blocks[0].Language == "python" && blocks[1].Language == "python" {
+				s.code["app"], blocks = blocks[0].Text, blocks[1:]
+			}
 			for _, language := range snippetLanguages {
 				if blocks[0].Language != language {
 					t.Fatalf("%s: want a block of %s, got %q: a guide begins with blocks of %q, and so does each other example",
