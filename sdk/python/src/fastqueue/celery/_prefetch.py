@@ -31,6 +31,15 @@ class PrefetchSlots(Slots):
         self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies
         self._claims: set[Future[bool]] = set()
 
+    def own_room(self) -> tuple[int, int]:
+        """Fetches ahead only when half of the tasks that were fetched ahead have gone to Celery.
+
+        Celery takes one task at a time, and replacing each at once would cost a receive in the log for
+        each task. With room for 30 tasks ahead, one receive brings 15. Free slots are filled at once.
+        """
+        free, ahead = super().own_room()
+        return free, ahead if len(self._waiting) <= ahead // 2 else 0
+
     def deliver(self, messages: list[dict[str, Any]], leased: float, max_attempts: int | None = None) -> bool:
         for message in messages:
             is_task = _cluster.is_worker() and "task" in message.get("Attributes", ())

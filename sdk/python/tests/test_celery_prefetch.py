@@ -1,0 +1,47 @@
+"""A busy Celery worker fetches its tasks in batches, because each receive is a write to the log."""
+
+import math
+import time
+from collections.abc import Iterator
+from contextlib import closing
+from unittest.mock import Mock
+
+import pytest
+
+from fastqueue.celery._prefetch import PrefetchSlots
+
+PREFETCH = 8
+
+
+@pytest.fixture
+def slots() -> Iterator[PrefetchSlots]:
+    with closing(PrefetchSlots(Mock(), "celery", PREFETCH, 3600, math.inf, Mock(), lambda: False)) as slots:
+        slots.runner = Mock(starts_at_once=1)
+        yield slots
+
+
+def run_tasks(slots: PrefetchSlots, steps: int, tasks_per_step: int) -> list[int]:
+    """Plays a node with a full queue, and Celery with a full buffer. Returns the size of each receive."""
+    receives, buffer = [], []
+    for _ in range(steps):
+        for _ in range(tasks_per_step):
+            if (wanted := sum(slots.room())) > 0:
+                receives.append(wanted)
+                messages = [{"MessageId": "id", "ReceiptHandle": "receipt", "Body": ""} for _ in range(wanted)]
+                slots.deliver(messages, time.monotonic())
+            while lease := slots.take(is_woken=False):
+                buffer.append(lease)
+            assert len(buffer) == PREFETCH
+            slots.claim(buffer.pop(0), deletes=True)
+        slots.check(0)  # ends the step, at a time when nothing is due
+    return receives
+
+
+def test_fast_tasks_share_receives(slots: PrefetchSlots) -> None:
+    receives = run_tasks(slots, steps=10, tasks_per_step=40)
+    assert len(receives) < 50
+    assert sum(receives) <= 400 + 40
+
+
+def test_slow_tasks_are_replaced_at_once_and_not_fetched_ahead(slots: PrefetchSlots) -> None:
+    assert run_tasks(slots, steps=10, tasks_per_step=1) == [PREFETCH] + [1] * 9
