@@ -48,10 +48,13 @@ type finishedJob struct {
 	number       uint64
 	ended, until int64
 	flags        finishedFlags
+	once         bool   // see if_exists_once.go; from level 4
 	bytes        uint32 // see bytes.go; 0: they must be read
 }
 
-func (m *message) finishedJob() finishedJob { return finishedJob{m.number, m.since, m.at, m.flags, 0} }
+func (m *message) finishedJob() finishedJob {
+	return finishedJob{number: m.number, ended: m.since, until: m.at, flags: m.flags, once: m.once}
+}
 
 func finishedBefore(a, b finishedJob) bool {
 	return a.ended < b.ended || a.ended == b.ended && momentBefore(moment{a.until, a.number}, moment{b.until, b.number})
@@ -78,19 +81,31 @@ func (j finishedJob) key(queue uint64, line fsmpb.MessageState) []byte {
 	return store.FinishedKey(queue, byte(line), j.ended, j.until, j.number)
 }
 
+// onceMark ends the value of a job that was sent with IfExists_ONCE. The flags have no bit left.
+const onceMark = 1
+
 func (j finishedJob) value() []byte {
-	if j.bytes == 0 {
-		return []byte{byte(j.flags)}
+	b := append(make([]byte, 0, 6), byte(j.flags))
+	if j.bytes != 0 {
+		b = binary.BigEndian.AppendUint32(b, j.bytes)
 	}
-	return binary.BigEndian.AppendUint32(append(make([]byte, 0, 5), byte(j.flags)), j.bytes)
+	if j.once {
+		b = append(b, onceMark)
+	}
+	return b
 }
 
 // decodeFinished reads what key and value have written. It returns false if the value is damaged.
 func decodeFinished(line fsmpb.MessageState, key, value []byte) (j finishedJob, ok bool) {
+	once := (len(value) == 2 || len(value) == 6) && value[len(value)-1] == onceMark
+	if once {
+		value = value[:len(value)-1]
+	}
 	if len(value) != 1 && len(value) != 5 {
 		return j, false
 	}
 	j = finishedJob{number: store.Number(key), ended: store.TimelineTime(key), until: store.SecondTime(key), flags: finishedFlags(value[0])}
+	j.once = once
 	if len(value) > 1 {
 		j.bytes = binary.BigEndian.Uint32(value[1:])
 	}

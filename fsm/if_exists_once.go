@@ -59,17 +59,14 @@ func (s *state) forgetOnce(q *queue, m *message) {
 
 // onceKeyOf returns the text of the key that must outlast a finished job if it is trimmed, or "".
 func (s *state) onceKeyOf(q *queue, j finishedJob) string {
-	if j.flags.state() != done || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
-		return ""
-	}
-	m, _ := s.storedOrFinished(q, j.number)
-	if !m.once {
+	if !j.once || j.flags.state() != done || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
 		return ""
 	}
 	value, _ := s.batch.Get(store.IndexOfKey(q.rec.Id, j.number))
 	if e, ok := decodeIndexEntry(value); ok { // saves reading the content
 		return e.text
 	}
+	m, _ := s.storedOrFinished(q, j.number)
 	return keyText(q.rec.Settings, m.group, s.content(q, j.number).Key)
 }
 

@@ -114,7 +114,7 @@ func (v *queueVerifier) finished(m *message) {
 	j := m.finishedJob()
 	v.must(j.flags.state() == m.state && (j.flags&hasFailures != 0) == m.failed && (j.flags&hasEntries != 0) == (m.entries > 0), m, "has flags that do not fit its state")
 	v.must(j.until <= v.q.rec.Finished.GetLastMs(), m, "expires after the last finished job")
-	if value, _ := v.Get(j.key(v.id, finishedLine)); len(value) > 1 {
+	if value, _ := v.Get(j.key(v.id, finishedLine)); len(value) > len(j.value()) {
 		j.bytes = uint32(readFinishedBytes(v, v.id, m))
 	}
 	for _, line := range j.lines() {

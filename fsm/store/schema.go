@@ -50,9 +50,9 @@ import "encoding/binary"
 //	't'    queue ID, DueKey, time, number   deduplication key      a key that is taken for a time
 //	't'    queue ID, DueRetention, time,    empty                  a dead letter whose retention has started again
 //	       number
-//	't'    queue ID, DueFinished, end,      flags, bytes           a finished job (see fsm/finished.go)
+//	't'    queue ID, DueFinished, end,      flags, bytes, once     a finished job (see fsm/finished.go)
 //	       expiry, number
-//	't'    queue ID, DueEarly, expiry, end, flags, bytes           a finished job that expires before an older one
+//	't'    queue ID, DueEarly, expiry, end, flags, bytes, once     a finished job that expires before an older one
 //	       number
 //	't'    queue ID, DueGroupRate, time,    empty                  every record of 'R'
 //	       group
