@@ -136,10 +136,16 @@ func (s *state) keyMoves(from, to *queue, m *message) {
 	}
 }
 
-// indexIfExists adds a job whose window has ended, unless it is gone. It returns the size of the content that it has read.
+// indexIfExists adds a job whose window has ended, unless it is gone. It returns the size of the content that it may have read.
 func (s *state) indexIfExists(q *queue, number uint64, text string) (read uint32) {
 	if !s.hasLevel(JobsLevel) || q.length()+q.rec.Finished.GetCount() == 0 {
 		return 0
+	}
+	if q.rec.Finished.GetCount() > 0 { // the job is probably kept, and its state is smaller than its content
+		if m, _ := s.storedOrFinished(q, number); isFinished(m.state) {
+			s.addToIndex(q, number, indexEntry{text, true})
+			return m.size
+		}
 	}
 	if _, ok := s.batch.Get(store.MessageKey(q.rec.Id, number)); !ok { // one read for the usual case
 		return 0

@@ -69,6 +69,8 @@ func drawOptions(t *rapid.T, fs vfs.FS, b budgets) Options {
 				BatchBytes:   one(t, "bytes of a batch", []int{0, 0, 3_000}),
 				OverlayPages: one(t, "pages of a scan", []int{0, 1, 10}),
 				FilterWords:  one(t, "words of the key filter", []int{0, 1, 8}),
+
+				ReadsBeforeScan: draw(t, "reads before a scan", 1, 3),
 			},
 		},
 	}

@@ -63,10 +63,11 @@ func (b *Batch) Get(key []byte) ([]byte, bool) {
 	if b.engine != nil {
 		return b.read(b.engine, key)
 	}
-	if w, ok := b.g.buffer.get(key); ok {
+	w, version, ok := b.g.buffer.lookUp(key)
+	if ok {
 		return w.value, !w.deleted
 	}
-	return b.read(b.g.db, key)
+	return b.readStored(key, version)
 }
 
 func (b *Batch) read(r pebble.Reader, key []byte) ([]byte, bool) {
@@ -143,6 +144,7 @@ func (b *Batch) indexed() *pebble.Batch {
 		b.engine = b.g.db.NewIndexedBatch()
 	}
 	b.s.must("write", b.g.buffer.packer(b.engine, b.engine).pass(&b.writes))
+	b.writes.empty()
 	return b.engine
 }
 
@@ -157,7 +159,7 @@ func (b *Batch) Commit(p Position) {
 	if b.engine != nil {
 		b.s.must("commit", b.g.buffer.commit(b.indexed(), p))
 	} else if b.g.buffer.put(&b.writes, p) {
-		b.s.must("commit", b.g.buffer.pass(b.g.db, nil))
+		b.s.must("commit", b.g.buffer.passInBackground(b.g.db, b.s.o.fail))
 	}
 	if b.ranges > 0 {
 		b.s.must("flush", b.g.countRanges(b.ranges))

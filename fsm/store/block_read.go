@@ -121,6 +121,11 @@ func scan(r pebble.Reader, lower, upper []byte, d direction, f func(key, value [
 // scanWith is scan with an iterator that has the bounds. It closes it, also if f panics.
 func scanWith(it *pebble.Iterator, lower, upper []byte, d direction, f func(key, value []byte) bool) (err error) {
 	defer func() { err = errors.Join(err, it.Close()) }()
+	return scanOpen(it, lower, upper, d, f)
+}
+
+// scanOpen is scanWith, but leaves the iterator open.
+func scanOpen(it *pebble.Iterator, lower, upper []byte, d direction, f func(key, value []byte) bool) error {
 	s := &scanner{singles: it, valid: d.first(it), d: d, f: f}
 	if mayHaveBlocks(lower, upper) {
 		s.scanBlocks(lower, upper)

@@ -31,12 +31,29 @@ func physical(t testing.TB, s *Store, of byte) (records, size int) {
 	return records, size
 }
 
+// holdPass begins a pass, which reaches Pebble when the test calls finish.
+func holdPass(t *rapid.T, s *Store) (finish func()) {
+	w := &s.gen.buffer
+	w.passing.Lock()
+	p, ok := w.freeze()
+	return func() {
+		defer w.passing.Unlock()
+		if ok {
+			w.failure = w.passOlder(s.gen.db, p)
+		}
+		if w.failure != nil {
+			t.Fatal(w.failure)
+		}
+	}
+}
+
 // Blocks begin at a random point, and are split, filled up, thinned out and opened again at every other one.
 func TestBlocksBehaveLikeMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		fs, least := vfs.NewMem(), rapid.IntRange(1, minPacked).Draw(rt, "least")
+		sizes := Sizes{MinPacked: least, BufferBytes: rapid.SampledFrom([]int{0, 0, 1, 5_000}).Draw(rt, "buffer")}
 		open := func() *Store {
-			s, err := Open("state", Options{FS: fs, Sizes: Sizes{MinPacked: least}, CheckAdds: true, CacheBytes: 1 << 20, Fatal: func(err error) { t.Error(err) }})
+			s, err := Open("state", Options{FS: fs, Sizes: sizes, CheckAdds: true, CacheBytes: 1 << 20, Fatal: func(err error) { t.Error(err) }})
 			if err != nil {
 				rt.Fatal(err)
 			}
@@ -116,6 +133,27 @@ func TestBlocksBehaveLikeMap(t *testing.T) {
 		}
 		remove := func(t *rapid.T) { each(t, func(key []byte) { delete(want, string(key)); b.Delete(key) }) }
 		rt.Repeat(map[string]func(*rapid.T){
+			"commit and hold a pass": func(t *rapid.T) {
+				commit(t)
+				defer holdPass(t, s)()
+				for _, change := range []func(*rapid.T){remove, add, remove} {
+					change(t)
+					index++
+					s.gen.buffer.put(&b.writes, Position{Index: index, Term: 1})
+				}
+				committed = maps.Clone(want)
+				get(t, want, b.Get)
+				get(t, want, s.Get)
+				for _, of := range []byte{tableMessage, tableReady, tableState} {
+					got, inTable := map[string]string{}, maps.Clone(want)
+					maps.DeleteFunc(inTable, func(k, _ string) bool { return k[0] != of })
+					lower, upper := table(of)
+					s.Scan(lower, upper, func(k, v []byte) bool { got[string(k)] = string(v); return true })
+					if !maps.Equal(got, inTable) {
+						t.Fatalf("the scan of table %c differs during a pass", of)
+					}
+				}
+			},
 			"add": add, "add more": add, "delete": remove, "delete more": remove, "commit": commit,
 			"set": func(t *rapid.T) {
 				value := valuesOf(t)

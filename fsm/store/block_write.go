@@ -24,7 +24,7 @@ type packer struct {
 	other    []byte // memory for the keys of a block
 }
 
-// pass moves all writes of a layer.
+// pass copies all writes of a layer, which others can read meanwhile.
 func (k *packer) pass(l *layer) (err error) {
 	pages := l.sorted()
 	for i, p := range pages {
@@ -33,7 +33,6 @@ func (k *packer) pass(l *layer) (err error) {
 			break
 		}
 	}
-	l.empty()
 	if k.heads != nil {
 		err = errors.Join(err, k.heads.Close())
 	}

@@ -24,6 +24,7 @@ type generation struct {
 	// Only that goroutine uses these, too.
 	filter  *keyFilter // nil until the generation has got many keys
 	newKeys int        // since the filter began
+	ahead   [4]readAhead
 
 	mu       sync.Mutex
 	refs     int
@@ -34,7 +35,10 @@ type generation struct {
 func newGeneration(o *Options, db *pebble.DB, dir string, number uint64, p Position) *generation {
 	return &generation{
 		o: o, db: db, dir: dir, number: number, closed: make(chan struct{}), refs: 1,
-		buffer: writeBuffer{writes: newLayer(2 * maxBufferBytes / pageOverhead), position: p, passed: p, splits: o.splits, sizes: o.Sizes},
+		buffer: writeBuffer{
+			writes: new(newLayer(bufferPages)), spare: new(newLayer(bufferPages)),
+			position: p, passed: p, splits: o.splits, sizes: o.Sizes,
+		},
 	}
 }
 
@@ -74,6 +78,8 @@ func (g *generation) release() {
 		return
 	}
 	defer close(g.closed)
+	g.buffer.passing.Lock() // a pass in the background still needs the database
+	defer g.buffer.passing.Unlock()
 	if err := g.db.Close(); err != nil {
 		_ = g.o.fail(fmt.Errorf("close state %s: %w", g.dir, err)) // fail reports the error to Fatal
 		return

@@ -33,6 +33,7 @@ type layer struct {
 	byKey  pageTable
 	pages  []*page    // in no order
 	recent [128]*page // by table: the page of the latest write, or nil
+	first  [128]*page // by table: the list of its pages
 	counts [128]int   // by table: its pages
 	bytes  int        // approximate size of the writes, in which values count less (see weight)
 	kept   int        // number of pages for which an empty layer keeps its memory
@@ -48,6 +49,8 @@ type page struct {
 	deleted slots
 	added   slots // the layers below do not have the key, so a deletion leaves nothing to write
 	bytes   int
+
+	before, after *page // in the list of its table, in no order
 
 	at     [pageKeys]uint8 // 1 + the index in values; 0: the slot has none yet
 	values [][]byte
@@ -82,9 +85,11 @@ func weight(value []byte) int { return writeOverhead + len(value)/valueShare }
 func newLayer(kept int) layer { return layer{byKey: make(pageTable, minBuckets), kept: kept} }
 
 // has reports whether a key belongs to the page.
-func (p *page) has(key []byte) bool {
+func (p *page) has(key []byte) bool { return isInPage(p.key, key) }
+
+func isInPage(first, key []byte) bool {
 	last := len(key) - 1
-	return len(p.key) == len(key) && p.key[last] == key[last]&^(pageKeys-1) && string(p.key[:last]) == string(key[:last])
+	return len(first) == len(key) && first[last] == key[last]&^(pageKeys-1) && string(first[:last]) == string(key[:last])
 }
 
 // appendPageKey appends the key of slot 0.
@@ -144,6 +149,9 @@ func (l *layer) find(key []byte) *page {
 	if p := l.recent[key[0]%128]; p != nil && p.has(key) {
 		return p
 	}
+	if len(key) > 1 && l.counts[key[0]%128] == 0 { // keys of one byte share a page across tables
+		return nil
+	}
 	var b [40]byte
 	first := appendPageKey(b[:0], key)
 	return l.byKey.find(first, hashOfPage(first))
@@ -180,7 +188,12 @@ func (l *layer) insert(p *page) {
 	}
 	l.byKey.insert(p)
 	l.pages = append(l.pages, p)
-	l.counts[p.key[0]%128]++
+	t := p.key[0] % 128
+	p.before, p.after, l.first[t] = nil, l.first[t], p
+	if p.after != nil {
+		p.after.before = p
+	}
+	l.counts[t]++
 	l.bytes += pageOverhead + len(p.key) + p.bytes
 }
 
@@ -190,6 +203,14 @@ func (l *layer) remove(p *page) {
 	l.pages[p.place], l.pages[last].place = l.pages[last], p.place
 	l.pages[last], l.pages = nil, l.pages[:last]
 	l.byKey.remove(p)
+	if p.after != nil {
+		p.after.before = p.before
+	}
+	if p.before != nil {
+		p.before.after = p.after
+	} else {
+		l.first[p.key[0]%128] = p.after
+	}
 	l.recent[p.key[0]%128] = nil
 	l.counts[p.key[0]%128]--
 	l.bytes -= pageOverhead + len(p.key)
@@ -217,10 +238,11 @@ func (l *layer) take(above *layer) {
 	above.forget()
 }
 
-// sorted returns the pages in the order of their keys, which makes the inserts into Pebble's memtable faster. Call empty afterwards.
+// sorted returns the pages in the order of their keys, which makes the inserts into Pebble's memtable faster.
 func (l *layer) sorted() []*page {
-	sortPages(l.pages)
-	return l.pages
+	pages := slices.Clone(l.pages)
+	sortPages(pages)
+	return pages
 }
 
 func sortPages(pages []*page) {
@@ -245,6 +267,7 @@ func (l *layer) forget() {
 		l.byKey, l.pages = make(pageTable, minBuckets), nil
 	}
 	clear(l.recent[:])
+	clear(l.first[:])
 	clear(l.counts[:])
 	l.bytes = 0
 }

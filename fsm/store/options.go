@@ -79,6 +79,8 @@ type Sizes struct {
 	OverlayPages int // see maxOverlayPages
 	BatchBytes   int // see batchBytes
 	FilterWords  int // see filterWords
+
+	ReadsBeforeScan int // see readsBeforeScan
 }
 
 func (s Sizes) withDefaults() Sizes {
@@ -90,6 +92,8 @@ func (s Sizes) withDefaults() Sizes {
 		OverlayPages: cmp.Or(s.OverlayPages, maxOverlayPages),
 		BatchBytes:   cmp.Or(s.BatchBytes, batchBytes),
 		FilterWords:  cmp.Or(s.FilterWords, filterWords),
+
+		ReadsBeforeScan: cmp.Or(s.ReadsBeforeScan, readsBeforeScan),
 	}
 }
 

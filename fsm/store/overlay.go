@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// maxOverlayPages is the number of pages that a scan examines in the layers. With more, it moves their writes to Pebble instead, so
+// maxOverlayPages is the number of pages that a scan examines in a layer. With more, it moves the writes to Pebble instead, so
 // that the next scans are fast.
 const maxOverlayPages = 4_096
 
@@ -26,23 +26,27 @@ type keyedWrite struct {
 	write
 }
 
-// add adds the writes of a newer layer. It returns false if that would take too long.
+// add adds the writes of a newer layer, which can be nil. It returns false if that would take too long.
 func (o *overlay) add(l *layer) bool {
 	t := o.lower[0]
 	switch {
+	case l == nil:
+		return true
 	case bytes.Compare(o.upper, []byte{t + 1}) > 0:
 		return len(l.pages) == 0
-	case l.counts[t%128] == 0:
-		return true
-	case len(l.pages) > o.maxPages:
+	case l.counts[t%128] > o.maxPages:
 		return false
 	}
 	var pages []*page
-	for _, p := range l.pages {
+	var writes, keyBytes int
+	for p := l.first[t%128]; p != nil; p = p.after {
 		if p.key[0] == t && string(p.key) < string(o.upper) && string(p.key[:len(p.key)-1]) >= string(o.lower[:min(len(o.lower), len(p.key)-1)]) {
 			pages = append(pages, p)
+			writes += p.written.count()
+			keyBytes += p.written.count() * len(p.key)
 		}
 	}
+	o.writes, o.keys = slices.Grow(o.writes, writes), slices.Grow(o.keys, keyBytes)
 	sortPages(pages) // so that the writes are almost sorted
 	for _, p := range pages {
 		for slot := range p.written.all() {
@@ -89,7 +93,7 @@ func (o *overlay) scan(it *pebble.Iterator, f func(key, value []byte) bool) erro
 func (g *generation) scanBuffered(above *layer, lower, upper []byte, f func(key, value []byte) bool) (bool, error) {
 	o := overlay{lower: lower, upper: upper, maxPages: g.o.Sizes.OverlayPages}
 	g.buffer.mu.RLock()
-	if !o.add(&g.buffer.writes) || above != nil && !o.add(above) {
+	if !o.add(g.buffer.older) || !o.add(g.buffer.writes) || !o.add(above) {
 		g.buffer.mu.RUnlock()
 		return false, nil
 	}
