@@ -144,8 +144,11 @@ func (s *state) remember(c *client, number, line uint64, result *fsmpb.Operation
 	if result.Error != nil || result.Duplicate || result.Replayed || result.Returned != nil || result.Sent != nil || result.Warnings != nil {
 		r.rare = s.encode(result)
 	}
-	i, _ := c.position(number)
-	c.results = slices.Insert(c.results, i, r)
+	if i, _ := c.position(number); i < len(c.results) {
+		c.results = slices.Insert(c.results, i, r)
+	} else {
+		c.results = append(c.results, r)
+	}
 	s.clients.count(c, r.weight())
 }
 

@@ -73,7 +73,7 @@
 //
 // # Retries
 //
-// Nodes number their commands (session.go). Clients number the operations in merged commands (merged.go,
+// Nodes number their commands (session.go). Clients number the operations in merged commands (merged*.go,
 // client_session.go), and can use idempotency keys (idempotency.go). The state stores the results of these
 // commands. A retry gets the stored result and is not applied again.
 //

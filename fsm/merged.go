@@ -97,6 +97,10 @@ func (s *state) lineOf(by *caller, queue string, o *fsmpb.Operation) uint64 {
 
 // applyOperation applies one operation and fills its result.
 func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *fsmpb.Operation, out *fsmpb.OperationResult) {
+	if s.applyPlain(by, queue, o, out) {
+		s.endCommand()
+		return
+	}
 	var result *fsmpb.Result
 	var failed *fsmpb.Error
 	switch {

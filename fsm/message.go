@@ -63,10 +63,14 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	return &all.result
 }
 
+// deliveriesAtOnce is the number of deliveries that share an allocation.
+const deliveriesAtOnce = 16
+
 // lease adds the next messages of a queue to the result of a receive. visibility is in seconds.
 func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, result *fsmpb.ReceiveResult) {
 	var unleased []message // received with a visibility timeout of 0. Their leases expire after this receive
 	var g *group
+	var memory []fsmpb.Delivery // for the next deliveries
 	bytes, heldBack, room := 0, 0, s.room(q)
 	if q.rec.Steps.GetResuming() > 0 {
 		s.touch(q) // canResume can fill windows, whose memory must be counted
@@ -102,7 +106,13 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		}
 		s.leave(q, &m)
 		until := s.now + visibility*1000
-		d := s.deliver(&m, c.Worker, until)
+		if len(memory) == 0 {
+			left := min(uint64(c.Max), room) - uint64(len(result.Deliveries))
+			memory = make([]fsmpb.Delivery, min(left, q.rec.Ready+1, deliveriesAtOnce))
+		}
+		d := &memory[0]
+		memory = memory[1:]
+		s.deliver(&m, c.Worker, until, d)
 		m.counted, d.HasTries = c.Tries, c.Tries && m.triesBytes > 0
 		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
 		isRedone := m.child == reportedChild && m.source == "" && s.hasLevel(WorkflowLevel)
@@ -131,8 +141,8 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	}
 }
 
-// deliver begins an attempt.
-func (s *state) deliver(m *message, worker string, until int64) *fsmpb.Delivery {
+// deliver begins an attempt, and describes it in d.
+func (s *state) deliver(m *message, worker string, until int64, d *fsmpb.Delivery) {
 	m.deliveries++
 	m.attempts++
 	m.received, m.worker, m.unconfirmed, m.seen = s.now, worker, false, m.signals-m.held
@@ -140,7 +150,7 @@ func (s *state) deliver(m *message, worker string, until int64) *fsmpb.Delivery 
 	if m.first == 0 {
 		m.first = s.now
 	}
-	return &fsmpb.Delivery{
+	*d = fsmpb.Delivery{
 		Number: m.number, Delivery: m.deliveries, Count: m.attempts, DeadlineMs: until, FirstReceiveMs: m.first,
 		Source: m.source, StepCount: uint32(m.entries), HeldSignals: uint32(m.held),
 	}

@@ -10,23 +10,27 @@ import (
 // send stores messages until the queue reaches max_length. The remaining ones get an error, except for
 // duplicates and messages that are invalid in this queue. parent is the job that they follow, or nil.
 func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent *message) *fsmpb.Result {
-	if q.isTopic() {
-		return &fsmpb.Result{Value: &fsmpb.Result_Send{Send: s.publish(by, q, messages, parent)}}
-	}
 	r := &struct { // one allocation instead of three
 		result fsmpb.Result
 		value  fsmpb.Result_Send
 		send   fsmpb.SendResult
 	}{}
-	r.value.Send, r.result.Value = &r.send, &r.value
-	r.send.Queue, r.send.First = q.rec.Id, s.nextNumber
+	r.value.Send, r.result.Value = s.sendInto(&r.send, by, q, messages, parent), &r.value
+	return &r.result
+}
+
+// sendInto is send with empty memory, which it can use for its result.
+func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages []*fsmpb.NewMessage, parent *message) *fsmpb.SendResult {
+	if q.isTopic() {
+		return s.publish(by, q, messages, parent)
+	}
+	sent.Queue, sent.First = q.rec.Id, s.nextNumber
 	hasRoom := parent != nil && s.hasLevel(JobsLevel)                        // checkFollowUps has decided
 	anyOrder := len(messages) > 1 && slices.ContainsFunc(messages, replaces) // a later one may be stored in a full queue
 	for i, m := range messages {
 		isProbe := m.GetOmitted() != nil && parent == nil
 		if isProbe && s.mayBeTooLong(q, m) {
-			r.value.Send = needsContent()
-			break
+			return needsContent()
 		}
 		a, e := s.admitMessage(by, q, m, parent)
 		if e == nil && parent == nil {
@@ -36,8 +40,7 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 		}
 		fits := a.older != nil || hasRoom || !q.isFull()
 		if isProbe && e == nil && (fits || a.receiver != nil) {
-			r.value.Send = needsContent()
-			break
+			return needsContent()
 		}
 		if a.receiver != nil && e == nil {
 			e = s.sendAsSignal(by, q, a.receiver, m, parent != nil)
@@ -45,17 +48,17 @@ func (s *state) send(by *caller, q *queue, messages []*fsmpb.NewMessage, parent 
 		switch {
 		case e != nil:
 			e.Index = uint32(i)
-			r.send.Exceptions = append(r.send.Exceptions, e)
+			sent.Exceptions = append(sent.Exceptions, e)
 		case fits:
 			s.push(by.id, q, m, a)
-			r.send.Stored++
+			sent.Stored++
 		case anyOrder:
-			r.send.Exceptions = append(r.send.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: queueFull(q)})
+			sent.Exceptions = append(sent.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: queueFull(q)})
 		default:
-			r.send.Error = queueFull(q)
+			sent.Error = queueFull(q)
 		}
 	}
-	return &r.result
+	return sent
 }
 
 // admission is what the checks of a new message have found.

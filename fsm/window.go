@@ -130,5 +130,11 @@ func (w *window[T]) reuse() {
 // search returns the number of items before this one.
 func (w *window[T]) search(item T) int {
 	live := w.items[w.head:]
+	switch n := len(live); { // most items enter at the end, and leave at the beginning
+	case n == 0 || !w.before(live[0], item):
+		return 0
+	case w.before(live[n-1], item):
+		return n
+	}
 	return sort.Search(len(live), func(i int) bool { return !w.before(live[i], item) })
 }
