@@ -96,7 +96,7 @@ func newBudget(perMessage time.Duration, nodes []*profile.Profile) budget {
 // measureBudget measures jobs and single sends with 256 connections again, while the nodes write
 // CPU profiles.
 func (r *results) measureBudget(ctx context.Context, o *options, work string, progress io.Writer) error {
-	if o.rounds == 0 {
+	if o.rounds == 0 || o.hasBase() {
 		return nil
 	}
 	profiled := slices.DeleteFunc(slices.Clone(r.shapes), func(s shape) bool { return s.name != jobs512 && s.name != sends256 })

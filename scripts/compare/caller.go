@@ -27,6 +27,7 @@ func (c *caller) run(ctx context.Context, from, until time.Time) {
 		end := time.Now()
 		if ok && end.After(from) && end.Before(until) {
 			c.times = append(c.times, end.Sub(start))
+			c.load.timeline.add(end.Sub(from))
 		}
 		start = end
 	}

@@ -19,6 +19,16 @@ func output(ctx context.Context, dir, name string, args ...string) (string, erro
 	return printed(command(ctx, dir, name, args...))
 }
 
+// runAll runs commands in turn, until one fails.
+func runAll(ctx context.Context, commands ...[]string) error {
+	for _, c := range commands {
+		if text, err := command(ctx, ".", c[0], c[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", strings.Join(c, " "), err, text)
+		}
+	}
+	return nil
+}
+
 func printed(c *exec.Cmd) (string, error) {
 	text, err := c.Output()
 	var exit *exec.ExitError

@@ -20,9 +20,9 @@ const (
 type contender struct {
 	name, title string
 	release     string
-	ours        bool   // FastQueue
-	system      system // nil for the base
-	base        *base  // nil for others
+	ours        bool // FastQueue
+	system      system
+	base        *base // nil unless it has another Go client than this program
 }
 
 // contenders builds or finds the selected systems.
@@ -30,15 +30,15 @@ func contenders(ctx context.Context, o *options, work string) ([]contender, erro
 	ports := newPorts()
 	var found []contender
 	for _, name := range o.systems {
-		c, err := newContender(ctx, o.tree, work, name, ports)
+		c, err := newContender(ctx, o, work, name, ports)
 		if err != nil {
 			return nil, err
 		}
 		found = append(found, c)
-		if c.ours && o.base != "" {
-			b := contender{name: name + baseSuffix, title: c.title + ", base"}
-			if b.base, b.release, err = buildBase(ctx, o.tree, o.base, work); err != nil {
-				return nil, fmt.Errorf("--base %s: %w", o.base, err)
+		if c.ours && o.hasBase() {
+			b, err := newBase(ctx, o, c, work)
+			if err != nil {
+				return nil, fmt.Errorf("base: %w", err)
 			}
 			found = append(found, b)
 		}
@@ -46,7 +46,7 @@ func contenders(ctx context.Context, o *options, work string) ([]contender, erro
 	return found, nil
 }
 
-func newContender(ctx context.Context, tree, work, name string, ports *ports) (c contender, err error) {
+func newContender(ctx context.Context, o *options, work, name string, ports *ports) (c contender, err error) {
 	c.name = name
 	switch name {
 	case fastQueueWAL, fastQueueBolt:
@@ -55,7 +55,7 @@ func newContender(ctx context.Context, tree, work, name string, ports *ports) (c
 		if name == fastQueueBolt {
 			c.title = "FastQueue (bolt)"
 		}
-		f.program, c.release, err = buildFastQueue(ctx, tree, work)
+		c.release, err = f.prepare(ctx, o, o.tree, o.program, work)
 	case natsAlways, natsDefault:
 		n := &natsCluster{ports: ports, syncAlways: name == natsAlways}
 		c.title, c.system = "NATS without fsync", n

@@ -11,8 +11,11 @@
 // They confirm a send after a majority has it. The clients are spread over all nodes. A single client uses a node that
 // does not lead the queue.
 //
-// One shape has a pace instead: it sends at planned times, and measures until the worker function starts (pace.go). Only FastQueue
+// Some shapes have a pace instead: they send at planned times, and measure until the worker function starts (pace.go). Only FastQueue
 // is also measured with a long queue (waiting.go), and with five nodes or a delay between the nodes (sizing.go).
+//
+// Some shapes need nodes of their own (cluster.go): those with 2 ms between the nodes, the one for memory, the long one whose keys
+// expire (expiring.go), and those that send through the libraries of other languages (producer.go).
 //
 // A run saves its results in a file after each step (record.go).
 //

@@ -21,10 +21,11 @@ type fastQueue struct {
 	ports     *ports
 	program   string
 	logStore  string
-	size      int           // number of nodes
-	roundTrip time.Duration // that a proxy adds between the nodes, or 0
-	oneSlow   bool          // only in front of the last node, which then does not lead
-	profiled  bool          // nodes write CPU profiles
+	producers map[string][]string // the command for each library
+	size      int                 // number of nodes
+	roundTrip time.Duration       // that a proxy adds between the nodes, or 0
+	oneSlow   bool                // only in front of the last node, which then does not lead
+	profiled  bool                // nodes write CPU profiles
 
 	dir     string
 	env     []string
@@ -83,6 +84,9 @@ func (f *fastQueue) start(ctx context.Context, dir string) error {
 	}
 	key, err := f.admin.CreateAPIKey(ctx, "compare", []string{"manage *"}, 0)
 	f.key = key.Key
+	if err == nil && f.proxy != nil {
+		sleepUntil(ctx, time.Now().Add(settleTime))
+	}
 	return err
 }
 
@@ -146,10 +150,11 @@ func (f *fastQueue) newQueue(ctx context.Context, s shape) (leader int, err erro
 			return 0, err
 		}
 	}
+	settings := client.QueueSettings{MaxLength: 100_000_000, DeduplicationWindow: int64(s.keyWindow.Seconds()), MaxFinished: s.maxFinished()}
 	f.queues = make([]string, max(1, s.queues))
 	for i := range f.queues {
 		f.queues[i] = rand.Text()
-		if _, err := f.admin.CreateQueue(ctx, f.queues[i], client.QueueSettings{MaxLength: 100_000_000}); err != nil {
+		if _, err := f.admin.CreateQueue(ctx, f.queues[i], settings); err != nil {
 			return 0, err
 		}
 	}
@@ -186,14 +191,21 @@ func (f *fastQueue) logIndex(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// buildFastQueue builds FastQueue and returns its version.
-func buildFastQueue(ctx context.Context, tree, work string) (program, release string, err error) {
-	program = filepath.Join(work, "fastqueue")
-	if err := build(ctx, tree, program, "./cmd/fastqueue"); err != nil {
-		return "", "", err
+// prepare builds the chosen producers from source, and the nodes unless they are prebuilt. It returns their version.
+func (f *fastQueue) prepare(ctx context.Context, o *options, source, prebuilt, work string) (release string, err error) {
+	if f.producers, err = buildProducers(ctx, o, source, work); err != nil {
+		return "", err
 	}
-	commit, err := output(ctx, tree, "git", "describe", "--always", "--dirty")
-	return program, client.Version + "+" + commit, err
+	if prebuilt != "" {
+		f.program = prebuilt
+		return filepath.Base(prebuilt), nil
+	}
+	f.program = filepath.Join(work, "fastqueue")
+	release = client.Version
+	if commit, err := output(ctx, source, "git", "describe", "--always", "--dirty"); err == nil { // source need not be a clone
+		release += "+" + commit
+	}
+	return release, build(ctx, source, f.program, "./cmd/fastqueue")
 }
 
 // build builds a program without cgo.

@@ -10,6 +10,7 @@ import (
 // all rounds.
 type figure struct {
 	Rate           float64 // messages per second
+	WorstRate      float64 // in the worst 10 seconds; only jobsExpiring has it
 	P50, P99, P999 time.Duration
 	ServerCPU      time.Duration // CPU time on all nodes for a million messages
 	LeaderCPU      time.Duration // the leader's part of ServerCPU
@@ -91,6 +92,7 @@ func median[T cmp.Ordered](values []T, mean func(a, b T) T) T {
 func medianFigure(rounds []figure) figure {
 	m := figure{
 		Rate:        medianOf(rounds, func(f figure) float64 { return f.Rate }),
+		WorstRate:   medianOf(rounds, func(f figure) float64 { return f.WorstRate }),
 		P50:         medianOf(rounds, func(f figure) time.Duration { return f.P50 }),
 		P99:         medianOf(rounds, func(f figure) time.Duration { return f.P99 }),
 		P999:        medianOf(rounds, func(f figure) time.Duration { return f.P999 }),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,12 +29,32 @@ type load struct {
 	warmUp, duration time.Duration
 	started          func(stamp) // called by the workers of a shape with a pace
 	finished         chan error  // has an item for each message that a worker has finished, and for each error
+	timeline         timeline    // empty unless the worst seconds are reported
+}
+
+// newLoad applies the flags to a shape.
+func newLoad(o *options, system system, disk *disk, s shape) *load {
+	l := &load{system: system, disk: disk, shape: s, warmUp: o.warmUp(), duration: o.duration}
+	switch {
+	case s.name == jobsExpiring:
+		l.duration, l.shape.keyWindow = o.expiringDuration, o.keyWindow
+		l.timeline = make(timeline, l.duration/time.Second)
+	case s.name == jobsMemory:
+		l.warmUp = o.memoryDuration / 3
+		l.duration = o.memoryDuration - l.warmUp
+	case s.library == java, s.library == typeScript: // they compile while they run
+		l.warmUp = l.duration
+	}
+	return l
 }
 
 // measure runs the load. Failed calls are part of the result and not an error.
 func (l *load) measure(ctx context.Context) (figure, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.warmUp+l.duration+patience)
 	defer cancel()
+	if l.shape.library != "" {
+		return l.measureProducer(ctx)
+	}
 	connections, err := l.connect(ctx)
 	defer closeAll(connections)
 	if err != nil {
@@ -57,6 +78,10 @@ func (l *load) measure(ctx context.Context) (figure, error) {
 	after, err := l.disk.written()
 	f := newFigure(l.shape, callers, s, after-before)
 	f.LeaderCPU, f.FollowerCPU = byRole(f.ServerCPU, s.nodes, l.leader)
+	f.WorstRate = l.timeline.worstRate()
+	if jobs := int64(f.Rate * s.elapsed.Seconds()); jobs < l.shape.maxFinished() {
+		return f, fmt.Errorf("only %d jobs ran, and trimming begins at %d: raise --expiring-duration", jobs, l.shape.maxFinished())
+	}
 	if f.Rate > 0 {
 		f.Entries = float64(s.entries) / (f.Rate * s.elapsed.Seconds())
 	}
@@ -139,7 +164,7 @@ func (l *load) withWorkers(ctx context.Context, do func(context.Context) error) 
 	}
 	for _, c := range connections {
 		g.Go(func() error {
-			return c.work(working, l.shape.callers, started, func(err error) {
+			return c.work(working, cmp.Or(l.shape.slots, l.shape.callers), started, func(err error) {
 				select {
 				case l.finished <- err:
 				case <-working.Done():

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -27,8 +28,11 @@ const natsServerPackage = "github.com/nats-io/nats-server/v2"
 type natsCluster struct {
 	ports      *ports
 	program    string
-	syncAlways bool // sync before every response instead of every two minutes
+	syncAlways bool          // sync before every response instead of every two minutes
+	roundTrip  time.Duration // that a proxy adds between the nodes, or 0
 
+	cluster   []string    // listen addresses for other nodes
+	proxy     *delayProxy // nil without roundTrip
 	addresses []string
 	monitors  []string
 	running   []*process
@@ -44,6 +48,10 @@ func (n *natsCluster) stop() {
 		n.control.Close()
 	}
 	killAll(n.running)
+	if n.proxy != nil {
+		n.proxy.stop()
+		n.proxy = nil
+	}
 }
 
 func (n *natsCluster) start(ctx context.Context, dir string) error {
@@ -53,11 +61,18 @@ func (n *natsCluster) start(ctx context.Context, dir string) error {
 	}
 	n.addresses, n.monitors, n.running, n.control = nil, nil, nil, nil
 	n.shapes, n.streams = 0, nil
-	var routes []string
+	n.cluster = nil
 	for i := range nodes {
 		n.addresses = append(n.addresses, loopback(found[3*i]))
 		n.monitors = append(n.monitors, loopback(found[3*i+1]))
-		routes = append(routes, "nats://"+loopback(found[3*i+2]))
+		n.cluster = append(n.cluster, loopback(found[3*i+2]))
+	}
+	routes := n.cluster
+	if n.roundTrip > 0 {
+		if n.proxy, err = startDelayProxy(ctx, filepath.Join(dir, "proxy"), n.ports, n.roundTrip, n.cluster); err != nil {
+			return err
+		}
+		routes = n.proxy.addresses
 	}
 	for i := range nodes {
 		p, err := n.startNode(i, filepath.Join(dir, strconv.Itoa(i)), routes)
@@ -66,7 +81,27 @@ func (n *natsCluster) start(ctx context.Context, dir string) error {
 		}
 		n.running = append(n.running, p)
 	}
-	return await(ctx, "NATS", n.running, n.ready)
+	if err := await(ctx, "NATS", n.running, n.ready); err != nil || n.proxy == nil {
+		return err
+	}
+	sleepUntil(ctx, time.Now().Add(settleTime))
+	return n.checkRoutes(ctx)
+}
+
+// checkRoutes fails if a route is faster than the proxy. NATS also opens routes to addresses that it learns from other nodes.
+func (n *natsCluster) checkRoutes(ctx context.Context) error {
+	for _, address := range n.monitors {
+		info, err := natsInfo(ctx, address+"/routez")
+		if err != nil {
+			return err
+		}
+		for _, route := range info.Routes {
+			if took, err := time.ParseDuration(route.RTT); err != nil || took < n.roundTrip {
+				return fmt.Errorf("a route of NATS has the round trip %q, want at least %s", route.RTT, n.roundTrip)
+			}
+		}
+	}
+	return nil
 }
 
 func (n *natsCluster) startNode(i int, dir string, routes []string) (*process, error) {
@@ -94,8 +129,9 @@ jetstream { store_dir: %q
 %s }
 cluster { name: compare
 listen: %q
-routes: [%s] }
-`, natsName(i), n.addresses[i], n.monitors[i], filepath.Join(dir, "data"), sync, strings.TrimPrefix(routes[i], "nats://"), strings.Join(routes, ", "))
+advertise: %q
+routes: [nats://%s] }
+`, natsName(i), n.addresses[i], n.monitors[i], filepath.Join(dir, "data"), sync, n.cluster[i], routes[i], strings.Join(routes, ", nats://"))
 }
 
 func natsName(node int) string { return "node" + strconv.Itoa(node) }
@@ -105,7 +141,7 @@ func natsName(node int) string { return "node" + strconv.Itoa(node) }
 func (n *natsCluster) ready(ctx context.Context) error {
 	leader := ""
 	for _, address := range n.monitors {
-		info, err := natsInfo(ctx, address)
+		info, err := natsInfo(ctx, address+"/jsz?config=true")
 		if err != nil {
 			return err
 		}
@@ -125,7 +161,7 @@ func (n *natsCluster) ready(ctx context.Context) error {
 	return err
 }
 
-// natsServerInfo is a part of the response from /jsz.
+// natsServerInfo is a part of the response from /jsz or /routez.
 type natsServerInfo struct {
 	Config struct {
 		SyncAlways bool `json:"sync_always"`
@@ -134,10 +170,11 @@ type natsServerInfo struct {
 		Leader string `json:"leader"`
 		Size   int    `json:"cluster_size"`
 	} `json:"meta_cluster"`
+	Routes []struct{ RTT string }
 }
 
-func natsInfo(ctx context.Context, monitor string) (info natsServerInfo, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+monitor+"/jsz?config=true", nil)
+func natsInfo(ctx context.Context, page string) (info natsServerInfo, err error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+page, nil)
 	if err != nil {
 		return info, err
 	}

@@ -28,7 +28,10 @@ type options struct {
 	json     bool
 	dir      string
 	tree     string
-	base     string // another commit of FastQueue, or empty
+	base     string // another commit or source directory of FastQueue, or empty
+
+	program, baseProgram                        string // prebuilt nodes, or empty
+	expiringDuration, keyWindow, memoryDuration time.Duration
 }
 
 // tenMillion is the number of ready messages in the whole comparison.
@@ -52,7 +55,7 @@ func parseOptions(args []string) (*options, error) {
 	f.IntVar(&o.rounds, "rounds", 5, "number of rounds; 0 runs only --waiting, --sizing and --profiles")
 	f.DurationVar(&o.duration, "duration", 3*time.Second, "duration of each measurement, without its warm-up")
 	f.StringVar(&systems, "systems", strings.Join([]string{fastQueueWAL, natsAlways, natsDefault, rabbitQuorum}, ","), "systems to measure: some of "+strings.Join(systemNames(), ","))
-	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, or some of "+strings.Join(shapeNames(), ","))
+	f.StringVar(&chosen, "shapes", strings.Join(documentedShapes(), ","), "loads to measure: all, zones, producers, or some of "+strings.Join(shapeNames(), ","))
 	f.StringVar(&waiting, "waiting", "", "also measure jobs of FastQueue with this many ready messages, for example 1000000,10000000; needs tens of GB of disk space")
 	f.BoolVar(&o.singles, "waiting-singles", false, "send the messages of --waiting one by one from 1,600 callers, and not in batches")
 	f.IntVar(&o.groups, "waiting-groups", 0, "spread the messages and jobs of --waiting over this many groups, for example 1000")
@@ -63,22 +66,25 @@ func parseOptions(args []string) (*options, error) {
 	f.BoolVar(&o.json, "json", false, "print only the figures of the rounds, as JSON")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "directory for the servers' files and the results file; must be on a disk")
 	f.StringVar(&o.tree, "tree", "../..", "directory of the FastQueue repository")
-	f.StringVar(&o.base, "base", "", "also measure this commit of FastQueue in each round")
+	f.StringVar(&o.base, "base", "", "also measure this commit of FastQueue, or the source directory with this absolute path, in each round")
+	f.StringVar(&o.program, "program", "", "absolute path of a fastqueue program to run instead of building the nodes of --tree")
+	f.StringVar(&o.baseProgram, "base-program", "", "absolute path of a fastqueue program for the base; without --base, both sides use the same libraries")
+	f.DurationVar(&o.expiringDuration, "expiring-duration", 3*time.Minute, "duration of "+jobsExpiring+"; at least 10s more than --key-window")
+	f.DurationVar(&o.keyWindow, "key-window", 20*time.Second, "deduplication window of "+jobsExpiring+", in whole seconds")
+	f.DurationVar(&o.memoryDuration, "memory-duration", 30*time.Second, "duration of "+jobsMemory+", of which the first third is the warm-up")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	var given []string
 	f.Visit(func(set *flag.Flag) { given = append(given, set.Name) })
-	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration") { // the whole comparison
+	if o.rounds > 0 && !otherThan(given, "write", "tree", "dir", "rounds", "duration", "expiring-duration", "key-window", "memory-duration") { // the whole comparison
 		waiting, o.sizing = strconv.Itoa(tenMillion), true
+		chosen += ",zones,producers," + jobsMemory + "," + jobsExpiring
 	}
 	if o.from != "" && otherThan(given, "from", "write", "tree", "dir") {
 		return nil, errors.New("--from uses the flags of its file: give only --write, --tree or --dir with it")
 	}
-	o.systems, o.shapes = list(systems), list(chosen)
-	if chosen == "all" {
-		o.shapes = shapeNames()
-	}
+	o.systems, o.shapes = list(systems), expandGroups(list(chosen))
 	for _, n := range list(waiting) {
 		messages, err := strconv.Atoi(n)
 		if err != nil || messages < 1 || len(o.waiting) > 0 && messages <= o.waiting[len(o.waiting)-1] {
@@ -108,6 +114,16 @@ func (o *options) validate(rest []string) error {
 		return fmt.Errorf("--profiles %s: want an absolute path", o.profiles)
 	case o.from != "" && !filepath.IsAbs(o.from):
 		return fmt.Errorf("--from %s: want an absolute path", o.from)
+	case o.program != "" && !filepath.IsAbs(o.program):
+		return fmt.Errorf("--program %s: want an absolute path", o.program)
+	case o.baseProgram != "" && !filepath.IsAbs(o.baseProgram):
+		return fmt.Errorf("--base-program %s: want an absolute path", o.baseProgram)
+	case o.keyWindow <= 0 || o.keyWindow%time.Second != 0:
+		return fmt.Errorf("--key-window %s: want whole seconds, at least 1s", o.keyWindow)
+	case o.expiringDuration < o.keyWindow+worstSeconds*time.Second:
+		return fmt.Errorf("--expiring-duration %s: want at least %ds more than --key-window %s", o.expiringDuration, worstSeconds, o.keyWindow)
+	case o.memoryDuration <= 0:
+		return fmt.Errorf("--memory-duration %s: want more than 0", o.memoryDuration)
 	case o.duration <= 0:
 		return fmt.Errorf("--duration %s: want more than 0", o.duration)
 	}
@@ -122,6 +138,24 @@ func (o *options) validate(rest []string) error {
 		}
 	}
 	return nil
+}
+
+func (o *options) hasBase() bool { return o.base != "" || o.baseProgram != "" }
+
+// expandGroups replaces "all", "zones" and "producers" by the names of their shapes.
+func expandGroups(chosen []string) (names []string) {
+	for _, choice := range chosen {
+		if !slices.Contains([]string{"all", "zones", "producers"}, choice) {
+			names = append(names, choice)
+			continue
+		}
+		for _, name := range shapeNames() {
+			if choice == "all" || strings.HasPrefix(name, choice) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }
 
 // shapesOf returns the shapes with these names.

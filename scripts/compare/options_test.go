@@ -9,6 +9,7 @@ func TestOptionsRefuseWhatDoesNotExist(t *testing.T) {
 	for _, args := range [][]string{
 		{"--systems", "kafka"}, {"--shapes", "sends-2"}, {"--rounds", "0"}, {"--duration", "0s"}, {"--waiting", "10,5"}, {"--waiting", "x"}, {"rest"},
 		{"--waiting-singles"}, {"--waiting", "10", "--waiting-groups", "-1"}, {"--profiles", "here"},
+		{"--program", "here"}, {"--base-program", "here"}, {"--key-window", "1500ms"}, {"--expiring-duration", "29s"}, {"--memory-duration", "0s"},
 		{"--from", "here.json"}, {"--from", "/results.json", "--rounds", "2"},
 	} {
 		if o, err := parseOptions(args); err == nil {

@@ -20,8 +20,8 @@ func (r *results) profileShapes(ctx context.Context, o *options, work string, pr
 		f := c.system.(*fastQueue)
 		for _, s := range r.shapes {
 			f.profiled = true
-			err := running(ctx, c, filepath.Join(work, c.name+"-profiled"), func() error {
-				if _, err := f.newQueue(ctx, s); err != nil {
+			err := runningFor(ctx, c, s, filepath.Join(work, c.name+"-profiled"), func() error {
+				if _, err := f.newQueue(ctx, newLoad(o, f, r.disk, s).shape); err != nil {
 					return err
 				}
 				return r.profile(ctx, o, c, s, s.name, progress)
@@ -62,7 +62,8 @@ func (r *results) profile(ctx context.Context, o *options, c contender, s shape,
 	if err != nil {
 		return err
 	}
-	l := &load{system: f, disk: r.disk, leader: leader, shape: s, warmUp: o.warmUp(), duration: o.duration}
+	l := newLoad(o, f, r.disk, s)
+	l.leader = leader
 	err = withProfile(filepath.Join(dir, "client.pprof"), func() error {
 		measured, err := l.measure(ctx)
 		if err == nil {

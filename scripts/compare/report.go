@@ -41,11 +41,13 @@ func releases(r *results) string {
 func measurements(r *results, c circumstances) string {
 	var b strings.Builder
 	b.WriteString(summary(r, c))
+	section(&b, "While keys expire and results are trimmed", expiringTable(r, c.options))
 	section(&b, "Latency", latencyTable(r))
 	section(&b, "Spread and resources", resourceTable(r))
 	section(&b, "CPU time of FastQueue by layer", budgetTable(r))
 	section(&b, "Jobs with ready messages, 512 at a time", waitingTable(r))
 	section(&b, "How far one cluster goes", sizingTable(r))
+	section(&b, "Compared with the base", baseTable(r))
 	return b.String()
 }
 
@@ -95,7 +97,7 @@ func latencyTable(r *results) *table {
 	for _, s := range r.shapes {
 		row := make([]string, len(head))
 		for i, c := range r.contenders {
-			if f, measured := r.figure(s.name, c.name); measured {
+			if f, measured := r.figure(s.name, c.name); measured && s.library == "" {
 				row[0], row[i+1] = s.title, milliseconds(f.P50)+" / "+milliseconds(f.P99)
 			}
 		}
@@ -125,7 +127,11 @@ func resourceTable(r *results) *table {
 			if f.Entries > 0 {
 				entries = fmt.Sprintf("%.3f", f.Entries)
 			}
-			t.add(title, c.title, rates, milliseconds(f.P999), fmt.Sprintf("%.1f", f.ServerCPU.Seconds()),
+			p999 := ""
+			if s.library == "" {
+				p999 = milliseconds(f.P999)
+			}
+			t.add(title, c.title, rates, p999, fmt.Sprintf("%.1f", f.ServerCPU.Seconds()),
 				fmt.Sprintf("%.1f", f.ClientCPU.Seconds()), megabytes(f.Anonymous), megabytes(f.Resident), thousands(f.Written),
 				entries, fmt.Sprint(f.Failed))
 			title = ""

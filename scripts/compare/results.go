@@ -44,7 +44,7 @@ func (r *results) measureRounds(ctx context.Context, o *options, work string, pr
 		for i := range r.contenders {
 			c := r.contenders[(round+i)%len(r.contenders)]
 			err := r.measureTurn(ctx, o, c, work, round, progress)
-			if err != nil && c.base == nil && !c.ours && ctx.Err() == nil { // only other systems get a second attempt
+			if err != nil && !c.isFastQueue() && ctx.Err() == nil { // only other systems get a second attempt
 				fmt.Fprintf(progress, "%s FAILED and starts again: %v\n", c.title, err)
 				err = r.measureTurn(ctx, o, c, work, round, progress)
 			}
@@ -57,22 +57,30 @@ func (r *results) measureRounds(ctx context.Context, o *options, work string, pr
 	return nil
 }
 
-// measureTurn starts a system and measures the shapes that it lacks in a round.
+// measureTurn measures the shapes that a system lacks in a round.
 func (r *results) measureTurn(ctx context.Context, o *options, c contender, work string, round int, progress io.Writer) error {
 	when := "round " + strconv.Itoa(round+1)
-	shapes := slices.DeleteFunc(r.figures.missing(c.name, r.shapes, round), func(s shape) bool { return s.oursOnly && !c.ours && c.base == nil })
-	if len(shapes) == 0 {
-		return nil
+	missing := slices.DeleteFunc(r.figures.missing(c.name, r.shapes, round), func(s shape) bool { return !c.supports(s) })
+	for _, shapes := range byCluster(missing) {
+		if err := r.measureCluster(ctx, o, c, shapes, work, when, progress); err != nil {
+			return err
+		}
 	}
-	if c.base != nil {
-		return r.measureBase(ctx, o, c, work, when, progress)
+	return nil
+}
+
+// measureCluster starts a system and measures shapes that can share its nodes.
+func (r *results) measureCluster(ctx context.Context, o *options, c contender, shapes []shape, work, when string, progress io.Writer) error {
+	if c.base != nil && shapes[0].library == "" {
+		return r.measureBase(ctx, o, c, shapes, work, when, progress)
 	}
-	return running(ctx, c, filepath.Join(work, c.name), func() error {
+	return runningFor(ctx, c, shapes[0], filepath.Join(work, c.name), func() error {
 		for _, s := range shapes {
-			f, err := r.measureOnce(ctx, o, c, s, when, progress)
+			f, err := r.measureWithRoundTrip(ctx, o, c, s)
 			if err != nil {
 				return err
 			}
+			show(progress, when, c, s, f)
 			r.figures.add(c.name, s.name, f)
 		}
 		return nil
@@ -81,11 +89,12 @@ func (r *results) measureTurn(ctx context.Context, o *options, c contender, work
 
 // measureOnce measures one shape with a new queue.
 func (r *results) measureOnce(ctx context.Context, o *options, c contender, s shape, when string, progress io.Writer) (figure, error) {
-	leader, err := c.system.newQueue(ctx, s)
+	l := newLoad(o, c.system, r.disk, s)
+	leader, err := c.system.newQueue(ctx, l.shape)
 	if err != nil {
 		return figure{}, err
 	}
-	l := &load{system: c.system, disk: r.disk, leader: leader, shape: s, warmUp: o.warmUp(), duration: o.duration}
+	l.leader = leader
 	f, err := l.measure(ctx)
 	if err != nil {
 		return figure{}, fmt.Errorf("%s: %w", s.title, err)
@@ -96,7 +105,13 @@ func (r *results) measureOnce(ctx context.Context, o *options, c contender, s sh
 
 // show prints the result of one measurement.
 func show(progress io.Writer, when string, c contender, s shape, f figure) {
-	fmt.Fprintf(progress, "%s %s, %s, %s: %.0f/s, p50 %s, p99 %s", time.Now().Format(time.TimeOnly), when, c.title, s.title, f.Rate, milliseconds(f.P50), milliseconds(f.P99))
+	fmt.Fprintf(progress, "%s %s, %s, %s: %.0f/s, %s MB", time.Now().Format(time.TimeOnly), when, c.title, s.title, f.Rate, megabytes(f.Anonymous))
+	if s.library == "" {
+		fmt.Fprintf(progress, ", p50 %s, p99 %s", milliseconds(f.P50), milliseconds(f.P99))
+	}
+	if s.name == jobsExpiring {
+		fmt.Fprintf(progress, ", worst 10 s %.0f/s", f.WorstRate)
+	}
 	if f.RoundTrip > 0 {
 		fmt.Fprintf(progress, ", round trip %s", milliseconds(f.RoundTrip))
 	}

@@ -1,6 +1,9 @@
 package main
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // shape is a type of load. Each caller starts its next call after the last one has returned, unless the shape has a pace.
 type shape struct {
@@ -19,11 +22,17 @@ type shape struct {
 	pace       int  // sends per second at planned times; the latency ends at the start of the job
 	queues     int  // each message goes to a random one of this many queues; 0 means 1
 
+	slots int  // concurrency of each worker; 0 means callers
+	apart bool // the nodes have zoneRoundTrip between them
+
 	// Only FastQueue has these.
 	groups     int  // each message has a random one of this many groups
 	priorities int  // each message has a random one of this many priorities
 	keys       bool // each message has its own key
 	kept       bool // each job stays with a result as large as its body
+
+	library   string        // a program with this library makes the calls (producer.go)
+	keyWindow time.Duration // if set, keys expire after this time, and results are trimmed
 }
 
 func (s shape) bodyBytes() int {
@@ -49,9 +58,11 @@ const (
 	jobsKept       = "jobs-kept"
 	jobsPaced      = "jobs-paced"
 	jobsSlow       = "jobs-slow"
+	jobsExpiring   = "jobs-expiring"
+	jobsMemory     = "jobs-memory"
 )
 
-// documentedShapes returns the names of the shapes in docs/benchmarks.md.
+// documentedShapes returns the names of the short shapes in docs/benchmarks.md that share a cluster.
 func documentedShapes() []string {
 	return []string{sends1600, jobs512, jobsLarge, sendsOne, jobsOne, jobsPaced, jobsSlow, sends256, requests256, jobsQueues, jobsGroups, jobsKeys, jobsKept}
 }
@@ -81,6 +92,15 @@ func shapes() []shape {
 		{name: jobsPriorities, title: "jobs with 3 priorities, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, priorities: 3},
 		{name: jobsKeys, title: "jobs with keys, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true},
 		{name: jobsKept, title: "jobs with kept results, 512 at a time", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, kept: true},
+		{name: "producers-go", title: "64 producers in Go", clients: 1, callers: producers, messages: 1, call: connection.send, oursOnly: true},
+		{name: "producers-typescript", title: "64 producers in TypeScript", oursOnly: true, library: typeScript},
+		{name: "producers-asyncio", title: "64 producers in Python, asyncio", oursOnly: true, library: pythonAsync},
+		{name: "producers-threads", title: "64 producers in Python, threads", oursOnly: true, library: pythonThreads},
+		{name: "producers-java", title: "64 producers in Java", oursOnly: true, library: java},
+		{name: "zones-paced", title: "2 ms apart: send to start, 300 a second", clients: 2, callers: 32, messages: 1, jobs: true, pace: 300, apart: true},
+		{name: "zones-16", title: "2 ms apart: jobs, 16 at a time", clients: 16, callers: 1, slots: 32, messages: 1, call: connection.send, jobs: true, apart: true},
+		{name: jobsMemory, title: "new nodes, 100 jobs a second", clients: 16, callers: 32, messages: 1, jobs: true, pace: 100},
+		{name: jobsExpiring, title: "jobs with expiring keys and results", clients: 16, callers: 32, messages: 1, call: connection.send, jobs: true, oursOnly: true, keys: true, kept: true},
 	}
 }
 

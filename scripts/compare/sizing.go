@@ -104,7 +104,10 @@ func inOneTerm(term func() (uint64, error), measure func() (figure, error)) (fig
 // measureWithRoundTrip measures a shape, and at the same time the round trip through the proxy, if there is one.
 func (r *results) measureWithRoundTrip(ctx context.Context, o *options, c contender, s shape) (f figure, err error) {
 	measure := func() { f, err = r.measureOnce(ctx, o, c, s, "", io.Discard) }
-	proxy := c.system.(*fastQueue).proxy
+	var proxy *delayProxy
+	if d, ok := c.system.(delayable); ok {
+		proxy = d.currentProxy()
+	}
 	if proxy == nil {
 		measure()
 		return f, err
