@@ -78,7 +78,7 @@ func (p part) rest(results []*fsmpb.OperationResult, doubt bool) part {
 			rest.Operations, places = append(rest.Operations, o), append(places, i)
 		}
 	}
-	return part{Part: rest, deadline: p.deadline, done: func(later []*fsmpb.OperationResult, laterDoubt bool, err *fsm.Error) {
+	return part{Part: rest, bytes: p.bytes, alone: p.alone, deadline: p.deadline, done: func(later []*fsmpb.OperationResult, laterDoubt bool, err *fsm.Error) {
 		if err != nil {
 			unknown := doubt || laterDoubt || len(places) < len(results)
 			p.done(nil, unknown, orUnknown(err, unknown))

@@ -133,3 +133,25 @@ func TestPipelineGivesWayToSnapshot(t *testing.T) {
 		c.send(0, "q", "needs the third node")
 	})
 }
+
+// If each overtaken command waited for its predecessor, 20 sends would need 20 commits in a row.
+func TestOvertakenSendsShareOneCommand(t *testing.T) {
+	acrossZones(t, func(c *virtualCluster) {
+		c.network.hold(address(1), address(0), true)
+		var parts []<-chan partResult
+		for number := range 20 {
+			parts = append(parts, c.merge(1, "s", sendOperation(number+1), testDeadline))
+			time.Sleep(3 * time.Millisecond)
+		}
+		c.network.isolate(address(1))
+		c.network.hold(address(1), address(0), false)
+		c.network.heal(address(1))
+		c.await("the first result", func() bool { return len(parts[0]) > 0 })
+		began := time.Now()
+		c.await("the last result", func() bool { return len(parts[19]) > 0 })
+		if took := time.Since(began); took > 20*zoneDelay {
+			c.t.Errorf("the other sends took %s of virtual time", took)
+		}
+		c.wantStoredInOrder(parts)
+	})
+}

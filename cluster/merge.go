@@ -94,15 +94,18 @@ func TooNew(level uint32, operations ...*fsmpb.Operation) bool {
 
 // proposeParts applies parts as one command, and hands out its results. Operations whose copies did not fit into the log entry get
 // another command before the lane goes on, so they keep their order. So do those whose probe was not rejected.
-func (m *merger) proposeParts(by *fsmpb.Principal, l lane, parts []part) {
+// If the command follows another one, these operations return to the lane instead.
+func (m *merger) proposeParts(by *fsmpb.Principal, l lane, parts []part) (returned []part) {
 	mayProbe := l.sends
+	overlaps := slices.ContainsFunc(parts, func(p part) bool { return p.follows != nil })
 	for parts = failExpired(parts); len(parts) > 0; parts = failExpired(parts) {
-		again := m.proposeCommand(by, l, parts, mayProbe)
-		if len(again) > 0 {
-			awaitFollowed(parts)
+		parts = m.proposeCommand(by, l, parts, mayProbe)
+		if overlaps {
+			return parts
 		}
-		parts, mayProbe = again, false
+		mayProbe = false
 	}
+	return nil
 }
 
 // failExpired fails the parts whose deadlines have passed, and returns the others.

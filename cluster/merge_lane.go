@@ -12,6 +12,7 @@ import (
 //
 // A retry could then reorder the operations of a stream. So a part names the operations of its
 // session that are in flight, and the state machine puts the part off if it arrives before them.
+// The lane then waits for all its commands, and repeats what they have left in one command.
 // Between near nodes that gains too little, and only the sends of different sessions overlap.
 
 const (
@@ -28,14 +29,15 @@ type laneParts struct {
 	flights  []*flight
 	waiting  []part
 	weight   int  // of the parts that wait or are in flight
+	putOff   int  // flights with returned parts
 	starting bool // a new goroutine is about to take the waiting parts
 }
 
-// flight is a command with all its retries. It does not change after start.
+// flight is a command with all its retries. Its operations do not change after start.
 type flight struct {
 	weight     int
 	operations []operationID // only if another command can overlap this one
-	ended      chan struct{}
+	returned   []part        // put off. The flight has ended, and only keeps their place in the lane
 }
 
 type operationID struct {
@@ -64,8 +66,8 @@ func (m *merger) add(by *fsmpb.Principal, l lane, p part) {
 	}
 	own.starting = true
 	go func() {
-		for f, parts := m.next(l, nil); f != nil; f, parts = m.next(l, f) {
-			m.proposeParts(by, l, parts)
+		for f, parts := m.next(l, nil, nil); f != nil; {
+			f, parts = m.next(l, f, m.proposeParts(by, l, parts))
 		}
 	}()
 }
@@ -77,7 +79,7 @@ func (m *merger) mayStart(l lane, own *laneParts) bool {
 		return false
 	case len(own.flights) == 0:
 		return true
-	case l.patient || own.weight > distantOverlap:
+	case l.patient || own.weight > distantOverlap || own.putOff > 0:
 		return false
 	case m.isDistant() && m.level() >= fsm.AfterLevel:
 		return true
@@ -88,16 +90,14 @@ func (m *merger) mayStart(l lane, own *laneParts) bool {
 
 // next ends the last command of a goroutine, and returns its next one, or nil. last is nil for a
 // new goroutine.
-func (m *merger) next(l lane, last *flight) (*flight, []part) {
+func (m *merger) next(l lane, last *flight, returned []part) (*flight, []part) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	own := m.lanes[l]
 	if last == nil {
 		own.starting = false
 	} else {
-		own.flights = slices.DeleteFunc(own.flights, func(f *flight) bool { return f == last })
-		own.weight -= last.weight
-		close(last.ended)
+		own.end(last, returned)
 	}
 	if m.mayStart(l, own) {
 		parts := m.take(l)
@@ -107,6 +107,29 @@ func (m *merger) next(l lane, last *flight) (*flight, []part) {
 		delete(m.lanes, l)
 	}
 	return nil, nil
+}
+
+// end removes a flight. After the last one, all returned parts wait again, in their order.
+func (own *laneParts) end(ended *flight, returned []part) {
+	own.weight -= ended.weight
+	if len(returned) > 0 {
+		ended.returned = returned
+		own.putOff++
+	} else {
+		own.flights = slices.DeleteFunc(own.flights, func(f *flight) bool { return f == ended })
+	}
+	if own.putOff == 0 || own.putOff < len(own.flights) {
+		return
+	}
+	var first []part
+	for _, f := range own.flights {
+		for _, p := range f.returned {
+			p.follows = nil
+			own.weight += p.weight()
+			first = append(first, p)
+		}
+	}
+	own.waiting, own.flights, own.putOff = append(first, own.waiting...), nil, 0
 }
 
 // take removes the parts of the next command from a lane. The caller holds the mutex.
@@ -132,7 +155,7 @@ func (m *merger) take(l lane) []part {
 
 // start adds a flight with some parts, and tells each part which flights it follows.
 func (own *laneParts) start(parts []part) *flight {
-	f := &flight{ended: make(chan struct{})}
+	f := &flight{}
 	for i := range parts {
 		f.weight += parts[i].weight()
 	}
@@ -173,14 +196,4 @@ func withAfter(p *fsmpb.Part, flights []*flight) *fsmpb.Part {
 		}
 	}
 	return named
-}
-
-// awaitFollowed waits until the commands that some parts follow have succeeded or failed. Those
-// commands are older, so their deadlines are earlier.
-func awaitFollowed(parts []part) {
-	for _, p := range parts {
-		for _, f := range p.follows {
-			<-f.ended
-		}
-	}
 }
