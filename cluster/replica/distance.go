@@ -22,8 +22,8 @@ const (
 // distance is what the pings to one member have shown.
 type distance struct{ measured, wasNear time.Time }
 
-// IsDistant reports whether the leader is far from this node. On the leader, it reports whether all
-// other voters are.
+// IsDistant reports whether the leader is far from this node. On the leader, it reports whether
+// every quorum includes a distant voter.
 func (r *Replica) IsDistant() bool { return r.distant.Load() }
 
 func (r *Replica) watchDistance() {
@@ -42,7 +42,7 @@ func (r *Replica) watchDistance() {
 
 func (r *Replica) updateDistance(old map[string]distance) map[string]distance {
 	known, leader := map[string]distance{}, r.Leader()
-	isMeasured, isNear := false, false
+	isMeasured, near, others := false, 0, 0
 	for _, s := range r.raft.GetConfiguration().Configuration().Servers {
 		id := string(s.ID)
 		known[id] = old[id]
@@ -54,8 +54,13 @@ func (r *Replica) updateDistance(old map[string]distance) map[string]distance {
 			known[id] = r.ping(id, known[id])
 		}
 		isMeasured = isMeasured || !known[id].measured.IsZero()
-		isNear = isNear || time.Since(known[id].wasNear) < nearFor
+		others++
+		responds := time.Since(known[id].measured) < 2*pingInterval
+		if responds && time.Since(known[id].wasNear) < nearFor {
+			near++
+		}
 	}
+	isNear := 2*near >= others
 	if isMeasured && r.distant.Swap(!isNear) == isNear {
 		r.log.Debug("measured the distance between the nodes", "distant", !isNear)
 	}

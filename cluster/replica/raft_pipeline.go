@@ -28,6 +28,8 @@ type pipeline struct {
 	id raft.ServerID
 	at raft.ServerAddress
 
+	lastCall time.Time // of AppendEntries
+
 	ctx      context.Context // ends with Close, or when the follower rejects a request
 	cancel   context.CancelFunc
 	conn     atomic.Pointer[transport.FrameConn] // nil: broken
@@ -94,6 +96,8 @@ func (p *pipeline) hangUp(conn *transport.FrameConn) {
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	r := p.t.raft.Load()
 	next, last := *args, r.LastIndex()
+	isIdle := time.Since(p.lastCall) > retryInterval
+	defer func() { p.lastCall = time.Now() }()
 	for {
 		f := &pipelined{args: next}
 		p.t.prepare(p.id, &f.args)
@@ -102,7 +106,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, _ *raft.Append
 			return nil, err
 		}
 		if len(sent) == 0 {
-			if !p.t.isDistant() { // no entry waits, so this is the time to return to single calls
+			if isIdle && !p.t.isDistant() { // no entry or transfer waits, so Raft can return to single calls
 				return nil, raft.ErrPipelineShutdown
 			}
 			if next.PrevLogEntry == args.PrevLogEntry {
@@ -167,7 +171,8 @@ func (p *pipeline) collect() {
 		}
 		if !p.receive(f) {
 			p.hangUp(f.conn)
-			if p.ctx.Err() != nil || p.t.retry(p.id, p.at, &f.args, &f.resp) != nil {
+			isWanted := p.ctx.Err() == nil && p.t.shouldRetry(p.id, f.args.Term)
+			if !isWanted || p.t.retry(p.id, p.at, &f.args, &f.resp) != nil {
 				return
 			}
 		}
