@@ -150,7 +150,7 @@ func (m *model) countPairs() {
 // take most of the time. With -v, it lists the rarest cases.
 func TestFeaturesMeet(t *testing.T) {
 	setFlag(t, "rapid.seed", 1)
-	setFlag(t, "rapid.checks", 100)
+	setFlag(t, "rapid.checks", 300)
 	reached := requiredCases(t)
 	rapid.Check(t, func(t *rapid.T) {
 		c := newComparison(t, 0)

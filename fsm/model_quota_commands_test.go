@@ -90,7 +90,7 @@ func (c *comparison) meetQuota(t *rapid.T, queue string) {
 	}
 	stage := one(t, "stage", []func(*rapid.T, string, *modelMessage){
 		c.succeed, c.grow, c.ask, c.replaceAtQuota, c.choose, c.interruptCall,
-		c.loop, c.sendToKey, c.dieWithNotice,
+		c.loop, c.sendToKey, c.dieWithNotice, c.crowd,
 	})
 	stage(t, queue, one(t, "job", jobs))
 }
@@ -122,6 +122,21 @@ func (c *comparison) grow(t *rapid.T, _ string, x *modelMessage) {
 		c.say(t, c.speaker.flowCommand(t, queue))
 		if rarely(t, "end", 2) {
 			c.say(t, mergedAlone(queue, &fsmpb.Operation{Delete: r, Result: c.speaker.result(t)}))
+		}
+	}
+}
+
+// crowd lets several jobs of a queue save a large step and wait, near 1.5 times their quota.
+func (c *comparison) crowd(t *rapid.T, queue string, _ *modelMessage) {
+	jobs := c.model.queues[queue].all()
+	for _, x := range jobs[:min(len(jobs), draw(t, "waiting", 2, 3))] {
+		if at, r := c.lease(t, x.number); r != nil && c.model.queues[at] != nil {
+			most := c.model.openBytes(c.model.queues[at]) / 2
+			c.say(t, limitBytes(at, 0))
+			c.say(t, send(at, 1))
+			c.say(t, saveStep(at, r, &fsmpb.Step{Name: strings.Repeat("n", 100)}))
+			c.say(t, limitBytes(at, most))
+			c.say(t, returnJobs(at, &fsmpb.MessageReturn{Receipt: r, Wait: &fsmpb.Wait{Kind: signalEntry, Name: "z"}}))
 		}
 	}
 }

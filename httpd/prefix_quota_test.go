@@ -115,12 +115,15 @@ func TestQueueShowsDemandAndStall(t *testing.T) {
 
 func TestQueueShowsHeldBackJobs(t *testing.T) {
 	a := newQueueAPI(t, "")
-	_, h := a.startJob("q", "")
+	_, first := a.startJob("q", "")
+	_, second := a.startJob("q", "")
 	for range 3 {
 		a.shows(a.action("q", "SendMessage", `"MessageBody":"x"`), `{"status":"sent"}`)
 	}
 	a.must("PATCH", "/v1/quotas/q", `{"max_bytes":250}`)
-	a.shows(a.beginWait(h, `"Kind":"signal","Name":"go"`, ""), `{"State":"delayed"}`)
+	for _, h := range []string{first, second} {
+		a.shows(a.beginWait(h, `"Kind":"signal","Name":"go"`, ""), `{"State":"delayed"}`)
+	}
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"stalled":false,"held_back":3,"demand":0}`)
 	a.must("DELETE", "/v1/quotas/q", "")
 	a.shows(a.do("GET", "/v1/queues/q", ""), `{"held_back":0,"demand":3}`)
