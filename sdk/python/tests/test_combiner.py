@@ -132,6 +132,13 @@ def test_full_queue_rejects_only_the_sends_without_room(scene: Scene, queue: Que
     assert [error.outcome for error in scene.errors(scene.burst(8))] == 4 * ["not_applied"] + 4 * ["unknown"]
 
 
+def test_doubt_remains_after_the_last_success_of_a_batch(scene: Scene) -> None:
+    scene.batch_actions = ["lose"]
+    errors = scene.errors([*scene.burst(5), scene.start(5, set="missing"), scene.start(6), scene.start(7, set="missing")])
+    assert sorted(scene.sizes) == [1, 1, 1, 1, 4, 4]
+    assert [error.outcome for error in errors] == ["not_applied", "unknown"]
+
+
 def test_retry_repeats_the_batch(scene: Scene) -> None:
     scene.batch_actions = ["lose"]
     assert not scene.errors(scene.burst(16))

@@ -70,7 +70,8 @@ export function jobsOf<Out>(source: JobSource, batch: Entry[], response: SendRes
   for (const { Id, MessageId, Duplicate } of response.Successful) {
     jobs[Number(Id)] = new JobHandle(source, { MessageId }, Duplicate, keyOf(batch[Number(Id)] as Entry));
   }
-  const outcome = response.hasDoubt ? "unknown" : "not_applied";
+  // The cluster keeps no result for a batch that has stored nothing.
+  const outcome = response.hasDoubt && response.Successful.length === 0 ? "unknown" : "not_applied";
   for (const { Id, Code, Message } of response.Failed) {
     const entry = batch[Number(Id)] as Entry;
     const isSkipped = Code === "set_sealed" && source.http.sealedSets.has(entry.Set ?? ""); // an earlier attempt has sent all members

@@ -84,6 +84,13 @@ test("a full queue rejects only the sends without room", async (t) => {
   t.expect(errors.map(fieldsOf)).toEqual(Array(6).fill(fieldsOf(await failure(scene.send(0)))));
 });
 
+test("doubt remains after the last success of a batch", async (t) => {
+  const scene = await connected(t, { intercept: loseBatchOnce });
+  const errors = errorsIn(await scene.burst(8, (i) => [i, i === 5 || i === 7 ? { set: "missing" } : {}]));
+  t.expect(scene.sizes()).toEqual([1, 1, 1, 1, 4, 4]);
+  t.expect(errors.map(({ outcome }) => outcome)).toEqual(["not_applied", "unknown"]);
+});
+
 test("a retry repeats the batch, and stores nothing twice", async (t) => {
   const scene = await connected(t, { intercept: loseBatchOnce });
   t.expect(errorsIn(await scene.burst(16))).toEqual([]);

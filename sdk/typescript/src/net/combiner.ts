@@ -102,10 +102,15 @@ function takeBatch(waiting: Send[], limit: number): Send[] {
   return waiting.splice(0, count);
 }
 
+/** A node can split a batch to a topic, so an earlier attempt can still store the entries after the last successful one. */
 function split({ Successful, Failed, hasDoubt }: SendResponse): Share[] {
   const shares: Share[] = [];
   for (const one of Successful) shares[Number(one.Id)] = { Successful: [{ ...one, Id: "0" }], Failed: [], hasDoubt };
-  for (const one of Failed) shares[Number(one.Id)] = { Successful: [], Failed: [{ ...one, Id: "0" }], hasDoubt };
+  const lastSuccess = Math.max(-1, ...Successful.map((one) => Number(one.Id)));
+  for (const one of Failed) {
+    const position = Number(one.Id);
+    shares[position] = { Successful: [], Failed: [{ ...one, Id: "0" }], hasDoubt: hasDoubt && position > lastSuccess };
+  }
   return shares;
 }
 

@@ -5,7 +5,7 @@ import type { Http } from "./http.js";
 export interface SendResponse {
   Successful: { Id: string; MessageId: string; Duplicate?: boolean }[];
   Failed: { Id: string; Code: string; Message: string }[];
-  /** An earlier attempt can still store the entries that have failed. */
+  /** An earlier attempt has an unknown outcome. */
   hasDoubt: boolean;
 }
 
@@ -16,6 +16,5 @@ export async function requestSend(http: Http, path: string, entries: Entry[]): P
   const onDoubt = () => (hasDoubt = true);
   const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, onDoubt } as const;
   const { Successful, Failed } = await http.call<SendResponse>(call);
-  // The cluster keeps no result for a batch that has stored nothing.
-  return { Successful, Failed: Failed ?? [], hasDoubt: hasDoubt && Successful.length === 0 };
+  return { Successful, Failed: Failed ?? [], hasDoubt };
 }

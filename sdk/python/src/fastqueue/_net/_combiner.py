@@ -151,9 +151,13 @@ def _settle(send: _Send, share: _Share) -> None:
 
 
 def _split(response: Fields) -> dict[str, Fields]:
-    """The cluster remembers the result of a batch that has stored something, so no doubt remains about its other entries."""
-    doubt = {IN_DOUBT: True} if IN_DOUBT in response and not response["Successful"] else {}
-    return {one["Id"]: {kind: [{**one, "Id": "0"}], **doubt} for kind in ("Successful", "Failed") for one in response.get(kind, ())}
+    """A node can split a batch to a topic, so an earlier attempt can still store the entries after the last successful one."""
+    shares: dict[str, Fields] = {one["Id"]: {"Successful": [{**one, "Id": "0"}]} for one in response["Successful"]}
+    last_success = max(map(int, shares), default=-1)
+    for one in response.get("Failed", ()):
+        doubt = {IN_DOUBT: True} if IN_DOUBT in response and int(one["Id"]) > last_success else {}
+        shares[one["Id"]] = {"Failed": [{**one, "Id": "0"}], **doubt}
+    return shares
 
 
 def _share_of_error(error: BaseException) -> _Share:

@@ -14,7 +14,11 @@ final class SendRequest {
    *
    * @param isInDoubt an earlier attempt can still store the message that has failed
    */
-  record Result(Fields fields, boolean isSuccess, boolean isInDoubt) {}
+  record Result(Fields fields, boolean isSuccess, boolean isInDoubt) {
+    Result withoutDoubt() {
+      return new Result(fields, isSuccess, false);
+    }
+  }
 
   private final Api api;
   private final Call call;
@@ -50,11 +54,15 @@ final class SendRequest {
       throw Errors.badResponse("The server does not respond like FastQueue. Check FASTQUEUE_URL.")
           .inDoubt(true);
     }
-    // The cluster keeps no result for a batch that has stored nothing.
-    boolean isInDoubt = call.isInDoubt && successes.isEmpty();
+    // A node can split a batch to a topic, so an earlier attempt can still store the messages
+    // after the last successful one.
+    int lastSuccess = successes.stream().mapToInt(one -> one.count("Id")).max().orElse(-1);
     var results = new Result[size];
     successes.forEach(one -> results[one.count("Id")] = new Result(one, true, false));
-    failures.forEach(one -> results[one.count("Id")] = new Result(one, false, isInDoubt));
+    for (Fields one : failures) {
+      int position = one.count("Id");
+      results[position] = new Result(one, false, call.isInDoubt && position > lastSuccess);
+    }
     return List.of(results);
   }
 }

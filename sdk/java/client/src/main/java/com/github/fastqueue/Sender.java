@@ -88,8 +88,10 @@ final class Sender<O> {
 
   private void send(List<Outgoing> batch, int start) {
     List<SendRequest.Result> results = new SendRequest(client.api, queue.path(), batch).run();
+    // For compatibility, sendMany reports doubt only for a batch that has stored nothing.
+    boolean hasSuccess = results.stream().anyMatch(SendRequest.Result::isSuccess);
     for (int i = 0; i < batch.size(); i++) {
-      record(start + i, batch.get(i), results.get(i));
+      record(start + i, batch.get(i), hasSuccess ? results.get(i).withoutDoubt() : results.get(i));
     }
   }
 

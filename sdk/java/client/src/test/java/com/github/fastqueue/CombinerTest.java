@@ -116,6 +116,20 @@ class CombinerTest {
   }
 
   @Test
+  void doubtRemainsAfterTheLastSuccessOfABatch() throws Exception {
+    batchStatuses.add(502);
+    burst(5);
+    begin("bad", o -> o.set("missing"));
+    burst(1);
+    begin("bad", o -> o.set("missing"));
+    finish();
+    assertEquals(2, Collections.frequency(sizes, 4));
+    assertEquals(6, handles.size());
+    assertEquals(Outcome.NOT_APPLIED, errors.get(5).outcome());
+    assertEquals(Outcome.UNKNOWN, errors.get(7).outcome());
+  }
+
+  @Test
   void retryRepeatsTheBatch() throws Exception {
     batchStatuses.add(502);
     burst(8);
