@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"pgregory.net/rapid"
@@ -128,7 +129,7 @@ func (c *comparison) grow(t *rapid.T, _ string, x *modelMessage) {
 
 // crowd lets several jobs of a queue save a large step and wait, near 1.5 times their quota.
 func (c *comparison) crowd(t *rapid.T, queue string, _ *modelMessage) {
-	jobs := c.model.queues[queue].all()
+	jobs := slices.Clone(c.model.queues[queue].all())
 	for _, x := range jobs[:min(len(jobs), draw(t, "waiting", 2, 3))] {
 		if at, r := c.lease(t, x.number); r != nil && c.model.queues[at] != nil {
 			most := c.model.openBytes(c.model.queues[at]) / 2
