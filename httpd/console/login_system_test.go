@@ -22,6 +22,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"golang.org/x/oauth2"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
@@ -168,6 +169,8 @@ func TestSystemSingleSignOn(t *testing.T) {
 	s.startProvider()
 	s.queue("orders", 2)
 	s.queue("salaries", 1)
+	_, err = s.api.CreateSchedule(s.Context(), "orders", client.ScheduleSettings{Cron: "0 0 29 2 *", Queue: "orders", Message: client.Message{Body: "x"}})
+	s.must(err)
 	s.apply()
 	for _, step := range []func(*signOn){groupsDecideTheRights, nobodyElseGetsIn, tokensWorkOnTheCommandLine, adminsManageIssuers, providerFails} {
 		step(s)
