@@ -9,6 +9,14 @@ import (
 
 // storePages writes a value, or with nil a deletion, for the messages of two pages to Pebble's files.
 func (f *fixture) storePages(value []byte) {
+	f.passPages(value)
+	if err := f.flush(f.current()); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// passPages is storePages, but leaves the writes in Pebble's memtable.
+func (f *fixture) passPages(value []byte) {
 	b := f.NewBatch()
 	for n := range uint64(2 * pageKeys) {
 		if value == nil {
@@ -18,7 +26,8 @@ func (f *fixture) storePages(value []byte) {
 		}
 	}
 	b.Commit(at(f.Position().Index + 1))
-	if err := f.flush(f.current()); err != nil {
+	g := f.current()
+	if err := g.buffer.pass(g.db, nil); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -55,9 +64,7 @@ func TestReadAheadPausesAfterLargeValues(t *testing.T) {
 	for name, last := range map[string][]byte{"present": large, "deleted": nil} {
 		f := openStore(t, vfs.NewMem())
 		f.storePages(large)
-		r := f.NewReader() // no compaction may drop the values
-		t.Cleanup(r.Close)
-		f.storePages(last)
+		f.passPages(last) // after a compaction, a scan would no longer pass the old values
 		f.readPage(0, last)
 		if reads := f.readPage(1, last); reads != pageKeys {
 			t.Errorf("%s: the second page has %d single reads, want %d", name, reads, pageKeys)
