@@ -106,9 +106,9 @@ export class Child {
       this.#reject(`The module ${modulesOf(setup)} was not imported within ${importMs / 1000} s. ${advice}`);
     }, importMs);
     this.exited = new Promise((resolve) => {
-      const onEnd = (how: string) => resolve(this.#onExit(how));
-      this.#process.on("exit", (code, signal) => onEnd(describeExit(code, signal, this.#uncaught)));
-      this.#process.on("error", (error) => this.#process.pid ?? onEnd(`has not started: ${error.message}`));
+      const onEnd = (describe: () => string) => resolve(this.#onExit(describe));
+      this.#process.on("exit", (code, signal) => onEnd(() => describeExit(code, signal, this.#uncaught)));
+      this.#process.on("error", (error) => this.#process.pid ?? onEnd(() => `has not started: ${error.message}`));
     });
     this.#process.on("message", (message: FromChild | null) => this.#handle(message));
     const lastWords = this.#process.stdio?.at(lastWordsFd);
@@ -176,6 +176,7 @@ export class Child {
     if (message?.fastqueue === "log") this.#channels[message.queue]?.(message.call);
     if (message?.fastqueue === "spawned") this.#spawned.add(message.pid);
     if (message?.fastqueue === "reaped") this.#spawned.delete(message.pid);
+    if (message?.fastqueue === "uncaught") this.#uncaught = message.reason;
     if (this.#hasExited) {
       if (message?.fastqueue === "end" && this.#current) this.#current.reported = { ending: message.ending };
       if (message?.fastqueue === "call" && ["decided", "checkResult"].includes(message.call.type))
@@ -191,9 +192,6 @@ export class Child {
         break;
       case "unusable":
         this.#reject(message.detail);
-        break;
-      case "uncaught":
-        this.#uncaught = message.reason;
         break;
       case "leftover":
         if (!this.isDamaged) this.#owner.damaged(message.reason);
@@ -265,17 +263,18 @@ export class Child {
     }
   }
 
-  async #onExit(how: string): Promise<void> {
+  async #onExit(describe: () => string): Promise<void> {
     this.#kill(); // what the child has started
     this.#hasExited = true;
     clearTimeout(this.#timer);
     this.#process.stdio?.[lifelineFd]?.destroy();
     const current = this.#current;
-    this.#owner.gone(this, current || this.#isDismissed ? undefined : how);
+    this.#owner.gone(this, current || this.#isDismissed ? undefined : describe());
     const cause = current && (takeBackProcess(current.cell) ?? current.told ?? (this.unusable ? "worker_stopping" : undefined));
-    const reason = reasonOf(`process_died: The child process ${how}`);
     await nextTurn();
     await nextTurn(); // the exit can overtake the last message, and only this turn is sure to come after a poll
+    const how = describe();
+    const reason = reasonOf(`process_died: The child process ${how}`);
     if (this.#process.signalCode || this.isDamaged) for (const pid of this.#spawned) killTree(pid); // otherwise the child has done it
     this.#process.stdio?.at(lastWordsFd)?.destroy();
     const spilled = closeSpill(this.#spill);
