@@ -31,7 +31,13 @@ slow_steps=(alone contract system_slow compatibility libraries race_slow fuzz ja
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time.
-exclusive_steps=(alone test race race_slow)
+exclusive_steps=(alone test)
+
+# These come next, in turn. They run only one test for each CPU, which leaves room for a waiting step.
+race_steps=(race race_slow)
+
+# These steps mostly wait. One of them runs in addition to the others.
+waiting_steps=(java java_slow sdk relay django manual)
 
 usage_error() {
   echo "$1" >&2

@@ -143,6 +143,28 @@ func TestFailedStepsHideNoOthers(t *testing.T) {
 	r.ok("check vet | grep -E 'vet FAILED after [0-9]+ s'")
 }
 
+// A step that mostly waits takes none of the two places.
+func TestWaitingStepRunsInAddition(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`step_python() {
+			echo began
+			timeout 60 bash -c 'until [[ $(grep -c began printed) == 3 ]]; do sleep 0.1; done'
+		}
+		step_typescript() { step_python; }
+		step_java() { step_python; }`)
+	r.ok("CHECK_STEPS=2 check python typescript java >printed")
+}
+
+func TestEitherContractFailsItsStep(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`need_libraries() { :; }
+		system_tests() { echo "ran $3"; [[ $3 != "systemtest/$BROKEN" ]]; }`)
+	for _, broken := range []string{"producers", "contract"} {
+		r.fails("BROKEN="+broken+" check contract", "ran systemtest/producers", "ran systemtest/contract")
+	}
+	r.ok("BROKEN=none check contract")
+}
+
 // Each step ends only when the output of both has appeared.
 func TestStepsOverlapAndPrintImmediately(t *testing.T) {
 	r := newRepository(t)

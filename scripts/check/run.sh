@@ -85,7 +85,7 @@ report() {
 }
 
 run_steps() {
-  local step exclusive=() foreground=() background=()
+  local step exclusive=() racing=() waiting=() foreground=() background=()
   [[ ${CHECK_STEPS:=2} =~ ^[1-9][0-9]*$ ]] || usage_error "CHECK_STEPS must be a number from 1"
   if [[ -z ${CHECK_LOGS:-} ]]; then
     CHECK_LOGS=$(mktemp -d)
@@ -99,6 +99,10 @@ run_steps() {
       background+=("$step")
     elif [[ " ${exclusive_steps[*]} " == *" $step "* ]]; then
       exclusive+=("$step")
+    elif [[ " ${race_steps[*]} " == *" $step "* ]]; then
+      racing+=("$step")
+    elif [[ " ${waiting_steps[*]} " == *" $step "* && $CHECK_STEPS != 1 ]]; then
+      waiting+=("$step")
     else
       foreground+=("$step")
     fi
@@ -107,7 +111,10 @@ run_steps() {
   {
     { take_in_background "${background[@]}" >&3; } | {
       take_steps "${exclusive[@]}"
-      take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${background[@]}"
+      { take_steps "${waiting[@]}" >&3; } | {
+        take_steps "${racing[@]}"
+        take_concurrently "$CHECK_STEPS" "${foreground[@]}" "${waiting[@]}" "${background[@]}"
+      }
     }
   } 3>&1
   report "$@"

@@ -75,12 +75,18 @@ step_system() {
 
 # The contracts of producers and workers.
 step_contract() {
-  local status=0
   need_libraries
-  system_tests . "$own_step_names" systemtest/producers || status=1
-  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
-  system_tests . "$own_step_names" systemtest/contract || status=1
-  return "$status"
+  # The producers mostly wait, so both run concurrently.
+  { system_tests . "$own_step_names" systemtest/producers >&2; } | worker_contract "$1"
+}
+
+# A test runs all its kinds of workers at once. With those of one library, twice as many tests fit.
+worker_contract() {
+  if [[ -n $1 ]]; then
+    test_flags=(-kinds "${worker_kinds[$1]}")
+    CHECK_TESTS=$((2 * ${CHECK_TESTS:-3}))
+  fi
+  system_tests . "$own_step_names" systemtest/contract
 }
 
 # The data, the upgrades and the tests of all releases.

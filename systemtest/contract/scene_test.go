@@ -145,7 +145,10 @@ func (s *scene) start(o options) *nodes.Process {
 		words = append(words, strconv.Itoa(n))
 	}
 	cmd := exec.Command(words[0], append(words[1:], strings.Fields(o.words)...)...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "FASTQUEUE_") })
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool {
+		// Extra certificates double the start time of Node.js, and these workers use no TLS.
+		return strings.HasPrefix(entry, "FASTQUEUE_") || strings.HasPrefix(entry, "NODE_EXTRA_CA_CERTS=")
+	})
 	cmd.Env = append(cmd.Env, "FASTQUEUE_CONFIG="+os.DevNull, "FASTQUEUE_URL="+s.urls, "FASTQUEUE_API_KEY="+s.key.Key)
 	if s.posts {
 		s.app = newApplication(s)
