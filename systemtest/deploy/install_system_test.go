@@ -46,7 +46,7 @@ func TestSystemRelease(t *testing.T) {
 	repository.run(fmt.Sprintf("IMAGE_REPOSITORY=example.com/team/fastqueue scripts/release.sh %s %q linux/%s",
 		releaseTag, dist, runtime.GOARCH))
 	files := inDirectory(t, dist)
-	if checked, all := strings.Count(files.run(installGuide(t, "Install")), ": OK"), strings.Fields(files.run("ls")); checked != 17 || len(all) != 18 {
+	if checked, all := strings.Count(files.run(installGuide(t, "Install FastQueue")), ": OK"), strings.Fields(files.run("ls")); checked != 17 || len(all) != 18 {
 		t.Errorf("%d files have a checksum, want 17 of the 18 in %q", checked, all)
 	}
 	if strings.Contains(harness.ReadText(t, dist+"/"+releaseBinary), repository.run("pwd")+"/") {
