@@ -50,7 +50,7 @@ check_step() {
     usage_error "unknown step \"$1\"; use slow, all, changed or some of: ${quick_steps[*]} ${slow_steps[*]}"
   case $1 in
     fuzz:?*) ;;
-    system:* | contract:* | compatibility:* | libraries:*)
+    alone:* | system:* | contract:* | compatibility:* | libraries:*)
       [[ " ${!library_words[*]} " == *" $argument "* ]] ||
         usage_error "$1: the libraries are go, python, typescript and java"
       ;;

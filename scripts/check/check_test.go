@@ -88,7 +88,7 @@ func (r repository) selects(arguments, want string) {
 
 func TestChangedPathsSelectSteps(t *testing.T) {
 	for paths, want := range map[string]string{
-		"sdk/java/client/A.java":   "java java_slow contract:java compatibility:java -contract -python",
+		"sdk/java/client/A.java":   "java java_slow alone:java contract:java compatibility:java -contract -python",
 		"sdk/python/a.py fsm/a.go": "contract -contract:python libraries:python fuzz:fsm model",
 		"docs/outbox.md":           "test manual relay -contract",
 		"docs/new.md":              "test manual -relay",

@@ -97,7 +97,7 @@ run_steps() {
     # shellcheck disable=SC2154 # from check.sh
     if [[ " ${static_steps[*]} " == *" $step "* ]]; then
       background+=("$step")
-    elif [[ " ${exclusive_steps[*]} " == *" $step "* ]]; then
+    elif [[ " ${exclusive_steps[*]} " == *" ${step%%:*} "* ]]; then
       exclusive+=("$step")
     elif [[ " ${race_steps[*]} " == *" $step "* ]]; then
       racing+=("$step")

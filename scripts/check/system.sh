@@ -127,11 +127,13 @@ step_console() {
   system_tests . "$own_step_names" httpd/console
 }
 
-# Floods, measurements of memory, and rolling upgrades under full load.
+# Floods, measurements of memory, and rolling upgrades under full load. With a library, only the
+# cases of its worker contract.
 step_alone() {
   locked need haproxy
   need_libraries
-  system_tests "$alone_tests" "$named_step_tests"
+  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
+  system_tests "$alone_tests" "$named_step_tests" ${1:+systemtest/contract}
 }
 
 # Clusters with crashes and damaged or full disks, the command line, and the migration.

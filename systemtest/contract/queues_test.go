@@ -20,9 +20,13 @@ func TestSystemQueuesShareSlots(t *testing.T) {
 	t.Parallel()
 	runChecks(t,
 		check{name: "five queues with four slots", run: fourSlotsRunFourJobs, applies: ofLibrary},
-		check{name: "in order", run: earlierQueueGoesFirst, applies: ofLibrary},
 		check{name: "waiting is free", run: waitingForASlotUsesNothing, applies: ofLibrary},
 	)
+}
+
+func TestSystemQueuesShareSlotsInOrder(t *testing.T) {
+	// Runs alone, because a free slot may wait only 30 ms for the node before the next queue gets it.
+	runChecks(t, check{name: "in order", run: earlierQueueGoesFirst, applies: ofLibrary})
 }
 
 // queues creates the scene's queue and others, from which its workers can receive.
