@@ -94,8 +94,11 @@ func wireType(fd protoreflect.FieldDescriptor) protowire.Type {
 func (f *fields) level(b []byte) uint32 {
 	highest := uint32(1)
 	for len(b) > 0 {
-		tag, n := protowire.ConsumeVarint(b)
-		if n < 0 || tag>>3 >= uint64(len(f.byNumber)) {
+		tag, n := uint64(b[0]), 1
+		if tag >= 0x80 { // most tags and values have one byte, and need no call
+			tag, n = protowire.ConsumeVarint(b)
+		}
+		if n < 0 || n == len(b) || tag>>3 >= uint64(len(f.byNumber)) {
 			return unknownLevel
 		}
 		one := &f.byNumber[tag>>3]
@@ -104,22 +107,29 @@ func (f *fields) level(b []byte) uint32 {
 		}
 		highest = max(highest, one.level)
 		b = b[n:]
-		if one.newFrom != 0 {
-			if value, _ := protowire.ConsumeVarint(b); value >= one.newFrom {
-				highest = max(highest, WorkflowLevel)
-			}
-		}
-		if one.message == nil {
+		value, n := uint64(b[0]), 1 // or the length
+		if one.wire != protowire.VarintType && one.wire != protowire.BytesType {
 			n = protowire.ConsumeFieldValue(protowire.Number(tag>>3), one.wire, b)
-		} else {
-			var inner []byte
-			inner, n = protowire.ConsumeBytes(b)
-			highest = max(highest, one.message.level(inner))
+		} else if value >= 0x80 {
+			value, n = protowire.ConsumeVarint(b)
 		}
 		if n < 0 {
 			return unknownLevel
 		}
 		b = b[n:]
+		if one.newFrom != 0 && value >= one.newFrom {
+			highest = max(highest, WorkflowLevel)
+		}
+		if one.wire != protowire.BytesType {
+			continue
+		}
+		if value > uint64(len(b)) {
+			return unknownLevel
+		}
+		if one.message != nil {
+			highest = max(highest, one.message.level(b[:value]))
+		}
+		b = b[value:]
 	}
 	return highest
 }
