@@ -22,7 +22,7 @@ install() {
   javac -d "$built/classes" "$here"/java/*.java
 }
 
-export CLASSPATH="$built/classes:$tree/sdk/java/client/target/classes:$built/jars/*"
+export CLASSPATH="$built/classes:$tree/sdk/java/client/target/programs/client/target/classes:$built/jars/*"
 postgres=$(compgen -G '/usr/lib/postgresql/*/bin' | tail -n 1 || true) # Debian keeps it out of the PATH
 PATH=$built/venv/bin:${postgres:+$postgres:}$PATH
 command -v initdb >/dev/null || { echo "install PostgreSQL" >&2; exit 1; }
