@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -44,9 +45,12 @@ func startDelayProxy(ctx context.Context, dir string, ports *ports, roundTrip ti
 		args = append(args, p.addresses[i]+"="+target)
 	}
 	p.addresses, p.echo = p.addresses[:len(targets)], p.addresses[len(targets)]
-	if p.process, err = startProcess(dir, nil, self, args...); err != nil {
+	// A network takes no CPU time from the nodes, and does not wait for them. With one thread, the proxy wakes no other one for
+	// each packet. Without the right to raise its priority, the measured round trip is longer.
+	if p.process, err = startProcess(dir, []string{"GOMAXPROCS=1"}, self, args...); err != nil {
 		return nil, err
 	}
+	_ = syscall.Setpriority(syscall.PRIO_PGRP, p.process.pid(), -20)
 	return p, await(ctx, "proxy", []*process{p.process}, func(context.Context) error { // it opens the echo port last
 		_, err := roundTripDuring(p.echo, func() {})
 		return err
