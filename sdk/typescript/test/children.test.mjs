@@ -116,11 +116,12 @@ test("a last attempt is not lost with a child that dies before it begins", async
   t.expect(await job.result()).not.toBe(idle);
 });
 
-test("a job is done although the exit of its child overtakes its result", async (t) => {
+/** Returns a job whose child runs `ending`. The worker sees the exit before the last message. */
+async function overtakenJob(t, ending) {
   const queue = await newQueue({ maxAttempts: 1 });
   const file = join(newFolder(t), "go");
   const code = `import { existsSync } from "node:fs";
-    export default (job) => { job.progress(String(process.pid)); while (!existsSync(job.data)); setImmediate(process.exit); return 7; };`;
+    export default (job) => { job.progress(String(process.pid)); while (!existsSync(job.data)); ${ending} };`;
   startWorker(t, queue, write(t, "exits.mjs", code));
   const job = await queue.send(file);
   const pid = await until(async () => (await job.status()).progress);
@@ -135,7 +136,17 @@ test("a job is done although the exit of its child overtakes its result", async 
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100); // for its other threads
   });
   blockUntilExit(other.pid);
+  return job;
+}
+
+test("a job is done although the exit of its child overtakes its result", async (t) => {
+  const job = await overtakenJob(t, "setImmediate(process.exit); return 7;");
   t.expect(await job.result()).toBe(7);
+});
+
+test("a crash says why although the exit of its child overtakes the exception", async (t) => {
+  const job = await overtakenJob(t, "return new Promise(() => setImmediate(() => { throw new Error('late'); }));");
+  t.expect(await reasonOf(job)).toMatch(/uncaught exception.*late/);
 });
 
 test("a running worker outlasts imports that fail", async (t) => {
