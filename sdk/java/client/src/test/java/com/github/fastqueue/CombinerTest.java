@@ -106,6 +106,21 @@ class CombinerTest {
   }
 
   @Test
+  void oversizedSendsFailAlone() throws Exception {
+    direct.update(s -> s.maxMessageBytes(1024));
+    burst(6);
+    begin("x".repeat(16 << 10), o -> {}); // the largest one that shares a request
+    begin("x".repeat(200_000), o -> {}); // fits no batch
+    burst(1);
+    finish();
+    assertEquals(List.of(1, 1, 1, 1, 1, 4), sizes.stream().sorted().toList());
+    assertEquals("message_too_long", errors.get(6).code());
+    assertEquals("message_too_long", errors.get(7).code());
+    assertEquals(7, handles.size());
+    assertEquals(7, stored().size());
+  }
+
+  @Test
   void batchesAreSmall() throws Exception {
     for (int i = 0; i < 16; i++) {
       begin("x".repeat(16_000), o -> {});
@@ -163,6 +178,20 @@ class CombinerTest {
     assertEquals(2, Collections.frequency(sizes, 4));
     assertEquals(7, handles.size());
     assertEquals("012345679", String.join("", stored().values().stream().sorted().toList()));
+  }
+
+  @Test
+  void batchWithoutCallersFreesItsPlace() throws Exception {
+    burst(8);
+    until("five requests hang", () -> sizes.size() == 5);
+    for (int i = 7; i >= 0; i--) {
+      assertEquals(Outcome.UNKNOWN, interrupt(i));
+    }
+    burst(4);
+    until("four more requests begin", () -> sizes.size() == 9);
+    finish();
+    assertEquals(4, handles.size());
+    assertEquals(12, stored().size());
   }
 
   @Test
