@@ -125,6 +125,26 @@ func TestRetryCompletesABatchForATopic(t *testing.T) {
 	})
 }
 
+// Libraries report the failed messages of a partly stored batch as not applied.
+func TestLateAttemptStoresNoRejectedRest(t *testing.T) {
+	t.Parallel()
+	virtual(t, "bolt", 1, nil, func(c *virtualCluster) {
+		const count = publishedPerEntry + 2
+		c.createCrowdedTopic(0)
+		for _, room := range []uint64{publishedPerEntry, count} {
+			update := &fsmpb.UpdateQueue{Name: "all", MaxLength: &room}
+			c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_UpdateQueue{UpdateQueue: update}})
+			sent := c.propose(0, publishBatch(count)).GetSend()
+			if sent.Stored != publishedPerEntry || len(sent.Exceptions) != 2 {
+				c.t.Errorf("with room for %d messages, the result is %v", room, sent)
+			}
+		}
+		if got := c.receive(0, "all", 100, 0); !slices.Equal(got, numbersUpTo(publishedPerEntry)) {
+			c.t.Errorf("the subscriber has %q", got)
+		}
+	})
+}
+
 func TestMergedSendsToATopicKeepTheirOrder(t *testing.T) {
 	t.Parallel()
 	for _, session := range []string{"", "client"} {
