@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -16,6 +17,9 @@ import (
 
 // keyExpiryStep rounds the times at which keys end early, so that few log entries delete many of them.
 const keyExpiryStep = 100 // ms
+
+// restResultLevel is the level from which the rest of a split batch also stores a rejection.
+const restResultLevel = 4
 
 // applySendMessage sends messages. A retry with the same idempotency key gets the stored result.
 func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result {
@@ -32,8 +36,15 @@ func (s *state) applySendMessage(by *caller, c *fsmpb.SendMessage) *fsmpb.Result
 	}
 	return s.once(by, q, c.IdempotencyKey, func() (*fsmpb.Result, bool) {
 		result := s.send(by, q, c.Messages, nil)
-		return result, HasChanged(result.GetSend())
+		return result, HasChanged(result.GetSend()) || s.endsSplitBatch(c.IdempotencyKey, result.GetSend())
 	})
+}
+
+// endsSplitBatch reports whether a send has decided the last messages of a batch to a topic. An
+// earlier part has succeeded, so the client takes their rejection as final. Only the key that a
+// node gives to such a rest contains a NUL, and a rest with an error is proposed again.
+func (s *state) endsSplitBatch(k *fsmpb.IdempotencyKey, sent *fsmpb.SendResult) bool {
+	return s.hasLevel(restResultLevel) && strings.Contains(k.Key, "\x00") && sent.GetError() == nil
 }
 
 // once applies a request unless the caller has used its idempotency key for this queue before. apply also reports whether it has
