@@ -217,7 +217,8 @@ from fastqueue import Client
 
 def child(started):
     started.set()
-    time.sleep(1000)
+    for _ in range(10_000):  # Python handles a signal that comes just before a sleep only after it
+        time.sleep(0.1)
 
 def handle(job):
     started = multiprocessing.Event()
