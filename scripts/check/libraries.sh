@@ -14,6 +14,9 @@ step_python() {
   done
 }
 
+warm_python() { sdk/python/check.sh install && cd sdk/python && .venv/bin/mypy; }
+warm_typescript() { sdk/typescript/check.sh install; }
+
 # Runs the project of docs/django.md with three nodes. The library is installed as users install it.
 step_django() {
   local python venv

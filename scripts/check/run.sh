@@ -50,6 +50,15 @@ take_in_background() {
   take_steps "$@"
 }
 
+# A step can have a function that fills its caches while the step "test" runs. The step itself
+# repeats that work, and reports any error.
+warm_up() {
+  local step
+  for step in "$@"; do
+    [[ $(type -t "warm_$step") != function ]] || ("warm_$step") </dev/null &>/dev/null || true
+  done
+}
+
 # Concurrent Go commands do not share their work, so the program is compiled before the steps.
 prepare() {
   locked need git curl
@@ -109,7 +118,10 @@ run_steps() {
   done
   prepare "$@"
   {
-    { take_in_background "${background[@]}" >&3; } | {
+    {
+      take_in_background "${background[@]}" >&3
+      [[ " $* " != *" test "* ]] || warm_up "$@"
+    } | {
       take_steps "${exclusive[@]}"
       { take_steps "${waiting[@]}" >&3; } | {
         take_steps "${racing[@]}"
