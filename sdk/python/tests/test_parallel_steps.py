@@ -51,6 +51,22 @@ def test_failures_come_after_the_values_of_all_branches(has_node, request):
     assert (names[:2], sorted(names[2:4]), names[4:]) == (["room", "breakfast"], ["car", "flight"], ["pause", "undo"])
 
 
+@pytest.mark.parametrize("turns", range(8))
+def test_failure_does_not_slip_between_two_steps_of_a_branch(turns):
+    async def book():
+        for _ in range(turns):
+            await asyncio.sleep(0)
+
+    async def handle(job):
+        async def hotel():
+            await job.step_async("room", book)
+            await job.step_async("breakfast", book)
+
+        await asyncio.gather(job.step_async("flight", give_up), hotel(), return_exceptions=True)
+
+    assert saved(testing.run(handle, 1)) == ["room", "breakfast", "flight"]
+
+
 def test_failure_is_not_saved_if_a_sibling_fails_the_attempt():
     async def busy():
         await asyncio.sleep(0.02)

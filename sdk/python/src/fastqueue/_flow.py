@@ -85,6 +85,7 @@ class Flow:
         self.names: set[str] = set()  # of the entries that are not void
         self.count = 0  # towards max_entries, with the running steps
         self.running: dict[Step, asyncio.Task[Any] | None] = {}  # steps, until their saves have results
+        self.resuming: dict[Step, asyncio.AbstractEventLoop] = {}  # async steps, from their saves until their branches go on
         self.failing: set[object] = set()  # the running steps that have failed for good, and have only to save that
         self.coroutines: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of step_async, with the names
         self.tasks: dict[asyncio.Task[Any], str] = {}  # the latest async step of each task
@@ -319,10 +320,14 @@ class Flow:
                 self._on_step_end.append(wake)
             return bool(self.running)
 
-    def can_save_failure(self, failing: "Step") -> bool:
+    def _is_between_steps(self, loop: asyncio.AbstractEventLoop | None) -> bool:
+        """Reports whether a branch in this loop has saved a step, and has had no turn to begin its next one."""
+        return any(own is loop and step not in self.running for step, own in self.resuming.copy().items())
+
+    def can_save_failure(self, failing: "Step", loop: asyncio.AbstractEventLoop | None = None) -> bool:
         """Gives a failing step its turn, unless it would have to wait or the run has ended."""
         with self.lock:
-            return not (self.ended or self._must_wait(lambda: None, failing))
+            return not (self.ended or self._is_between_steps(loop) or self._must_wait(lambda: None, failing))
 
     def wait_for_steps(self, failing: object = None) -> None:
         """Waits until no step runs, or until the turn of a failing one."""
@@ -331,7 +336,13 @@ class Flow:
 
     async def wait_for_steps_async(self, failing: object = None) -> None:
         await self.order.let_branches_begin()
-        while self._must_wait(waker(step_end := asyncio.Event()), failing):
+        while True:
+            wake = waker(step_end := asyncio.Event())
+            with self.lock:
+                if self._is_between_steps(asyncio.get_running_loop()):
+                    wake()
+                elif not self._must_wait(wake, failing):
+                    return
             await step_end.wait()
 
     def blocks_a_step(self) -> bool:

@@ -210,12 +210,15 @@ class Step:
                 flow.remove(self)
                 raise
             self._finish(end, failure, waker(saved := asyncio.Event()))
+            flow.resuming[self] = asyncio.get_running_loop()
             try:
                 await saved.wait()
             except asyncio.CancelledError:
                 if not flow.job.cancelled:  # the handler goes on, and must find the step saved
                     await saved.wait()
                 raise
+            finally:
+                del flow.resuming[self]
         if self._has_failed():
             await flow.wait_for_steps_async()
         return self._value()
@@ -277,7 +280,7 @@ class Step:
 
     async def _wait_for_turn(self, failure: BaseException) -> End | None:
         await self._flow.order.let_branches_begin()
-        if self._flow.can_save_failure(self):
+        if self._flow.can_save_failure(self, asyncio.get_running_loop()):
             return None
         await _wait_async(partial(self._hold, failure))
         await self._flow.wait_for_steps_async(self)
