@@ -80,12 +80,8 @@ step_contract() {
   { system_tests . "$own_step_names" systemtest/producers >&2; } | worker_contract "$1"
 }
 
-# A test runs all its kinds of workers at once. With those of one library, twice as many tests fit.
 worker_contract() {
-  if [[ -n $1 ]]; then
-    test_flags=(-kinds "${worker_kinds[$1]}")
-    CHECK_TESTS=$((2 * ${CHECK_TESTS:-3}))
-  fi
+  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
   system_tests . "$own_step_names" systemtest/contract
 }
 
