@@ -146,7 +146,15 @@ def test_retry_repeats_the_batch(scene: Scene) -> None:
     assert len(scene.stored()) == 16
 
 
-@pytest.mark.parametrize("status", ["413", "502"])
+def test_bad_send_fails_alone_after_a_lost_response(scene: Scene) -> None:
+    scene.batch_actions = ["lose"]
+    errors = scene.errors([*scene.burst(7), scene.start(7, priority=99)])
+    assert scene.sizes.count(4) == 2
+    assert fields_of(errors) == fields_of(scene.errors([scene.start(7, priority=99)]))
+    assert sorted(scene.stored().values()) == list(range(7))
+
+
+@pytest.mark.parametrize("status", ["400", "413", "502"])
 def test_batch_that_may_be_stored_is_not_sent_again_in_parts(scene: Scene, status: str) -> None:
     scene.connect(scene.url, retry_timeout=0.3)
     scene.batch_actions = ["lose"] + 100 * [status]

@@ -98,7 +98,15 @@ test("a retry repeats the batch, and stores nothing twice", async (t) => {
   t.expect((await scene.stored()).size).toBe(16);
 });
 
-test.for([413, 502])("a batch that may be stored is not sent again in parts after %i", async (status, t) => {
+test("a bad send fails alone after a lost response", async (t) => {
+  const scene = await connected(t, { intercept: loseBatchOnce });
+  const errors = errorsIn(await scene.burst(8, (i) => [i, i === 6 ? invalid : {}]));
+  t.expect(scene.sizes().slice(-2)).toEqual([4, 4]);
+  t.expect(errors.map(fieldsOf)).toEqual([fieldsOf(await failure(scene.send(6, invalid)))]);
+  t.expect([...(await scene.stored()).values()].sort()).toEqual([0, 1, 2, 3, 4, 5, 7]);
+});
+
+test.for([400, 413, 502])("a batch that may be stored is not sent again in parts after %i", async (status, t) => {
   const intercept = (request) => (request.isRepeat ? status : loseBatchOnce(request));
   const scene = await connected(t, { intercept, options: { retryTimeout: 0.5 } });
   const errors = errorsIn(await scene.burst(8));

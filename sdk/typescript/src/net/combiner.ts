@@ -118,7 +118,8 @@ function split({ Successful, Failed, hasDoubt }: SendResponse): Share[] {
 function shareOfError(error: unknown): Share {
   if (!(error instanceof FastQueueError)) return Object.assign(unconfirmed(), { cause: error });
   const isRejection = error.status && !(error instanceof UnavailableError);
-  if (isRejection && error.outcome === "not_applied") return "alone";
+  // Every node rejects invalid content, so no attempt has stored it.
+  if (isRejection && (error.outcome === "not_applied" || error.code === "invalid")) return "alone";
   if (isRejection && (error instanceof InvalidError || error instanceof UpgradeError)) return unconfirmed();
   const copy = new (error.constructor as typeof FastQueueError)({ ...error, detail: "" });
   return Object.assign(copy, { message: error.message, stack: error.stack });

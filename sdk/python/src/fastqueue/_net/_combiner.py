@@ -164,7 +164,8 @@ def _share_of_error(error: BaseException) -> _Share:
     """One entry can cause the rejection of a whole request, and the other sends must not get its error."""
     if isinstance(error, FastQueueError):
         is_rejection = error.status and not isinstance(error, UnavailableError)
-        if is_rejection and error.outcome == "not_applied":
+        # Every node rejects invalid content, so no attempt has stored it.
+        if is_rejection and (error.outcome == "not_applied" or error.code == "invalid"):
             return None
         if not (is_rejection and isinstance(error, InvalidError | UpgradeError)):
             return copy.copy(error)

@@ -118,7 +118,8 @@ final class Combiner {
   private static Result shareOfError(Throwable cause) {
     if (cause instanceof FastQueueException error) {
       boolean isRejection = error.status > 0 && !(error instanceof FastQueueException.Unavailable);
-      if (isRejection && !error.isInDoubt()) {
+      // Every node rejects invalid content, so no attempt has stored it.
+      if (isRejection && (!error.isInDoubt() || error.is("invalid"))) {
         return null;
       }
       boolean isOfContent =

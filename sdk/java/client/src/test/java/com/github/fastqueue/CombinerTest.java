@@ -155,6 +155,30 @@ class CombinerTest {
   }
 
   @Test
+  void badSendFailsAloneAfterALostResponse() throws Exception {
+    batchStatuses.add(502);
+    burst(7);
+    begin("bad", o -> o.priority(99));
+    finish();
+    assertEquals(2, Collections.frequency(sizes, 4));
+    assertEquals(1, errors.size());
+    assertInstanceOf(FastQueueException.Invalid.class, errors.get(7));
+    assertEquals(Outcome.NOT_APPLIED, errors.get(7).outcome());
+    assertEquals(7, stored().size());
+  }
+
+  @Test
+  void badSendFailsAloneAfterAnInterrupt() throws Exception {
+    burst(7);
+    begin("bad", o -> o.priority(99));
+    until("the node has the batch", () -> sizes.contains(4));
+    assertEquals(Outcome.UNKNOWN, interrupt(4)); // makes the request of the batch
+    finish();
+    assertInstanceOf(FastQueueException.Invalid.class, errors.get(7));
+    assertEquals("012356", String.join("", stored().values().stream().sorted().toList()));
+  }
+
+  @Test
   void batchThatMayBeStoredIsNotSentAgainInParts() throws Exception {
     batchStatuses.addAll(List.of(502, 413));
     burst(8);
@@ -265,12 +289,14 @@ class CombinerTest {
       HttpResponse<byte[]> response =
           HTTP.send(request.build(), HttpResponse.BodyHandlers.ofByteArray());
       int status = response.statusCode();
+      byte[] content = response.body();
       if (!body.isEmpty()) {
         int size = Fields.parse(body).list("Entries").size();
         sizes.add(size);
         released.await();
         if (size > 1 && !batchStatuses.isEmpty()) {
           status = batchStatuses.remove(0);
+          content = "<html>".getBytes(UTF_8);
         }
       }
       if (!isMock) {
@@ -278,8 +304,8 @@ class CombinerTest {
             .getResponseHeaders()
             .put("X-Request-Id", response.headers().allValues("X-Request-Id"));
       }
-      exchange.sendResponseHeaders(status, response.body().length);
-      exchange.getResponseBody().write(response.body());
+      exchange.sendResponseHeaders(status, content.length);
+      exchange.getResponseBody().write(content);
     } catch (InterruptedException e) {
       throw new IOException(e);
     }
