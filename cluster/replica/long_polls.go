@@ -23,7 +23,7 @@ type Receive struct {
 
 	taking  int64       // expected number of messages while it is proposed
 	early   bool        // it was proposed for messages that were not stored yet
-	missed  bool        // it was early and got nothing, so it now waits for ready messages
+	missed  bool        // it was early and no messages came, so it now waits for ready messages
 	age     uint64      // lower for older long polls
 	ended   atomic.Bool // it must not wait any longer
 	timer   *time.Timer
@@ -47,9 +47,10 @@ type longPolls struct {
 }
 
 type pollQueue struct {
-	parked list.List
-	taking int64 // messages that proposed receives may take
-	coming int64 // messages of proposed sends
+	parked  list.List
+	taking  int64 // messages that proposed receives may take
+	coming  int64 // messages of proposed sends
+	surplus int64 // messages that receives have taken beyond their share, and later ones will lack
 }
 
 func newLongPolls(ready func(string) int64, propose func(*Receive)) *longPolls {
@@ -233,6 +234,22 @@ func (w *longPolls) next(name string) *Receive {
 	}
 	w.unpark(x)
 	return x
+}
+
+// noteResult records how many messages a proposed receive has got. Call it before finished.
+//
+// An early receive gets nothing if the messages are delayed or rejected, and then stops following
+// sends. But it also gets nothing if a receive before it has taken more than expected. If it stopped
+// then, the next jobs would need a second commit, in which it would take the messages of the next
+// early receive, and so on.
+func (w *longPolls) noteResult(x *Receive, messages int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	q := w.queues[x.Queue]
+	if x.early && messages == 0 && q.surplus == 0 {
+		x.missed = true
+	}
+	q.surplus = max(0, q.surplus+messages-x.taking)
 }
 
 // finished records that a proposed receive has its result. After an error, it waits before it wakes

@@ -251,6 +251,38 @@ func TestLongPollFollowsProposedSend(t *testing.T) {
 	})
 }
 
+func TestLongPollFollowsSendsUnlessTheirMessagesDidNotCome(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlierGets int
+		follows     bool
+	}{
+		"an earlier receive has taken the message": {2, true},
+		"the message was a duplicate":              {1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := &fakeQueue{ready: 1}
+			l := &Leadership{polls: f.waiters()}
+			earlier, follower := newWaiter(5, time.Minute), newWaiter(5, time.Minute)
+			l.polls.take(earlier) // it expects the one ready message
+			l.park(follower)
+			defer l.polls.close()
+			send := func() proposal {
+				return proposal{arrivals: map[string]int64{"q": 1}, done: func(*fsmpb.Result, *fsm.Error) {}}
+			}
+			entry := l.addReceives([]proposal{send(), l.proposalOf(earlier)})
+			if len(entry) != 3 {
+				t.Fatalf("the entry has %d commands, want a send and two receives", len(entry))
+			}
+			f.ready = 0
+			got := &fsmpb.ReceiveResult{Deliveries: make([]*fsmpb.Delivery, c.earlierGets)}
+			respondAll(entry, []*fsmpb.Result{{}, {Value: &fsmpb.Result_Receive{Receive: got}}, {}}, nil)
+			if follows := len(l.addReceives([]proposal{send()})) == 2; follows != c.follows {
+				t.Errorf("the long poll follows the next send: %t, want %t", follows, c.follows)
+			}
+		})
+	}
+}
+
 func TestEntryHasLimitedFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := (&fakeQueue{}).waiters()

@@ -82,9 +82,10 @@ func (l *Leadership) proposeReceive(x *Receive) { l.submit(l.proposalOf(x)) }
 func (l *Leadership) proposalOf(x *Receive) proposal {
 	return proposal{data: x.Command, deadline: x.Deadline, leases: x.taking, done: func(result *fsmpb.Result, err *fsm.Error) {
 		defer l.polls.finished(x.Queue, x.taking, err == nil) // after it has its old place again
-		nothing := err == nil && result.Error == nil && len(result.GetReceive().GetDeliveries()) == 0
+		messages := len(result.GetReceive().GetDeliveries())
+		l.polls.noteResult(x, int64(messages))
+		nothing := err == nil && result.Error == nil && messages == 0
 		if nothing && time.Until(x.Until) > 0 && !x.ended.Load() {
-			x.missed = x.missed || x.early
 			l.park(x) // another receive was faster, or the message is delayed or rejected
 			return
 		}
