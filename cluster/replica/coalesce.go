@@ -57,20 +57,21 @@ type coalescer struct {
 	// isDistant is optional, too. See mayOverlap.
 	isDistant func() bool
 
-	mu          sync.Mutex
-	queue       []proposal
-	order       turns.Order
-	company     company
-	bytes       int
-	patient     int         // commands in the queue that start no entry yet
-	overdue     *time.Timer // ends their patience
-	inFlight    int         // entries
-	flying      int         // commands in them
-	flyingBytes int
-	pending     int  // commands that have no result yet
-	paused      bool // during a leadership transfer: reject new commands
-	closed      bool
-	writing     bool // the leader's disk has not finished the last entry
+	mu           sync.Mutex
+	queue        []proposal
+	order        turns.Order
+	company      company
+	bytes        int
+	patient      int         // commands in the queue that start no entry yet
+	overdue      *time.Timer // ends their patience
+	inFlight     int         // entries
+	flying       int         // commands in them
+	flyingBytes  int
+	flyingUrgent int  // see countUrgent
+	pending      int  // commands that have no result yet
+	paused       bool // during a leadership transfer: reject new commands
+	closed       bool
+	writing      bool // the leader's disk has not finished the last entry
 }
 
 func newCoalescer(apply func([]byte, time.Duration) raft.ApplyFuture, stamp func() int64, after func(error), limit time.Duration, m *Metrics) *coalescer {
@@ -202,6 +203,7 @@ func (c *coalescer) take() (batch, expired []proposal) {
 		c.writing = true
 		c.flying += len(batch)
 		c.flyingBytes += bytesOf(batch)
+		c.flyingUrgent += countUrgent(batch)
 	}
 	return batch, expired
 }
@@ -272,6 +274,7 @@ func (c *coalescer) entryFinished(batch []proposal) {
 	c.inFlight--
 	c.flying -= len(batch)
 	c.flyingBytes -= bytesOf(batch)
+	c.flyingUrgent -= countUrgent(batch)
 	c.turn.Signal()
 	c.mu.Unlock()
 }
