@@ -43,9 +43,9 @@ def read_counters(server: Server) -> dict[str, float]:
     return totals
 
 
-def measure(server: Server, data: Path, tasks: int) -> tuple[Result, dict[str, float]]:
+def measure(server: Server, data: Path, tasks: int, settings: dict[str, str]) -> tuple[Result, dict[str, float]]:
     """Returns the rate, and the counters for each task. Only the counters include the start of the worker."""
-    variables, ran = {**server.variables, "JOBS": str(tasks)}, data / "ran"
+    variables, ran = {**server.variables, **settings, "JOBS": str(tasks)}, data / "ran"
     ran.write_bytes(bytes(tasks))
     with started([*PROGRAM, "fill"], data, variables) as producer:
         wait_for_success(producer)
@@ -62,19 +62,22 @@ def main() -> None:
     parser.add_argument("folder", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--tasks", type=int, default=800, help="tasks of a measurement (default: 800)")
     parser.add_argument("--rounds", type=int, default=5, help="measurements of each row (default: 5)")
+    parser.add_argument("--processes", type=int, default=0, help="size of the worker's pool (default: one for each CPU)")
+    parser.add_argument("--acks-late", action="store_true", help="set task_acks_late")
     options = parser.parse_args()
-    if options.tasks < 100 or options.rounds < 1:
-        parser.error("--tasks must be at least 100, and --rounds at least 1")
+    if options.tasks < 100 or options.rounds < 1 or options.processes < 0:
+        parser.error("--tasks must be at least 100, --rounds at least 1, and --processes at least 0")
+    settings = {"PROCESSES": str(options.processes)} | ({"ACKS_LATE": "true"} if options.acks_late else {})
     print(report.machine(options.folder))
     results: dict[str, list[Result]] = {title: [] for title in SERVERS}
     for number in range(1, options.rounds + 1):
         for title in SERVERS if number % 2 else reversed(SERVERS):
             with tempfile.TemporaryDirectory(dir=options.folder) as data, SERVERS[title](Path(data)) as server:
-                result, counters = measure(server, Path(data), options.tasks)
+                result, counters = measure(server, Path(data), options.tasks, settings)
             results[title].append(result)
             costs = "".join(f", {value:.2f} {name}/task" for name, value in counters.items())
             print(f"round {number}, {title}: {result.jobs_per_second:,.0f} tasks per second{costs}", flush=True)
-    print("\n" + report.table("Celery with its defaults, one worker that stores results", results))
+    print("\n" + report.table("Celery, one worker that stores results", results))
     redis, fastqueue = (median(result.jobs_per_second for result in row) for row in results.values())
     print(f"\nRatio of the medians: {fastqueue / redis:.2f}")
 

@@ -24,6 +24,8 @@ def after_result_is_stored(task: Any, number: int, *_: Any) -> None:
 url = f"redis://127.0.0.1:{os.environ['REDIS_PORT']}" if "REDIS_PORT" in os.environ else "fastqueue://"
 app = Celery("compare", broker=url, backend=url)
 app.conf.task_default_queue = "jobs"
+app.conf.task_acks_late = "ACKS_LATE" in os.environ
+app.conf.worker_concurrency = int(os.environ.get("PROCESSES", 0))  # 0: one for each CPU
 task = app.task(echo, name="echo", on_success=after_result_is_stored)
 
 if sys.argv[-1] == "fill":

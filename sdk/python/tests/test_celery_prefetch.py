@@ -1,4 +1,4 @@
-"""A busy Celery worker fetches its tasks in batches, because each receive is a write to the log."""
+"""A busy Celery worker saves writes to the log: it fetches tasks in batches, and defers late acknowledgements."""
 
 import math
 import time
@@ -7,6 +7,7 @@ from contextlib import closing
 from unittest.mock import Mock
 
 import pytest
+from celery import Celery
 
 from fastqueue.celery._prefetch import PrefetchSlots
 
@@ -45,3 +46,21 @@ def test_fast_tasks_share_receives(slots: PrefetchSlots) -> None:
 
 def test_slow_tasks_are_replaced_at_once_and_not_fetched_ahead(slots: PrefetchSlots) -> None:
     assert run_tasks(slots, steps=10, tasks_per_step=1) == [PREFETCH] + [1] * 9
+
+
+@pytest.mark.parametrize(
+    ("setting", "own_option", "is_deferred"),
+    [(True, {}, True), (True, {"acks_late": False}, False), (False, {}, False)],
+)
+def test_acknowledgements_are_deferred_only_if_no_task_waits_for_one(
+    monkeypatch: pytest.MonkeyPatch, setting: bool, own_option: dict[str, bool], is_deferred: bool
+) -> None:
+    monkeypatch.setattr(PrefetchSlots, "_is_patient", not is_deferred)
+    app = Celery(set_as_current=False, task_acks_late=setting)
+
+    @app.task(shared=False, **own_option)
+    def one() -> None: ...
+
+    PrefetchSlots.note_worker(Mock(app=app))
+    with closing(PrefetchSlots(Mock(), "celery", PREFETCH, 3600, math.inf, Mock(), lambda: False)) as slots:
+        assert ('"Patient":true' in slots.level_3_fields) == is_deferred

@@ -23,6 +23,7 @@ from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
 from ._dead_tasks import watch_dead_tasks
 from ._key_prefix import watch_old_queues
+from ._prefetch import PrefetchSlots
 from ._request import watch
 from ._time_limit import finish_work, note_start, note_worker_limits
 from ._transport import Transport
@@ -37,6 +38,7 @@ signals.task_received.connect(watch)
 signals.worker_ready.connect(watch_dead_tasks)
 signals.worker_ready.connect(watch_old_queues)
 signals.worker_init.connect(note_worker_limits)
+signals.worker_init.connect(PrefetchSlots.note_worker)
 signals.task_prerun.connect(note_start)
 signals.worker_process_shutdown.connect(finish_work)
 count_chords()

@@ -31,6 +31,14 @@ class PrefetchSlots(Slots):
         self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies
         self._claims: set[Future[bool]] = set()
 
+    @classmethod
+    def note_worker(cls, sender: Any, **_: object) -> None:
+        """Handles the signal worker_init.
+
+        If all tasks have acks_late, none waits for its acknowledgement. That can then share the log entry of the next result.
+        """
+        cls._is_patient = all(task.acks_late for task in sender.app.tasks.values())
+
     def own_room(self) -> tuple[int, int]:
         """Fetches ahead only when half of the tasks that were fetched ahead have gone to Celery.
 
