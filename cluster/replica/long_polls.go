@@ -258,6 +258,9 @@ func (w *longPolls) finished(name string, taking int64, applied bool) {
 	w.mu.Lock()
 	q := w.queues[name]
 	q.taking -= taking
+	if q.taking == 0 { // no receive is left that could lack messages
+		q.surplus = 0
+	}
 	w.tidy(name, q)
 	w.mu.Unlock()
 	if applied {

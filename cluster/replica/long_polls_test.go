@@ -283,6 +283,19 @@ func TestLongPollFollowsSendsUnlessTheirMessagesDidNotCome(t *testing.T) {
 	}
 }
 
+func TestOldSurplusExplainsNoEmptyReceive(t *testing.T) {
+	w := (&fakeQueue{}).waiters()
+	earlier, follower := newWaiter(1, time.Minute), newWaiter(1, time.Minute)
+	_ = w.park(follower, func(*Receive) {})
+	w.force(earlier)
+	w.noteResult(earlier, 3)
+	w.finished("q", earlier.taking, true)
+	w.expect(map[string]int64{"q": 1}, 1, 1)
+	if w.noteResult(follower, 0); !follower.missed {
+		t.Error("the long poll goes on following sends whose messages do not come")
+	}
+}
+
 func TestEntryHasLimitedFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := (&fakeQueue{}).waiters()
