@@ -55,12 +55,12 @@ def test_slow_tasks_are_replaced_at_once_and_not_fetched_ahead(slots: PrefetchSl
 def test_acknowledgements_are_deferred_only_if_no_task_waits_for_one(
     monkeypatch: pytest.MonkeyPatch, setting: bool, own_option: dict[str, bool], is_deferred: bool
 ) -> None:
-    monkeypatch.setattr(PrefetchSlots, "_is_patient", not is_deferred)
+    monkeypatch.setattr(PrefetchSlots, "_app", None)
     app = Celery(set_as_current=False, task_acks_late=setting)
+    PrefetchSlots.note_worker(Mock(app=app))
 
     @app.task(shared=False, **own_option)
     def one() -> None: ...
 
-    PrefetchSlots.note_worker(Mock(app=app))
     with closing(PrefetchSlots(Mock(), "celery", PREFETCH, 3600, math.inf, Mock(), lambda: False)) as slots:
         assert ('"Patient":true' in slots.level_3_fields) == is_deferred

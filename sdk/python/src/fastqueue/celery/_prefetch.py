@@ -24,20 +24,19 @@ class PrefetchSlots(Slots):
     A renewal would make a last attempt count, so such a job returns to its queue after half of its lease.
     """
 
-    _is_patient = False  # a task without acks_late begins after its delete
+    _app: Any = None  # of the worker
 
     def __init__(self, *arguments: Any) -> None:
+        # A task without acks_late begins after its delete. Otherwise a delete can share the log entry of the next result.
+        self._is_patient = self._app is not None and all(task.acks_late for task in list(self._app.tasks.values()))
         super().__init__(*arguments)
         self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies
         self._claims: set[Future[bool]] = set()
 
     @classmethod
     def note_worker(cls, sender: Any, **_: object) -> None:
-        """Handles the signal worker_init.
-
-        If all tasks have acks_late, none waits for its acknowledgement. That can then share the log entry of the next result.
-        """
-        cls._is_patient = all(task.acks_late for task in sender.app.tasks.values())
+        """Handles the signal worker_init."""
+        cls._app = sender.app
 
     def own_room(self) -> tuple[int, int]:
         """Fetches ahead only when half of the tasks that were fetched ahead have gone to Celery.
