@@ -56,3 +56,36 @@ func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
 	handlesOne(c.DeleteAll(ctx, queue, declined, client.TaskOptions{}))
 	handlesOne(c.ReturnAll(ctx, queue, declined, client.TaskOptions{}))
 }
+
+func TestPeeksFindTheErrorOfAStepOrChild(t *testing.T) {
+	const queue = "inside"
+	ctx, c, done := connect(queue, client.QueueSettings{MaxAttempts: 1})
+	defer done()
+	reasons := []client.Message{
+		{Body: `StepFailed: step "issue" has failed: no_address: empty`},
+		{Body: `StepFailedError: step_failed: Step "issue" has failed: Error: no_address: empty`},
+		{Body: `child 2 of call "all" has failed: step "a \"b\"" has failed: no_address`},
+		{Body: `ChildFailed: child 0 of call "no_address" has failed: timeout: no_address`},
+		{Body: `refused, because step "issue" has failed: no_address`},
+	}
+	if _, err := c.SendBatch(ctx, queue, reasons); err != nil {
+		t.Fatal(err)
+	}
+	options := client.WorkerOptions{UntilEmpty: true, OnError: func(error) {}}
+	fail := func(_ context.Context, d client.Delivery) error { return errors.New(d.Body) }
+	if err := c.Work(ctx, queue, options, fail); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]int{"no_address": 3, "timeout": 1, "StepFailed": 2, `step "a`: 1} {
+		found := 0
+		for _, err := range c.Peek(ctx, queue, client.Filter{Error: text}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			found++
+		}
+		if found != want {
+			t.Errorf("%q finds %d messages, want %d", text, found, want)
+		}
+	}
+}

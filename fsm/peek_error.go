@@ -9,14 +9,34 @@ import (
 
 // FailuresMatch reports whether the failures of a message match the condition Error of a filter.
 //
-// Peeks and retries also find the exception that wraps the real error. A filter that discards
-// messages does not, so that an upgrade never makes a clean-up script delete more.
+// Peeks and retries also find the exception that wraps the real error, and the error of a failed step
+// or child. A filter that discards messages does not, so that an upgrade never makes a clean-up
+// script delete more.
 func FailuresMatch(failures []*fsmpb.Failure, text string, discards bool) bool {
 	if text == "" || len(failures) == 0 {
 		return text == ""
 	}
 	reason := failures[len(failures)-1].Error
-	return errorMatches(reason, text) || !discards && strings.HasPrefix(outermostError(reason), text)
+	if discards {
+		return errorMatches(reason, text)
+	}
+	return innerErrorMatches(reason, text) || strings.HasPrefix(outermostError(reason), text)
+}
+
+// stepFailure matches what the libraries put before the error of a step or a child, such as
+// `StepFailed: step "charge" has failed: `.
+var stepFailure = regexp.MustCompile(`^(?:\w+: ){0,2}(?:[Ss]tep|[Cc]hild \d+ of call) ".*?" has failed: `)
+
+// innerErrorMatches is errorMatches for a reason, and for each error that it has from a step or a child.
+func innerErrorMatches(reason, text string) bool {
+	for !errorMatches(reason, text) {
+		prefix := stepFailure.FindString(reason)
+		if prefix == "" {
+			return false
+		}
+		reason = reason[len(prefix):]
+	}
+	return true
 }
 
 // namedException matches the class and the short name in "OSError: bank_timeout: no response".

@@ -3882,7 +3882,7 @@ components:
           description: '`finished` is `done`, `cancelled` or `expired`. Finished jobs match only these four, and cannot be returned.'
         MessageGroupId: {type: string, minLength: 1, description: The group of the message.}
         Worker: {type: string, minLength: 1, description: The worker that received the message last.}
-        Error: {type: string, minLength: 1, description: The beginning of the newest error. A whole short name also matches after the class of an exception. Peeks and retries also match the outermost exception.}
+        Error: {type: string, minLength: 1, description: The beginning of the newest error. A whole short name also matches after the class of an exception. Peeks and retries also match the outermost exception and the error of a failed step or child job.}
         Attributes: {$ref: '#/components/schemas/MessageAttributes'}
         Text: {type: string, minLength: 1, description: 'A part of the body, with the same upper and lower case.'}
         MinAttempts: {type: integer, minimum: 1, maximum: 2147483647}
