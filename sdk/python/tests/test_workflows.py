@@ -3,7 +3,7 @@
 import pytest
 from conftest import PATIENCE, eventually
 
-from fastqueue import ChildFailed, ConflictError, GiveUp, InvalidError, Worker, testing
+from fastqueue import ChildFailed, ConflictError, GiveUp, InvalidError, RetryAfter, Worker, testing
 from fastqueue.testing import working
 
 
@@ -155,3 +155,53 @@ def test_cancel_logs_that_children_continue(queue, children, warnings):
     queue.work(lambda job: job.call("one", children, 1), until_empty=True)
     assert all(job.cancel() for job in jobs)
     assert len(warnings("children_continue")) == 1
+
+
+def test_filters_find_the_error_of_a_step_in_a_child(as_admin, queue, children):
+    job = queue.send(1)
+    work_off(queue, lambda job: job.call("child", children, 1), children, lambda job: job.step("step", give_up))
+    found = as_admin("POST", "/v1/queue/jobs", {"Action": "PeekMessage", "Filter": {"Error": "down"}})
+    assert [one["MessageId"] for one in found["Messages"]] == [job.id]
+
+
+def with_guarded_step(children, ran, discount):
+    """Returns a handler before and after a deploy that adds a step, with the guard of the manual."""
+
+    def old(job):
+        job.call("ship", children, 1)
+        job.step("mail", ran.append, "mail")
+
+    def new(job):
+        if job.has("discount") or not job.has("ship"):
+            job.step("discount", discount)
+        old(job)
+
+    return old, new
+
+
+def test_guarded_step_does_not_run_after_an_old_worker_has_passed_it(queue, children):
+    ran = []
+
+    def discount():
+        ran.append("discount")
+        raise RetryAfter(3600)
+
+    old, new = with_guarded_step(children, ran, discount)
+    job = queue.update(workflow=True).send(1)
+    queue.work(new, until_empty=True)
+    job.retry()
+    queue.work(old, until_empty=True)
+    work_off(queue, new, children, str)
+    assert (job.status().state, ran) == ("done", ["discount", "mail"])
+
+
+def test_guard_keeps_no_failure_from_being_retried(queue, children):
+    ran = []
+    old, new = with_guarded_step(children, ran, lambda: ran.append("discount"))
+    job = queue.update(workflow=True).send(1)
+    queue.work(old, until_empty=True)
+    work_off(queue, new, children, give_up)
+    assert (job.status().state, ran) == ("dead", [])
+    job.retry()
+    work_off(queue, new, children, str)
+    assert (job.status().state, ran) == ("done", ["discount", "mail"])

@@ -417,8 +417,8 @@ class Job(Generic[In]):
     def has(self, name: str) -> bool:
         """Reports whether the job has a step, a finished wait, a call or a signal with a name. An early signal counts, too.
 
-        It keeps a new step away from jobs that are already past its place. The answer changes as the job goes on,
-        so save it: job.step("is new", lambda: not job.has("ship")).
+        It keeps a new step away from jobs that are already past its place. Ask for both the new step
+        and the next one: if job.has("discount") or not job.has("ship").
         """
         return name in self._steps().names
 
