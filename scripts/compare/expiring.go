@@ -10,8 +10,9 @@ import (
 const (
 	// worstSeconds is the length of the period whose lowest rate is reported.
 	worstSeconds = 10
-	// resultsPerSecond ties the kept results to --key-window, so that a shortened run trims, too.
-	resultsPerSecond = 2500
+	// resultsPerSecond ties the kept results to --key-window. It exceeds the rate of the load, so a
+	// job is still kept when its key expires. That is the usual case, and the expensive one.
+	resultsPerSecond = 15_000
 )
 
 // maxFinished returns how many results the queue keeps, or 0 for the default.
