@@ -251,10 +251,10 @@ func TestTooLargeMessages(t *testing.T) {
 		respond(failure("big", strings.Repeat("x", maxMessage), false))
 	}))
 	var ce *CallError
-	if _, err := a.Call(contextFor(t), idOf("b"), propose(strings.Repeat("x", maxMessage))); !errors.As(err, &ce) || ce.Sent {
+	if _, err := a.Call(contextFor(t), idOf("b"), proposeLarge(maxMessage)); !errors.As(err, &ce) || ce.Sent {
 		t.Errorf("a request of 16 MiB: %v", err)
 	}
-	resp, err := a.Call(contextFor(t), idOf("b"), propose(strings.Repeat("x", 2<<20)))
+	resp, err := a.Call(contextFor(t), idOf("b"), proposeLarge(2<<20))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -332,7 +332,7 @@ func TestHandledBytesAreBounded(t *testing.T) {
 	ctx := contextFor(t)
 	for range calls {
 		go func() {
-			resp, err := a.Call(ctx, idOf("b"), propose(strings.Repeat("x", size)))
+			resp, err := a.Call(ctx, idOf("b"), proposeLarge(size))
 			if err != nil {
 				codes <- err.Error()
 				return

@@ -17,7 +17,7 @@ func TestMembersOfBothVersionsUnderstandEachOther(t *testing.T) {
 		d := newDirectory()
 		b := memberPort(t, d, "b", Options{Handler: handlerFunc(echo), withoutFrames: old[1]})
 		a := memberPort(t, d, "a", Options{withoutFrames: old[0]})
-		long := strings.Repeat("x", 3*maxPooledFrame)
+		long := strings.Repeat("z", 3*maxPooledFrame) // unlike "x", it parses as few protobuf fields
 		for _, text := range []string{"short", long} {
 			if resp, err := a.Call(contextFor(t), idOf("b"), propose(text)); err != nil || echoed(resp) != text {
 				t.Errorf("old caller and callee %v: a call of %d bytes fails: %v", old, len(text), err)

@@ -141,6 +141,12 @@ func propose(b string) *clusterpb.Request {
 	return &clusterpb.Request{Op: &clusterpb.Request_Propose{Propose: []byte(b)}}
 }
 
+// proposeLarge returns a request with size zero bytes. Letters would parse as millions of protobuf
+// fields, and turns.ClassOf needs seconds for those under the race detector.
+func proposeLarge(size int) *clusterpb.Request {
+	return &clusterpb.Request{Op: &clusterpb.Request_Propose{Propose: make([]byte, size)}}
+}
+
 // cutDialer is a net.Dialer that can fail or close its connections on demand.
 type cutDialer struct {
 	mu     sync.Mutex
