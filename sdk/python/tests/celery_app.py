@@ -5,6 +5,7 @@ import json
 import os
 import time
 
+from billiard import current_process
 from celery import Celery
 from celery.exceptions import Ignore, Reject
 from kombu import Queue
@@ -41,6 +42,10 @@ def make(prefix, **settings):
     @app.task(shared=False, name="now")
     def now():
         return time.time()
+
+    @app.task(shared=False, name="pool_process")
+    def pool_process():
+        return os.getpid(), current_process()._target.inq._reader.fileno()
 
     @app.task(shared=False, name="large")
     def large(fails):

@@ -1,7 +1,10 @@
 """A Celery task begins only while its worker has the message, and its success ends the job."""
 
+import fcntl
 import os
 import signal
+import struct
+import termios
 
 import pytest
 from celery_app import make
@@ -43,3 +46,26 @@ def test_task_that_keeps_the_gil_beyond_its_lease_runs_once(node, tmp_path):
             app.tasks[name].delay(str(tmp_path / name), 3).get(PATIENCE)
             eventually(lambda: node.client().queue("gil.celery").details()["message_count"] == 0)
             assert (tmp_path / name).read_text() == "x"
+
+
+def unread_bytes(pipe):
+    return struct.unpack("i", fcntl.ioctl(pipe, termios.FIONREAD, bytes(4)))[0]
+
+
+@pytest.mark.skipif(not os.path.exists("/proc/self/fd"), reason="it looks into the pipe of another process")
+def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_path):
+    queue = node.client().queue("piped.celery")
+    with make("piped") as app, worker(node, "piped", "--concurrency", "1") as process:
+        child, descriptor = app.tasks["pool_process"].delay().get(PATIENCE)
+        os.kill(child, signal.SIGSTOP)  # so Celery gets no report that the next task has begun
+        app.tasks["mark"].delay(str(tmp_path / "runs"))
+        with open(f"/proc/{child}/fd/{descriptor}", "rb") as pipe:
+            eventually(lambda: unread_bytes(pipe))
+            task_bytes = unread_bytes(pipe)
+            process.send_signal(signal.SIGTERM)
+            eventually(lambda: unread_bytes(pipe) > task_bytes)  # Celery has told the process to end
+        os.kill(child, signal.SIGCONT)
+        eventually((tmp_path / "runs").exists)
+        os.kill(child, signal.SIGKILL)  # it would wait 30 s for Celery to read its result
+        process.wait(PATIENCE)
+    assert queue.details()["message_count"] == 0

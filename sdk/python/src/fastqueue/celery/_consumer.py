@@ -42,11 +42,19 @@ class TaskMessage(Message):
         """Why the task has failed."""
         self.is_watched = False
         """Celery has made a request of it, which claims it before the task begins."""
-        self.has_begun = False
+        self.is_accepted = False
+        """The pool has reported the start of the task."""
+        self.pool_job: Any = None
+        """What the pool prefork has made of the task, until that report."""
         self.deletion: Future[bool] | None = None
         """The claim of a task without acks_late."""
         self._is_deleted = False
         self._lock = threading.Lock()  # in the pool "threads", a task can fail while the main thread acknowledges it
+
+    @property
+    def has_begun(self) -> bool:
+        """A process runs the task in its pipe, even if Celery stops before it reads the report."""
+        return self.is_accepted or getattr(self.pool_job, "_write_to", None) is not None
 
     def decode(self) -> Any:
         try:

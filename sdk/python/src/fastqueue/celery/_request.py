@@ -53,7 +53,7 @@ class _Hooks:
                 self._drop()
                 raise TaskRevokedError(request.id)
             self._message.channel.catch_up_on_revokes()
-            type(request).execute_using_pool(request, pool, **options)
+            self._message.pool_job = type(request).execute_using_pool(request, pool, **options)
 
         def execute_later() -> None:
             try:
@@ -72,7 +72,7 @@ class _Hooks:
         if not self.has_children and not self._wait_for(self._message.claim(deletes=not self._acks_late)):
             self._drop()
             raise sys.modules["greenlet"].GreenletExit if self._consumer.pool.is_green else TaskRevokedError(request.id)
-        self._message.has_begun = True
+        self._message.is_accepted, self._message.pool_job = True, None
         type(request).on_accepted(request, *args, **options)
 
     def on_success(self, ending: tuple[Any, Any, Any], **options: Any) -> None:
