@@ -18,7 +18,7 @@ func TestWhatUsersType(t *testing.T) {
 	for name, try := range map[string]func(fieldTest){
 		"lines": fieldTest.savedLines, "body": fieldTest.savedBody, "full": fieldTest.fullQueue, "at": fieldTest.sendAt,
 		"update": fieldTest.updateOnlyTyped, "keys": fieldTest.savedKeys, "labels": fieldTest.labels, "task": fieldTest.cancelledTask,
-		"retry": fieldTest.longRetryDelay,
+		"retry": fieldTest.longRetryDelay, "unmatched": fieldTest.taskWithoutMessages,
 	} {
 		t.Run(name, func(t *testing.T) { try(fieldTest{t, n, name}) })
 	}
@@ -136,6 +136,23 @@ func (f fieldTest) cancelledTask() {
 			return
 		} else if err != nil || time.Now().After(deadline) {
 			f.Fatalf("%s%s%v", stdout, stderr, err)
+		}
+	}
+}
+
+func (f fieldTest) taskWithoutMessages() {
+	f.command("", "send", f.name, "job", "--create")
+	for _, c := range []struct {
+		command []string
+		isEmpty bool
+	}{
+		{[]string{"return", f.name, "--state", "dead"}, true},
+		{[]string{"delete", f.name, "--text", "other", "--yes"}, true},
+		{[]string{"delete", f.name, "--text", "job", "--yes"}, false},
+	} {
+		_, stderr, err := typed(f.T, "", c.command...)
+		if err != nil || strings.Contains(stderr, "No message matches") != c.isEmpty {
+			f.Errorf("%v: %s%v", c.command, stderr, err)
 		}
 	}
 }

@@ -73,7 +73,7 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 	if err != nil {
 		return fmt.Errorf("delete from %s: %w", queue, err)
 	}
-	printStarted(c, t)
+	printStarted(c, api, t)
 	return nil
 }
 

@@ -117,7 +117,7 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		if err != nil {
 			return fmt.Errorf("return to %s: %w", queue, err)
 		}
-		printStarted(c, t)
+		printStarted(c, api, t)
 		return nil
 	}
 	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to}

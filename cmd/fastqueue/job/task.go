@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,9 +46,29 @@ func (o *selectionFlags) parse(f *pflag.FlagSet, messages []string, shared strin
 	return err
 }
 
-// printStarted tells how to follow a new task.
-func printStarted(c *cobra.Command, t client.Task) {
+// printStarted tells how to follow a new task, and whether its filter has missed all messages.
+func printStarted(c *cobra.Command, api *client.Client, t client.Task) {
 	c.PrintErrf("Started task %s. To see its progress: fastqueue task list %s\n", t.ID, t.Queue)
+	if matchesNothing(c.Context(), api, t) {
+		c.PrintErrf("No message matches the filter, so nothing has changed. To try filters: fastqueue peek %s\n", t.Queue)
+	}
+}
+
+// matchesNothing waits up to five seconds for the cluster to count the messages of a new task.
+// It reports false if that takes longer, or if the caller cannot list tasks.
+func matchesNothing(ctx context.Context, api *client.Client, started client.Task) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for ; ; time.Sleep(20 * time.Millisecond) {
+		tasks, err := cli.Collect(api.Tasks(ctx, started.Queue))
+		i := slices.IndexFunc(tasks, func(t client.Task) bool { return t.ID == started.ID })
+		if err != nil || i < 0 || tasks[i].Total > 0 {
+			return false
+		}
+		if tasks[i].Ended != nil {
+			return tasks[i].Status == client.TaskDone
+		}
+	}
 }
 
 func NewTaskCommand() *cobra.Command {
