@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/auth"
-	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -100,12 +98,9 @@ func TestSystemGuessersDoNotBlockLogins(t *testing.T) {
 func TestSystemGuessersBehindHAProxyDoNotBlockLogins(t *testing.T) {
 	// Runs alone, because the guessed passwords take all CPUs.
 	c := harness.StartCluster(t, 1, "--trusted-proxies", "127.0.0.1")
-	p := harness.StartProxy(t, [3]string{c.Members[0].HTTP, fixture.FreeAddress(t), fixture.FreeAddress(t)})
-	harness.Eventually(t, "the node is in the rotation", func() error {
-		if status, _, err := p.Get("/readyz"); err != nil || status != http.StatusOK {
-			return errors.Join(errors.New("not yet"), err)
-		}
-		return nil
-	})
+	// HAProxy would try unused addresses until its first checks fail, and a login can use up its retries on them.
+	node := c.Members[0].HTTP
+	p := harness.StartProxy(t, [3]string{node, node, node})
+	p.WaitReady()
 	checkLoginsDuringGuesses(t, p.URL())
 }
