@@ -96,7 +96,7 @@ func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error
 			moves++
 			s.renumber(w)
 			continue
-		case !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil):
+		case !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil) && (w.doubt || e.Code != codeOutOfOrder):
 			return true, err
 		case end.IsZero():
 			end = time.Now().Add(s.c.retryFor)

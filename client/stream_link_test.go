@@ -96,6 +96,20 @@ func TestFirstAttemptWithAnOldTimeIsSentAgain(t *testing.T) {
 	}
 }
 
+func TestSendThatIsOvertakenOftenIsSentAgain(t *testing.T) {
+	n := newStreamNode(t, func(stream int64, ws *websocket.Conn, f sendFrame) {
+		if len(f.SendMessage) > 0 && f.SendMessage[0].Number <= freeMoves+2 {
+			say(ws, `{"Time":1000,"Results":[{"Number":%d,"Error":{"status":409,"code":"out_of_order","outcome":"not_applied"}}]}`, f.SendMessage[0].Number)
+			return
+		}
+		confirmSends(stream, ws, f)
+	})
+	c := streamClient(t, Config{URLs: []string{n.url}, RetryTimeout: time.Minute})
+	if _, err := c.Send(t.Context(), "orders", Message{Body: "x", Group: "g"}); err != nil {
+		t.Error(err)
+	}
+}
+
 // The node has closed the old connection. A write on it would be in doubt, and too old to be repeated.
 func TestResumedProcessUsesANewStream(t *testing.T) {
 	n := newStreamNode(t, confirmSends)
