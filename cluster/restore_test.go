@@ -181,6 +181,7 @@ func TestRejectedRestoresChangeNothing(t *testing.T) {
 			t.Errorf("%s: the data directory has %v, %v", what, left, err)
 		}
 	}
+	c.stop(0) // a running node changes its files itself
 	before := filesIn(t, c.nodes[0].dir)
 	if _, err := Restore(openBytes(good), c.restoreOptions(c.nodes[0].dir)); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("a restore into a used directory: %v", err)
