@@ -56,8 +56,9 @@ const (
 	IfExistsReplace IfExists = "replace" // the older job is cancelled, and the new one has its own delay: a debounce
 	IfExistsUpdate  IfExists = "update"  // the same, but the new job is ready when the older one would have been
 
-	// IfExistsOnce is IfExistsIgnore, but a dead or kept done job also counts, and so does the
-	// deduplication window. Cancelled and expired jobs do not. It needs a cluster of version 0.5.
+	// IfExistsOnce is IfExistsIgnore, but a dead or kept job also counts, and so does the
+	// deduplication window. Cancelled and expired jobs do not, unless they were sent with
+	// IfExistsOnce and stopped. It needs a cluster of version 0.5.
 	IfExistsOnce IfExists = "once"
 	// IfExistsSignal gives the body to the open or dead job as its signal MessageSignal, and
 	// Sent.Duplicate is true. If that job is done without reading the signal, a new job gets it.

@@ -6,8 +6,15 @@ import (
 )
 
 // With IfExists_ONCE, a key is the ID of a workflow. A send is a duplicate of each job with the key
-// that has run or still can: an open, dead or done one, and a dead letter. The deduplication window
-// remembers a done job that is not kept, and a trimmed one gets a window for the rest of its time.
+// that has run or still can: an open, dead, done or stopped one, and a dead letter. The deduplication
+// window remembers a job that is not kept, and a trimmed one gets a window for the rest of its time.
+
+// freesOnceKey reports whether a job with an outcome lets a send with IfExists_ONCE start another.
+// A stopped job does not, or a repeated webhook would start an order that the customer has withdrawn.
+func (m *message) freesOnceKey(outcome fsmpb.MessageState) bool {
+	wasStopped := m.once && m.stop != noStop
+	return (outcome == cancelled || outcome == expired) && !wasStopped
+}
 
 // earlierRun returns the job of which a send with IfExists_ONCE is a duplicate, or 0. except is a
 // sender that is about to end. If that has the key itself, only open jobs count, so it can continue.
@@ -21,7 +28,7 @@ func (s *state) earlierRun(q *queue, n *fsmpb.NewMessage, key string, except uin
 	}
 	for _, number := range [...]uint64{s.takenBy(q, text), s.newestWithKey(q, indexEntry{text, true}, except)} {
 		m, _ := s.storedOrFinished(q, number)
-		if number != 0 && number != except && m.state != cancelled && m.state != expired {
+		if number != 0 && number != except && !m.freesOnceKey(m.state) {
 			return number
 		}
 	}
@@ -42,7 +49,7 @@ func (s *state) ownKey(q *queue, m *message) keyInQueue {
 	return keyInQueue{home, keyText(home.rec.Settings, m.group, s.content(q, m.number).Key)}
 }
 
-// forgetOnce lets the key of a job that is cancelled or expires start another job.
+// forgetOnce lets the key of an ending job start another job. See freesOnceKey.
 func (s *state) forgetOnce(q *queue, m *message) {
 	own := s.ownKey(q, m)
 	value, _ := s.batch.Get(store.KeyKey(own.queue.rec.Id, own.text)) // also if the window has just ended
@@ -59,8 +66,13 @@ func (s *state) forgetOnce(q *queue, m *message) {
 
 // onceKeyOf returns the text of the key that must outlast a finished job if it is trimmed, or "".
 func (s *state) onceKeyOf(q *queue, j finishedJob) string {
-	if !j.once || j.flags.state() != done || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
+	if !j.once || j.until <= s.now || q.rec.Keys+q.rec.KeyIndex.GetEnded() == 0 {
 		return ""
+	}
+	if j.flags.state() != done {
+		if m, _ := s.storedOrFinished(q, j.number); m.freesOnceKey(m.state) {
+			return ""
+		}
 	}
 	value, _ := s.batch.Get(store.IndexOfKey(q.rec.Id, j.number))
 	if e, ok := decodeIndexEntry(value); ok { // saves reading the content

@@ -34,7 +34,7 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m)
 	}
-	if m.once && c.outcome > done {
+	if m.once && m.freesOnceKey(c.outcome) {
 		s.forgetOnce(c.from, m)
 	}
 	s.keyChanges(m, c)

@@ -49,7 +49,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	}
 	m.note("a cancel of a job that sleeps", how == "cancelled" && x.waiting().GetKind() == sleepEntry)
 	m.note("a cancel of a job that waits for a signal", how == "cancelled" && x.waiting().GetKind() == signalEntry)
-	if x.once && how != "done" {
+	if x.once && how != "done" && x.stop == nil {
 		m.forgetRun(q, x)
 	}
 	m.freeUnique(q, x.number)
@@ -145,7 +145,7 @@ func (m *model) trim(q *modelQueue) {
 	q.trimmed++
 	x := slices.MinFunc(q.finished, olderFinished)
 	m.removeEarly(q, x)
-	if x.once && x.place == "done" && x.atMS > m.now {
+	if x.once && (x.place == "done" || x.stop != nil) && x.atMS > m.now {
 		m.rememberRun(q, x)
 	}
 }

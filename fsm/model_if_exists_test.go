@@ -37,7 +37,8 @@ func (m *model) endedRun(q *modelQueue, n *fsmpb.NewMessage, ending *modelMessag
 	newest := q.newest(true, func(x *modelMessage) bool { return x != ending && x.name == text })
 	for _, number := range []uint64{q.takenBy(m, text), newest} {
 		x := cmp.Or(q.job(number), &modelMessage{})
-		if number != 0 && x != ending && x.place != "cancelled" && x.place != "expired" {
+		blocks := x.place != "cancelled" && x.place != "expired" || x.once && x.stop != nil
+		if number != 0 && x != ending && blocks {
 			m.note("once finds a job that is done", x.place == "done")
 			return number
 		}

@@ -56,6 +56,9 @@ func (m *model) stop(q *modelQueue, x *modelMessage, reason, by string) {
 		return
 	}
 	if x.place != "leased" && !x.began && len(x.failures) == 0 && !x.hasDied() {
+		if x.once {
+			x.stop = &modelStop{reason, by, x.restarts}
+		}
 		m.finish(q, x, "cancelled", "")
 		return
 	}

@@ -69,6 +69,9 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 func (s *state) stopJob(q *queue, m *message, text string) {
 	isFirst := m.stop == noStop
 	if isFirst && m.state != leased && !m.began && !m.failed && !m.hasDied() { // nothing to undo
+		if m.once { // see freesOnceKey
+			m.stop, m.stopText = stopPending, text
+		}
 		s.finish(q, m, cancelled, "")
 		return
 	}

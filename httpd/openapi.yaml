@@ -3453,7 +3453,8 @@ components:
         What the send does if a ready, delayed or leased job has its `MessageDeduplicationId`, whatever the deduplication window.
         `ignore` stores nothing. `replace` cancels the older job, or waits for the end of its lease. `update` does the same, but
         the new job is ready when the older one would have been. FIFO queues take neither of these two.
-        `once` also stores nothing if a dead or done job has the key. `signal` gives the body to the open or dead job as its signal `message`.
+        `once` also stores nothing if a dead or done job has the key, or a stopped job that was sent with `once`.
+        `signal` gives the body to the open or dead job as its signal `message`.
     KeepSeconds:
       type: integer
       minimum: 0

@@ -80,6 +80,11 @@ func (f fieldTest) sentOnce() {
 	id := f.sendKept("x", "--key", "k", "--if-exists", "once")
 	f.out("delete", f.name, f.receiptOfNextJob())
 	f.wantSaid(strings.Fields("send once y --key k --if-exists once"), id, "Nothing was sent")
+
+	id = f.sendKept("x", "--key", "stopped", "--if-exists", "once")
+	f.out("stop", f.name, id, "--reason", "withdrawn")
+	f.wantSaid(strings.Fields("send once y --key stopped --if-exists once"), id, "Nothing was sent")
+	f.wantSaid([]string{"peek", f.name, id}, "cancelled", "stop requested by commands: withdrawn")
 }
 
 func (f fieldTest) sentAsSignal() {

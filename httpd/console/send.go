@@ -23,7 +23,7 @@ var ifExistsChoices = []pair{
 	{"ignore", "Ignore: send nothing"},
 	{"replace", "Replace it, and start the delay again"},
 	{"update", "Update it, and keep its time"},
-	{"once", "Once: send nothing, also if it is dead or done"},
+	{"once", "Once: send nothing, also if it is dead, done or stopped"},
 	{"signal", "Signal: give it the body"},
 }
 

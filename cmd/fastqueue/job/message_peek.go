@@ -205,7 +205,7 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
-	b.WriteString(Labelled("stop", stopText(m.Stop)))
+	b.WriteString(Labelled("stop", stopText(m.Stop, m.Finished != nil)))
 	if m.Restarts > 0 {
 		fmt.Fprintf(&b, "restarts %d\n", m.Restarts)
 	}

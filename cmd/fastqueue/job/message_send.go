@@ -58,7 +58,7 @@ With --if-exists, the key is taken until its job has ended. ignore then sends no
 has its own delay, which is a debounce. update does the same, but the new job is ready when the older one would have been. If the
 older job runs, both wait for its end.
 
---if-exists once also sends nothing while a job with the key is dead or kept as done, and within the deduplication window.
+--if-exists once also sends nothing while a job with the key is dead, or kept as done or stopped, and within the deduplication window.
 --if-exists signal gives the body to the open or dead job with the key as its signal "message", or else starts a job.
 
 With --keep, the job stays after its end, and "fastqueue wait" prints its result. --wait does both: the command prints the result

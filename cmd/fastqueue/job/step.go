@@ -30,12 +30,12 @@ func waitText(m *client.Peeked) string {
 }
 
 // stopText says who has stopped a job and why. It is empty without a stop.
-func stopText(s *client.StopRequest) string {
+func stopText(s *client.StopRequest, finished bool) string {
 	if s == nil {
 		return ""
 	}
 	text := "requested" + by(s.By)
-	if !s.Recorded {
+	if !s.Recorded && !finished {
 		text += ", not yet taken by a wait or call"
 	}
 	if s.Reason != "" {

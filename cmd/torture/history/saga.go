@@ -51,7 +51,7 @@ func (h *History) AddSagaLook(id string, job *client.Peeked) (ended bool) {
 	return ended
 }
 
-// AddOnce records the ID from a send with IfExistsOnce, for a job that nobody stops or cancels.
+// AddOnce records the ID from a send with IfExistsOnce, for a job that nobody cancels.
 func (h *History) AddOnce(key, id string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

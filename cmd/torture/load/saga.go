@@ -119,8 +119,8 @@ func (o *sagaOwner) visit(ctx context.Context, s *saga) (ended bool) {
 	}) {
 		return false
 	}
-	if job != nil && s.plan == nowhere && job.State != s.last.State {
-		o.sendOnce(ctx, s) // a duplicate in every state
+	if job != nil && job.State != s.last.State {
+		o.sendOnce(ctx, s) // a duplicate in every state, also after a stop
 	}
 	if o.history.AddSagaLook(s.id, job) {
 		return true
@@ -139,7 +139,7 @@ func (o *sagaOwner) sendOnce(ctx context.Context, s *saga) {
 		if err == nil && s.id == "" {
 			s.id = sent.MessageID
 		}
-		if err == nil && s.plan == nowhere {
+		if err == nil {
 			o.history.AddOnce(s.key, sent.MessageID)
 		}
 		return err

@@ -39,7 +39,7 @@ export interface SendOptions {
    * "ignore" stores nothing. "replace" cancels the older job, and the delay begins again (debounce). "update" cancels it, too,
    * but keeps its time (throttle). With both, a running job goes on, and the new one waits for it. FIFO queues reject both.
    * "signal" gives the payload to an open or dead job as its signal "message".
-   * "once" stores nothing either while the job is dead or kept as done, or within the window.
+   * "once" stores nothing either while the job is dead, kept as done or stopped, or within the window.
    * Default: none, so the window decides.
    */
   ifExists?: IfExists | undefined;

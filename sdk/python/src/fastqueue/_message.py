@@ -45,7 +45,7 @@ class SendOptions(TypedDict, total=False):
     "ignore" stores nothing. "replace" cancels the older job, and the delay begins again (debounce). "update" cancels it, too,
     but keeps its time (throttle). With both, a running job goes on, and the new one waits for it. FIFO queues reject both.
     "signal" gives the payload to the older job as the signal "message", also if that job is dead.
-    "once" is like "ignore", but also counts a dead job, a kept one that is done, and the window.
+    "once" is like "ignore", but also counts a dead job, a kept one that is done or stopped, and the window.
     Default: none, so the window decides."""
     attributes: Mapping[str, str] | None
     """Up to 10 strings by name, which count towards the 1 MiB of the payload. Default: none."""
