@@ -36,6 +36,9 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 			refusals = append(refusals, err.Error())
 			continue
 		}
+		n.mu.Lock()
+		n.leaderLevel.Store(admitted.Level)
+		n.mu.Unlock()
 		n.trust(admitted.Membership)
 		n.saveAddresses() // before node.json: otherwise a restarted node could find no member
 		if err := n.becomeMember(admitted.ClusterId); err != nil {
@@ -197,7 +200,7 @@ func (n *Node) admitRemote(ctx context.Context, remote net.Addr, key *fsmpb.Join
 			Admit: &clusterpb.Admit{Member: req.Member, JoinKey: key.Id},
 		}})
 		if err == nil {
-			return &clusterpb.JoinResponse{ClusterId: id, Membership: resp.GetAdmit().GetMembership()}
+			return &clusterpb.JoinResponse{ClusterId: id, Membership: resp.GetAdmit().GetMembership(), Level: n.Level()}
 		}
 		if err.Code == codeRefused || !n.pause(ctx) {
 			return &clusterpb.JoinResponse{Refusal: refusal(n.explain(err))}

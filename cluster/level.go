@@ -131,10 +131,11 @@ func (n *Node) raiseLevel(ctx context.Context, l *replica.Leadership) {
 
 // Level returns the level of the cluster, as far as this node knows. Use HasLevel before you reject a request.
 func (n *Node) Level() uint32 {
+	level := max(fsm.MinLevel, n.leaderLevel.Load()) // a joining node forwards requests before it has a state
 	if f := n.FSM(); f != nil && f.Keys() != nil {
-		return max(f.Level(), n.leaderLevel.Load())
+		return max(f.Level(), level)
 	}
-	return fsm.MinLevel
+	return level
 }
 
 // HasLevel reports whether the cluster has reached a level. The state of a follower lags, so it asks the leader before it

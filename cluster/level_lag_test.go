@@ -74,3 +74,30 @@ func TestLaggingFollowerKnowsTheLevel(t *testing.T) {
 		})
 	}
 }
+
+func TestJoiningNodeKnowsTheLevelBeforeItHasAState(t *testing.T) {
+	t.Parallel()
+	disk, dir := &slowStore{}, t.TempDir()
+	virtual(t, "wal", 1, func(c *Config) {
+		if c.NodeName == name(1) {
+			c.wrapLog = func(s logstore.Store) logstore.Store {
+				disk.Store = s
+				return disk
+			}
+		}
+	}, func(c *virtualCluster) {
+		defer disk.hold()(nil)
+		c.nodes = append(c.nodes, &testNode{dir: dir})
+		joiner := c.open(1)
+		if err := joiner.Join(c.t.Context(), []string{address(0)}, c.token); err != nil {
+			c.t.Fatal(err)
+		}
+		if level := joiner.Level(); level != fsm.MaxLevel {
+			c.t.Errorf("the joining node takes the level for %d", level)
+		}
+		time.Sleep(time.Second) // until its first log write hangs
+		if !joiner.Contact().Stateless || c.nodes[0].Contact().Stateless {
+			c.t.Error("only the joining node should lack a state")
+		}
+	})
+}

@@ -96,12 +96,16 @@ type Contact struct {
 	Current  bool          // its state has all but the latest changes
 	Silence  time.Duration // since it has heard from a leader
 	Election time.Duration // an ordinary election causes no longer silence
+
+	// Stateless is true until a node that has joined has its first snapshot or log entry.
+	Stateless bool
 }
 
 // Contact returns the contact of this node with the leader.
 func (n *Node) Contact() Contact {
-	c := Contact{Election: max(readyContact, electionHeartbeats*n.config.Heartbeat)}
+	c := Contact{Election: max(readyContact, electionHeartbeats*n.config.Heartbeat), Stateless: true}
 	if r := n.replica.Load(); r != nil {
+		c.Stateless = r.FSM().Keys() == nil
 		c.Silence = r.SinceLeader()
 		c.Current = c.Silence < currentContact && r.Leader() != "" && !n.lags.Load()
 	}

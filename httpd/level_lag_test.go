@@ -37,3 +37,30 @@ func TestFollowerAsksForTheLevel(t *testing.T) {
 	}
 	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":-1`), 400, fsm.CodeInvalid, "KeepSeconds must")
 }
+
+// restartedNode has a state from before the end of an upgrade, and has not found the leader yet.
+type restartedNode struct{ Node }
+
+func (restartedNode) HasLevel(level uint32) bool { return level < fsm.WorkflowLevel }
+func (restartedNode) Ready() []string            { return []string{"no leader is known"} }
+
+// A node that dropped the list would let the job die of signals_not_reported.
+func TestNodeThatCannotKnowTheLevelDropsNoUnreadSignals(t *testing.T) {
+	for name, followUps := range map[string]string{"plain": "", "follow-up": `,"Send":[{"Queue":"q","MessageBody":"x"}]`} {
+		t.Run(name, func(t *testing.T) {
+			a := newQueueAPI(t, "")
+			a.sendUnique("1", "signal")
+			a.sendUnique("2", "signal")
+			h := handle(t, a.showsJob(a.receiveCounting(), `"Body":"1"`))
+			finish := func() reply {
+				return a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"UnreadSignals":[]%s`, h, followUps)
+			}
+			current := a.server.node
+			a.server.node = restartedNode{current}
+			a.rejectsWith(finish(), 503, "no_leader", "")
+			a.server.node = current
+			a.shows(finish(), `{}`)
+			a.shows(a.do("GET", "/v1/queues/q", ""), `{"dead":0,"leased":0}`)
+		})
+	}
+}

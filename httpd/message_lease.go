@@ -117,10 +117,11 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if len(in.Send) > 0 {
 		return s.deleteAndSend(ctx, r, &in)
 	}
-	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result)}
-	if in.Unread != nil && s.node.HasLevel(fsm.WorkflowLevel) {
-		command.UnreadSignals, command.AllRead = in.Unread, in.Unread.IsEmptyList()
+	unread, allRead, err := in.Unread.ForDelete(s.node, false)
+	if err != nil {
+		return nil, err
 	}
+	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: unread, AllRead: allRead}
 	deleted, err := s.deleteNamed(ctx, r, []wire.MessageName{in.MessageName}, command)
 	if err != nil {
 		return nil, err
@@ -204,10 +205,14 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletio
 	if err != nil {
 		return nil, err
 	}
+	unread, allRead, err := in.Unread.ForDelete(s.node, true)
+	if err != nil {
+		return nil, err
+	}
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
 		DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: r.queue, Receipts: receipts, Results: wire.ResultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
-			UnreadSignals: in.Unread, AllRead: in.Unread.IsEmptyList() && s.node.HasLevel(fsm.WorkflowLevel),
+			UnreadSignals: unread, AllRead: allRead,
 		},
 	}})
 	if err != nil {

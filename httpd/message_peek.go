@@ -124,7 +124,7 @@ func (s *Server) checkLevel(level uint32) error {
 	case s.node.HasLevel(level):
 		return nil
 	case len(s.node.Ready()) > 0: // a node that is catching up does not know the level
-		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: errors.New("this node is not ready")}
+		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: wire.ErrLevelUnknown}
 	}
 	return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 }

@@ -108,7 +108,9 @@ func (h *Hub) Admit(r *http.Request, user uint64, session string) (Upgrade, erro
 		return Upgrade{}, apierror.Invalid("Sec-WebSocket-Version", "be 13")
 	case !isWebSocketKey(r.Header.Values("Sec-WebSocket-Key")):
 		return Upgrade{}, apierror.Invalid("Sec-WebSocket-Key", "be 16 bytes in base64")
-	case h.Node.Draining(), !h.Node.HasLevel(fsm.StreamLevel) && len(h.Node.Ready()) > 0: // a node that is catching up does not know the level
+	case h.Node.Draining(), h.Node.Contact().Stateless:
+		return Upgrade{}, errMove
+	case !h.Node.HasLevel(fsm.StreamLevel) && len(h.Node.Ready()) > 0: // a node that is catching up does not know the level
 		return Upgrade{}, errMove
 	case h.Node.Level() < fsm.StreamLevel:
 		return Upgrade{}, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}

@@ -77,13 +77,14 @@ func (in *streamDelete) encode(w *writes, o *fsmpb.Operation) (err error) {
 		if err != nil {
 			return err
 		}
-		o.FollowUps, o.Overflow, o.UnreadSignals = in.Send.Queued(jobs), in.Overflow, in.Unread
+		o.FollowUps, o.Overflow = in.Send.Queued(jobs), in.Overflow
 		if o.IdempotencyKey, err = jobs.Seal(listOf(in.IdempotencyKey), "DeleteMessage", w.st.hub.Node); err != nil {
 			return err
 		}
 	}
-	if in.Unread != nil && w.st.hub.Node.Level() >= fsm.WorkflowLevel {
-		o.UnreadSignals, o.AllRead = in.Unread, in.Unread.IsEmptyList()
+	o.UnreadSignals, o.AllRead, err = in.Unread.ForDelete(w.st.hub.Node, len(in.Send) > 0)
+	if err != nil {
+		return err
 	}
 	o.Delete, err = w.receipt(in.Handle)
 	return err
@@ -154,7 +155,7 @@ func (w *writes) add(in streamWrite) {
 		err = in.encode(w, o)
 	}
 	switch {
-	case errors.Is(err, errNoReceiptKey):
+	case errors.Is(err, errNoReceiptKey), errors.Is(err, wire.ErrLevelUnknown):
 		err = doubted(err, isRepeat)
 	case err != nil:
 	case w.frame.time == 0:
