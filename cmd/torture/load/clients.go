@@ -25,9 +25,19 @@ func (l *Load) awaitStreams(ctx context.Context) error {
 	})
 }
 
+// urls returns the addresses of the nodes, starting with node i. It leaves out a node that a fault
+// adds for a while, because a client that kept its address would fail during the next fault.
+func (l *Load) urls(i int) []string {
+	urls := make([]string, len(l.nodes))
+	for k := range urls {
+		urls[k] = l.nodes[(i+k)%len(urls)].URL()
+	}
+	return urls
+}
+
 // connect creates the clients that the workers share.
 func (l *Load) connect() (err error) {
-	config := l.users[0].with(client.Config{URLs: l.cluster.URLs(0), Transport: l.base})
+	config := l.users[0].with(client.Config{URLs: l.urls(0), Transport: l.base})
 	if l.allNodes, err = l.cluster.NewClient(config); err != nil {
 		return err
 	}
@@ -77,7 +87,7 @@ func (l *Load) client(worker int, protocol client.Protocol) (*client.Client, err
 	if l.retries(worker) {
 		patience = clientRetryTimeout
 	}
-	config := u.with(client.Config{URLs: l.cluster.URLs(worker), RetryTimeout: patience, Protocol: protocol})
+	config := u.with(client.Config{URLs: l.urls(worker), RetryTimeout: patience, Protocol: protocol})
 	if protocol != client.Automatic { // with a transport, it would never open a stream
 		config.Transport = l.base
 	}

@@ -58,7 +58,7 @@ func flowHandlers(s *stepWorker) []client.Handler {
 func (w *worker) runSteps(ctx context.Context, mortal bool, handlers func(*stepWorker) []client.Handler) {
 	line := newLifeline(w.base)
 	config := w.users[0].with(client.Config{
-		URLs: w.cluster.URLs(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
+		URLs: w.urls(w.random.IntN(len(w.nodes))), Ordered: true, Transport: line, Protocol: client.OnlyHTTP,
 	})
 	if w.repeatsSaves {
 		line.base = saveRepeater{w.base}

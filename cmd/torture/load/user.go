@@ -52,7 +52,7 @@ func (l *Load) makeUsers(ctx context.Context) error {
 	l.users = []*account{newAccount("admin", nodes.AdminPassword, l.cluster.Token())}
 	for i := 1; i < l.o.Users; i++ {
 		u := &account{name: fmt.Sprintf("worker-%d", i), password: fmt.Sprintf("%s of user %d", l.secret, i)}
-		api, err := l.cluster.NewClient(u.with(client.Config{URLs: l.cluster.URLs(i)}))
+		api, err := l.cluster.NewClient(u.with(client.Config{URLs: l.urls(i)}))
 		if err != nil {
 			return err
 		}
