@@ -20,8 +20,8 @@ mkdir -p "$source"
 git archive "$last_release" | tar --extract --directory "$source"
 go -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
 
-# Prints the names of the faults from $1 to $2 in the order of "torture list", except for the upgrade.
-between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
+# Prints the names of the faults from $1 to $2 in the order of "torture list", except for those with their own rounds.
+between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^distant-nodes\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }
 
 # round STORE SEED TIMES FAULTS [FLAG...]. A failed round does not hide the results of the later ones.
 round() {
@@ -31,10 +31,10 @@ round() {
     --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first five rounds have all faults. The others repeat short ones that leave outcomes unknown.
+# The first five rounds have all faults but distant-nodes. The others repeat short ones that leave outcomes unknown.
 rounds() {
-  round "$1" 201 "$times" "$(between write-error damage-entry)"
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
+  round "$1" 201 "$times" "$(between write-error damage-entry)"
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
@@ -50,6 +50,9 @@ rounds bolt &
 bolt=$!
 wait "$wal" || status=1
 wait "$bolt" || status=1
+# The test itself carries the delayed packets, and with round trips of 120 ms, a leader steps down if they
+# wait another 200 ms for a CPU. This fault allows no failed send, so it gets the machine to itself.
+for store in wal bolt; do round "$store" 801 "$times" distant-nodes,kill-leader; done
 "$out/torture" report "$out"/*.jsonl
 ((status == 0)) || echo "a round has failed: see $out/*.log" >&2
 exit "$status"
