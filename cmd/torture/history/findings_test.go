@@ -294,6 +294,21 @@ func TestFindings(t *testing.T) {
 			s.receives(1, 2)
 			s.delete(s.counted("a", "1", 1, 3, 4), 4, 5, OK)
 		}, Empty},
+		{"an empty receive that has timed out after its deletes", func(s *story) {
+			s.send("a", "1", OK)
+			s.h.AddReceive(&Receive{Span: s.span(1, 5.1), Queue: "q", HasDeletes: true})
+			s.delete(s.counted("a", "1", 1, 6, 7), 7, 8, OK)
+		}, ""},
+		{"an empty receive with deletes that had time left", func(s *story) {
+			s.send("a", "1", OK)
+			s.h.AddReceive(&Receive{Span: s.span(1, 4.9), Queue: "q", HasDeletes: true})
+			s.delete(s.counted("a", "1", 1, 6, 7), 7, 8, OK)
+		}, Empty},
+		{"an empty receive without deletes that has timed out", func(s *story) {
+			s.send("a", "1", OK)
+			s.h.AddReceive(&Receive{Span: s.span(1, 5.1), Queue: "q"})
+			s.delete(s.counted("a", "1", 1, 6, 7), 7, 8, OK)
+		}, Empty},
 		{"an empty receive after a task has ended", func(s *story) {
 			s.send("a", "1", OK)
 			s.task(Task{Delete: true, Ended: true, Complete: true}, 0.5, 0.9)

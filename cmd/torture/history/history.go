@@ -116,6 +116,7 @@ type Receive struct {
 	Key        *Key
 	Lease      time.Duration // that it asks for
 	Pushed     bool          // it is a frame of a subscription, and starts when the worker gave the credit
+	HasDeletes bool          // it also deletes the messages of an earlier receive
 	Deliveries []*Delivery   // in the order of the response
 }
 

@@ -157,7 +157,7 @@ func (c *check) checkResponse(r *Receive, position func(*Send, string) string) (
 
 // mayBeEmpty reports whether a receive may return nothing although messages are ready.
 func (c *check) mayBeEmpty(r *Receive) bool {
-	return c.h.queues[r.Queue].FIFO || c.tookMessages(r) || c.mayBeLimited(r)
+	return c.h.queues[r.Queue].FIFO || c.tookMessages(r) || c.mayBeLimited(r) || r.mayHaveTimedOut()
 }
 
 // tookMessages reports whether a task handled messages of the queue during a receive. The response has none if the task deletes or

@@ -25,3 +25,10 @@ func (c *check) mayHaveLapsed(queue string, from, to time.Time) bool {
 		return min(end.Sub(o.Start), end.Sub(from)) >= minDuration(o.Lease)
 	})
 }
+
+// requestTime is the least time for which a node tries to serve a receive.
+const requestTime = 4 * time.Second
+
+// mayHaveTimedOut reports whether a successful receive may have run out of time. A node must confirm
+// deletes that are committed, so it then responds without messages instead of with an error.
+func (r *Receive) mayHaveTimedOut() bool { return r.HasDeletes && r.End.Sub(r.Start) >= requestTime }

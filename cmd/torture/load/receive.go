@@ -34,7 +34,7 @@ func (w *worker) tryReceive(ctx context.Context, queue string, how receiveOption
 	api := cmp.Or(how.api, w.receiver, w.api)
 	var got []client.Delivery
 	var results []client.EntryResult
-	r := &history.Receive{Queue: queue, Lease: how.lease, Key: w.key}
+	r := &history.Receive{Queue: queue, Lease: how.lease, Key: w.key, HasDeletes: len(how.done) > 0}
 	var err error
 	request := w.request
 	if how.wait > 0 {
