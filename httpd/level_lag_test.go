@@ -64,3 +64,29 @@ func TestNodeThatCannotKnowTheLevelDropsNoUnreadSignals(t *testing.T) {
 		})
 	}
 }
+
+func (r *rig) unknownLevel() {
+	p := r.dial()
+	p.sendMessages(1, 1)
+	p.expect(1, "")
+	p.send(`{"Subscribe":[{"Number":2,$Q,"VisibilityTimeout":60,"Credit":1}]}`)
+	p.expectJobs(1)
+	finish := func(number int, repeat string) {
+		p.send(`{$T,"DeleteMessage":[{"Number":%d,$Q,"ReceiptHandle":%q,"UnreadSignals":[]%s}]}`,
+			number, p.jobs[0].ReceiptHandle, repeat)
+	}
+	r.node.upgrading.Store(true)
+	r.node.starting.Store(true)
+	finish(3, "")
+	finish(4, `,"Repeat":1`)
+	if first, repeat := p.result(3).Error, p.result(4).Error; first.Outcome != "not_applied" || repeat.Outcome != "unknown" {
+		r.t.Errorf("a first attempt got %+v, and a repeat %+v", first, repeat)
+	}
+	r.node.starting.Store(false) // the cluster really has the lower level
+	finish(5, "")
+	p.expect(5, "")
+	r.expectMessages(0)
+
+	r.node.stateless.Store(true)
+	r.expectHandshake(503, "move")
+}

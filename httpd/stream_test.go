@@ -49,6 +49,7 @@ func TestStream(t *testing.T) {
 		{"topics", (*rig).topics},
 		{"large batch for a topic", (*rig).largeBatchForATopic},
 		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
+		{"unknown level", (*rig).unknownLevel},
 		{"processes", (*rig).processes},
 		{"metrics", (*rig).countedOperations},
 		{"credit", (*rig).credit},
@@ -142,7 +143,7 @@ type hinderedNode struct {
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
 	patient                         atomic.Int64 // operations that nobody has waited for
-	distant                         atomic.Bool
+	distant, stateless              atomic.Bool
 	open, asked                     atomic.Int64 // receives in progress, and the messages that they ask for
 	onePoll                         atomic.Bool  // its leader rejects the next long poll that overlaps another
 }
@@ -161,6 +162,9 @@ func (n *hinderedNode) Ready() []string {
 func (n *hinderedNode) Now() time.Time { return n.Node.Now().Add(time.Duration(n.ahead.Load())) }
 
 func (n *hinderedNode) Contact() cluster.Contact {
+	if n.stateless.Load() {
+		return cluster.Contact{Stateless: true}
+	}
 	if silence := time.Duration(n.silence.Load()); silence > 0 {
 		return cluster.Contact{Silence: silence, Election: time.Duration(n.election.Load())}
 	}
