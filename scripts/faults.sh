@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Runs the fault test of docs/reliability.md and prints its table. It needs root, and about an hour on two CPUs.
+# Runs the fault test of docs/reliability.md and prints its table. It needs root, and one to two hours on two CPUs.
 #
 #   scripts/faults.sh DIR [TIMES]    DIR gets the logs and records; TMPDIR gets the files of the nodes
 #
-# Each log store gets every fault TIMES times (default: 2), and then 196 short ones.
+# Each log store gets every fault TIMES times (default: 2), and then about 200 short ones.
 # Each log store has one cluster at a time. Two CPUs cannot carry a third one: a node with a faulty disk then needs minutes to join.
 set -euo pipefail
 times=${2:-2}
@@ -31,14 +31,13 @@ round() {
     --injections $(($3 * kinds)) --fault "$4" "${@:5}" >>"$out/$1.log" 2>&1 || status=1
 }
 
-# The first five rounds have all faults but distant-nodes. The others repeat short ones that leave outcomes unknown.
+# The first five rounds have all faults but distant-nodes. The last one repeats short ones that leave outcomes unknown.
 rounds() {
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
   round "$1" 201 "$times" "$(between write-error damage-entry)"
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back
-  round "$1" 501 20 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
   round "$1" 601 14 lost-client-responses,lost-peer-responses,reset-clients,kill-leader
   return "$status"
 }
@@ -50,9 +49,12 @@ rounds bolt &
 bolt=$!
 wait "$wal" || status=1
 wait "$bolt" || status=1
-# The test itself carries the delayed packets, and with round trips of 120 ms, a leader steps down if they
-# wait another 200 ms for a CPU. This fault allows no failed send, so it gets the machine to itself.
-for store in wal bolt; do round "$store" 801 "$times" distant-nodes,kill-leader; done
+# distant-nodes and kill-follower allow no failed request, so their rounds get the machine to themselves. Beside
+# another cluster on slow CPUs, delayed packets miss the leader's timeout, and hashing a password can take seconds.
+for store in wal bolt; do
+  round "$store" 801 "$times" distant-nodes,kill-leader
+  round "$store" 501 20 kill-leader,kill-follower,kill-all,transfers,replace-member,cut-streams,late-frames
+done
 "$out/torture" report "$out"/*.jsonl
 ((status == 0)) || echo "a round has failed: see $out/*.log" >&2
 exit "$status"
