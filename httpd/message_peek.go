@@ -41,6 +41,9 @@ func (s *Server) peek(ctx context.Context, by *auth.Caller, query *fsmpb.Query) 
 		return nil, err
 	}
 	result, err := readWaiting(ctx, by, query)
+	if e, ok := errors.AsType[*fsm.Error](err); ok && e.Code == fsm.CodeMessageNotFound && query.WaitMs > 0 {
+		e.Code = apierror.CodeNoJobToWaitFor
+	}
 	return result.GetPeek(), err
 }
 

@@ -103,7 +103,7 @@ func (r *rig) rejectedWaits() {
 	plain, _ := r.startJob(r.queue, "")
 	foreign, _ := r.startJob(r.queue, kept)
 	r.rejectsWith(r.beginWait(`"MessageId":%q`, plain)(), 400, fsm.CodeInvalid, "KeepSeconds")
-	r.expectError(r.beginWait(`"MessageId":"ffff"`)(), 404, fsm.CodeMessageNotFound)
+	r.rejectsWith(r.beginWait(`"MessageId":"ffff"`)(), 404, fsm.CodeMessageNotFound, "max_finished, a quota")
 	r.expectError(r.beginWait(`"MessageDeduplicationId":"k"`)(), 404, fsm.CodeMessageNotFound)
 
 	r.token = r.must("POST", "/v1/auth/api-keys", `{"name":"producer","can":["send *"]}`).text("key")

@@ -32,6 +32,7 @@ const (
 	CodeChildrenNoQueue      = "queue_not_found.children"
 	CodeNoJobToStop          = "message_not_found.stop"
 	CodeNoJobToSignal        = "message_not_found.signal"
+	CodeNoJobToWaitFor       = "message_not_found.wait"
 )
 
 // explanation is what a client reads about an error code.
@@ -205,6 +206,8 @@ var Explanations = map[string]explanation{
 		"Retry the parent, which sends its failed children again."},
 	fsm.CodeMayHaveExpired: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
 		"Or its retention has ended while it ran, which the queue setting workflow prevents."},
+	CodeNoJobToWaitFor: {http.StatusNotFound, "Message not found. It was already deleted, or it belongs to another queue. " +
+		"The job may have run: a result is deleted after its keep time, or earlier because of max_finished, a quota or low disk space."},
 	CodeNoJobToStop: {http.StatusNotFound, "Nothing was stopped, because the queue has no unfinished job with this ID or key. " +
 		"The job has ended or moved, or was not sent yet."},
 	fsm.CodeNotStoppable: {http.StatusBadRequest, "Wait.Stoppable needs a job that was received with the header FastQueue-Features: tries, " +
