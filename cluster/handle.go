@@ -142,6 +142,7 @@ func (n *Node) handleReceive(stream context.Context, sender string, l *replica.L
 			return
 		}
 		resp := &clusterpb.Response{Result: &clusterpb.Response_Receive{Receive: result}, Lease: n.measureLease(l, receive, result, arrived)}
+		resp.Level = n.Level()
 		if sender == n.directory.ID { // the cluster port does it for other members
 			n.fillMessages(resp)
 		}

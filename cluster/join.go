@@ -36,9 +36,7 @@ func (n *Node) Join(ctx context.Context, targets []string, token string) error {
 			refusals = append(refusals, err.Error())
 			continue
 		}
-		n.mu.Lock()
-		n.leaderLevel.Store(admitted.Level)
-		n.mu.Unlock()
+		n.learnLevel(admitted.Level)
 		n.trust(admitted.Membership)
 		n.saveAddresses() // before node.json: otherwise a restarted node could find no member
 		if err := n.becomeMember(admitted.ClusterId); err != nil {

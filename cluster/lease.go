@@ -60,13 +60,18 @@ func (n *Node) receive(ctx context.Context, c *fsmpb.Command, wait time.Duration
 func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Duration, late *lateness) (*fsmpb.Result, error) {
 	began := time.Now()
 	longer, extra := n.lengthen(c, late)
-	result, lease, err := n.receiveOnce(ctx, longer, wait)
+	sent := n.withKnownFields(longer)
+	result, lease, err := n.receiveOnce(ctx, sent, wait)
 	if err != nil || lease.Length == 0 {
 		return result, err
 	}
 	delay, received := lease.Age(), result.GetReceive()
 	last := n.lastAttempts(c.GetReceiveMessage(), received)
 	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
+		// If the level has risen meanwhile, the worker would run these jobs like one of version 0.4.
+		if sent != longer && n.Level() >= fsm.WorkflowLevel {
+			return n.receiveAgain(ctx, c, received, wait-time.Since(began), late)
+		}
 		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {
 			n.late.Store(nil)
 		}
@@ -89,11 +94,20 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	n.late.Store(next)
 	n.failures.Log(n.log.Warn, "messages return to their queue, because half of their lease was over when they reached this node",
 		"request_id", requestID(ctx), "queue", c.GetReceiveMessage().GetQueue(), "seconds", delay.Seconds())
+	return n.receiveAgain(ctx, c, received, wait-time.Since(began), next)
+}
+
+// receiveAgain returns the messages of a receive to their queue, and repeats the receive without
+// its deletes.
+func (n *Node) receiveAgain(
+	ctx context.Context, c *fsmpb.Command, received *fsmpb.ReceiveResult, wait time.Duration, late *lateness,
+) (*fsmpb.Result, error) {
+	began := time.Now()
 	select {
 	case <-n.returnMessages(received):
 	case <-ctx.Done():
 	}
-	again, err := n.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), next)
+	again, err := n.receiveAfter(ctx, withoutDeletes(c), wait-time.Since(began), late)
 	if deleted := received.DeleteErrors; len(deleted) > 0 {
 		if err != nil {
 			again = nil

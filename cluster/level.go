@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -139,12 +141,39 @@ func (n *Node) Level() uint32 {
 }
 
 // HasLevel reports whether the cluster has reached a level. The state of a follower lags, so it asks the leader before it
-// says no. That takes at most pollTimeout.
+// says no. That takes at most pollTimeout. Contact then says whether a leader has responded.
 func (n *Node) HasLevel(level uint32) bool {
 	if r := n.replica.Load(); r != nil && n.Level() < level {
-		if leader := r.Leader(); leader != "" && leader != n.directory.ID {
-			n.poll(r.Context(), leader)
-		}
+		n.levelUnknown.Store(!n.askForLevel(r))
 	}
 	return n.Level() >= level
+}
+
+// askForLevel updates the level, and reports whether it now comes from a leader.
+func (n *Node) askForLevel(r *replica.Replica) bool {
+	switch leader := r.Leader(); leader {
+	case "":
+		return false
+	case n.directory.ID:
+		return r.Leadership() != nil
+	default:
+		return n.poll(r.Context(), leader).GetLeaderId() == leader
+	}
+}
+
+// learnLevel records a level that another member has reported. The level of a cluster never falls.
+func (n *Node) learnLevel(level uint32) {
+	for known := n.leaderLevel.Load(); known < level; known = n.leaderLevel.Load() {
+		n.leaderLevel.CompareAndSwap(known, level)
+	}
+}
+
+// withKnownFields returns a receive without Tries if the leader may still reject that field.
+func (n *Node) withKnownFields(c *fsmpb.Command) *fsmpb.Command {
+	if !c.GetReceiveMessage().GetTries() || n.Level() >= fsm.WorkflowLevel {
+		return c
+	}
+	older := proto.CloneOf(c)
+	older.GetReceiveMessage().Tries = false
+	return older
 }

@@ -101,3 +101,101 @@ func TestJoiningNodeKnowsTheLevelBeforeItHasAState(t *testing.T) {
 		}
 	})
 }
+
+func (c *virtualCluster) raiseLevelTo(level uint32) {
+	raise := &fsmpb.Command{Op: &fsmpb.Command_RaiseLevel{RaiseLevel: &fsmpb.RaiseLevel{Level: level}}}
+	if err := c.nodes[c.leader()].replica.Load().Leadership().Record(raise); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// withStallingDisk runs three nodes at level 3. Node 0 leads, and node 2 has the disk.
+func withStallingDisk(t *testing.T, test func(*virtualCluster, *slowStore)) {
+	disk, dir := &slowStore{}, t.TempDir()
+	virtual(t, "wal", 0, func(c *Config) {
+		c.Heartbeat = 3 * time.Second // a follower stays ready while a question to the leader fails
+		if c.NodeName == name(2) {
+			c.wrapLog = func(s logstore.Store) logstore.Store {
+				disk.Store = s
+				return disk
+			}
+		}
+	}, func(c *virtualCluster) {
+		c.startAtLevel(dir, 3, fsm.WorkflowLevel-1)
+		c.lead(0)
+		time.Sleep(2 * time.Second)
+		test(c, disk)
+	})
+}
+
+// Every idle worker has a long poll that is older than the end of an upgrade.
+func TestLongPollCountsTriesAfterTheLevelHasRisen(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		via    int
+		pushed bool
+	}{
+		"leader":           {via: 0},
+		"follower":         {via: 1, pushed: true},
+		"lagging follower": {via: 2, pushed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStallingDisk(t, func(c *virtualCluster, disk *slowStore) {
+				c.createQueueWithLease("q", 30)
+				poll := func() <-chan *fsmpb.ReceiveResult {
+					command, done := receiveCommand("q", 1), make(chan *fsmpb.ReceiveResult, 1)
+					command.GetReceiveMessage().Tries = true
+					command.GetReceiveMessage().Pushed = test.pushed
+					go func() {
+						result, err := c.nodes[test.via].Receive(c.t.Context(), command, 20*time.Second)
+						if err != nil {
+							c.t.Error(err)
+						}
+						done <- result.GetReceive()
+					}()
+					time.Sleep(1500 * time.Millisecond)
+					return done
+				}
+				before := poll()
+				c.send(0, "q", "before")
+				if got := <-before; len(got.GetDeliveries()) != 1 || got.Workflow != nil {
+					c.t.Errorf("below the level: %v", got)
+				}
+
+				across := poll()
+				defer disk.hold()(nil)
+				c.raiseLevelTo(fsm.WorkflowLevel)
+				c.send(0, "q", "after")
+				got := <-across
+				if len(got.GetDeliveries()) != 1 || got.Workflow == nil || got.Deliveries[0].Count != 1 {
+					c.t.Errorf("want the first attempt with counted tries, got %v", got)
+				}
+			})
+		})
+	}
+}
+
+func TestNodeWithASilentLeaderDoesNotKnowTheLevel(t *testing.T) {
+	t.Parallel()
+	withStallingDisk(t, func(c *virtualCluster, disk *slowStore) {
+		for i, n := range c.nodes {
+			if n.HasLevel(fsm.WorkflowLevel) || n.Contact().LevelUnknown {
+				c.t.Errorf("node %d should know that the level is lower", i)
+			}
+		}
+		follower := c.nodes[2]
+		defer disk.hold()(nil)
+		c.network.hold(address(0), address(2), true)
+		c.raiseLevelTo(fsm.WorkflowLevel)
+		if follower.HasLevel(fsm.WorkflowLevel) || len(follower.Ready()) > 0 {
+			c.t.Errorf("the follower should have missed the level, and be ready: %v", follower.Ready())
+		}
+		if !follower.Contact().LevelUnknown {
+			c.t.Error("the follower is sure of the old level")
+		}
+		c.network.hold(address(0), address(2), false)
+		if !follower.HasLevel(fsm.WorkflowLevel) || follower.Contact().LevelUnknown {
+			c.t.Error("the follower has not learned the level")
+		}
+	})
+}

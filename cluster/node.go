@@ -50,7 +50,8 @@ type Node struct {
 	removed       atomic.Bool               // a leader has removed this node from the cluster
 	caughtUp      atomic.Bool               // this node has reached the leader once since its start
 	lags          atomic.Bool               // its state lacks entries that the leader had one poll earlier
-	leaderLevel   atomic.Uint32             // highest level of the cluster that a leader or a join has reported; written under mu
+	leaderLevel   atomic.Uint32             // highest level of the cluster that a leader or a join has reported; see learnLevel
+	levelUnknown  atomic.Bool               // see Contact.LevelUnknown
 	mismatchAt    atomic.Uint64             // last log index with a counted hash mismatch
 	sessions      [fsm.MaxSessionsPerMember]*session
 	merger        merger

@@ -110,8 +110,8 @@ func (n *Node) poll(ctx context.Context, id string) *clusterpb.StatusResult {
 	}
 	n.mu.Lock()
 	n.statuses[id] = memberStatus{StatusResult: s, at: time.Now(), clockMS: s.WallMs - middle.UnixMilli()}
-	n.leaderLevel.Store(max(n.leaderLevel.Load(), s.Level))
 	n.mu.Unlock()
+	n.learnLevel(s.Level)
 	return s
 }
 

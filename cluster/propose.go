@@ -63,6 +63,9 @@ func proposeRequest(command []byte) *clusterpb.Request {
 //
 // Receive applies the deletes first. If no message is ready, it then starts a long poll. An error
 // of the long poll is not an error of Receive, because the deletes are committed.
+//
+// The field Tries takes effect if the cluster has its level when the messages are leased, and is
+// ignored before that.
 func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	if n.diskStage() != pressure.Normal && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
 		return n.receiveNothing(ctx, c, wait)
@@ -132,6 +135,7 @@ func (n *Node) receiveOnce(ctx context.Context, c *fsmpb.Command, wait time.Dura
 			failing = time.Time{}
 		}
 		lease = n.leaseOf(c.GetReceiveMessage(), resp, first, began)
+		n.learnLevel(resp.GetLevel())
 		return resp.GetReceive(), err
 	}
 	mayRetry := func(ctx context.Context) bool {

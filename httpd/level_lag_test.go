@@ -1,8 +1,12 @@
 package httpd
 
 import (
+	"fmt"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
 )
 
@@ -42,7 +46,7 @@ func TestFollowerAsksForTheLevel(t *testing.T) {
 type restartedNode struct{ Node }
 
 func (restartedNode) HasLevel(level uint32) bool { return level < fsm.WorkflowLevel }
-func (restartedNode) Ready() []string            { return []string{"no leader is known"} }
+func (restartedNode) Contact() cluster.Contact   { return cluster.Contact{LevelUnknown: true} }
 
 // A node that dropped the list would let the job die of signals_not_reported.
 func TestNodeThatCannotKnowTheLevelDropsNoUnreadSignals(t *testing.T) {
@@ -63,6 +67,28 @@ func TestNodeThatCannotKnowTheLevelDropsNoUnreadSignals(t *testing.T) {
 			a.shows(a.do("GET", "/v1/queues/q", ""), `{"dead":0,"leased":0}`)
 		})
 	}
+}
+
+// A node that dropped the key would let the retry of a return take the job from its next worker.
+func TestNodeThatCannotKnowTheLevelDropsNoReturnKey(t *testing.T) {
+	a := newQueueAPI(t, "")
+	id, _ := a.startJob("q", "")
+	giveBack := func() reply {
+		body := fmt.Sprintf(`{"Action":"ReturnMessage","MessageId":%q}`, id)
+		r := httptest.NewRequest("POST", "/v1/queue/q", strings.NewReader(body))
+		r.Header.Set("Authorization", "Bearer "+a.token)
+		r.Header.Set(returnKeyHeader, "k")
+		return a.send(r)
+	}
+	a.shows(giveBack(), `{}`)
+	handle(t, a.receiveCounting())
+
+	current := a.server.node
+	a.server.node = restartedNode{current}
+	a.rejectsWith(giveBack(), 503, "no_leader", "")
+	a.server.node = current
+	a.shows(giveBack(), `{}`)
+	a.showsJob(a.peekJob("q", id), `"State":"leased"`)
 }
 
 func (r *rig) unknownLevel() {

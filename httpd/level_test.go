@@ -30,6 +30,9 @@ func (n upgradingNode) Level() uint32 { return n.level }
 func (n upgradingNode) HasLevel(level uint32) bool { return n.level >= level }
 
 func (n upgradingNode) Receive(ctx context.Context, c *fsmpb.Command, _ time.Duration) (*fsmpb.Result, error) {
+	if n.level < fsm.WorkflowLevel { // like cluster.Node
+		c.GetReceiveMessage().Tries = false
+	}
 	result, err := n.Propose(ctx, c)
 	if err == nil {
 		n.fsm.FillMessages(result.GetReceive())

@@ -23,7 +23,7 @@ func (s *Server) receiveMessage(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd.GetReceiveMessage().Tries = wire.CountsTries(r.http.Header) && s.node.Level() >= fsm.WorkflowLevel
+	cmd.GetReceiveMessage().Tries = wire.CountsTries(r.http.Header)
 	keys, err := s.auth.Keys(ctx) // before the receive, which needs the key for its response
 	if err != nil {
 		return nil, err

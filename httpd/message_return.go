@@ -96,7 +96,11 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.Mes
 	for i, receipt := range receipts {
 		command.Returns[i].Receipt = receipt
 	}
-	returned, err := proposeReturns(ctx, r, command, s.keyOfReturns(r, names))
+	key, err := s.keyOfReturns(r, names)
+	if err != nil {
+		return nil, err
+	}
+	returned, err := proposeReturns(ctx, r, command, key)
 	if err != nil {
 		return nil, err
 	}
@@ -112,13 +116,16 @@ const returnKeyHeader = "Return-Idempotency-Key"
 
 // keyOfReturns returns the idempotency key of a request, or "" if it needs none. A receipt handle
 // prevents a second effect by itself, but a return by ID or key acts on whatever state the job has.
-func (s *Server) keyOfReturns(r *request, names []wire.MessageName) string {
+func (s *Server) keyOfReturns(r *request, names []wire.MessageName) (string, error) {
 	key := r.http.Header.Get(returnKeyHeader)
 	byOperator := func(name wire.MessageName) bool { return name.Handle == "" }
-	if key == "" || !slices.ContainsFunc(names, byOperator) || !s.node.HasLevel(fsm.ReturnKeyLevel) {
-		return ""
+	if key == "" || !slices.ContainsFunc(names, byOperator) {
+		return "", nil
 	}
-	return key
+	if has, err := wire.HasLevel(s.node, fsm.ReturnKeyLevel); !has {
+		return "", err
+	}
+	return key, nil
 }
 
 // keyOfCommand joins a client's key with the content of a command, because one request can need

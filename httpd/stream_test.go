@@ -165,6 +165,9 @@ func (n *hinderedNode) Contact() cluster.Contact {
 	if n.stateless.Load() {
 		return cluster.Contact{Stateless: true}
 	}
+	if n.starting.Load() {
+		return cluster.Contact{LevelUnknown: true}
+	}
 	if silence := time.Duration(n.silence.Load()); silence > 0 {
 		return cluster.Contact{Silence: silence, Election: time.Duration(n.election.Load())}
 	}

@@ -390,7 +390,8 @@ func (*Request_ListCallers) isRequest_Op() {}
 type Response struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Lease *Lease                 `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"` // of a receive with messages. Leaders before version 0.4 send none
+	Lease *Lease                 `protobuf:"bytes,2,opt,name=lease,proto3" json:"lease,omitempty"`  // of a receive with messages. Leaders before version 0.4 send none
+	Level uint32                 `protobuf:"varint,3,opt,name=level,proto3" json:"level,omitempty"` // of the cluster, after a receive. Leaders before version 0.5 send none
 	// Types that are valid to be assigned to Result:
 	//
 	//	*Response_Propose
@@ -451,6 +452,13 @@ func (x *Response) GetLease() *Lease {
 		return x.Lease
 	}
 	return nil
+}
+
+func (x *Response) GetLevel() uint32 {
+	if x != nil {
+		return x.Level
+	}
+	return 0
 }
 
 func (x *Response) GetResult() isResponse_Result {
@@ -954,10 +962,11 @@ const file_cluster_clusterpb_peer_proto_rawDesc = "" +
 	"\flist_workers\x18\x13 \x01(\v2$.fastqueue.cluster.admin.ListWorkersH\x00R\vlistWorkers\x120\n" +
 	"\x04wait\x18\x14 \x01(\v2\x1a.fastqueue.fsm.admin.QueryH\x00R\x04wait\x12I\n" +
 	"\flist_callers\x18\x19 \x01(\v2$.fastqueue.cluster.admin.ListCallersH\x00R\vlistCallersB\x04\n" +
-	"\x02op\"\xab\x06\n" +
+	"\x02op\"\xc1\x06\n" +
 	"\bResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12.\n" +
-	"\x05lease\x18\x02 \x01(\v2\x18.fastqueue.cluster.LeaseR\x05lease\x121\n" +
+	"\x05lease\x18\x02 \x01(\v2\x18.fastqueue.cluster.LeaseR\x05lease\x12\x14\n" +
+	"\x05level\x18\x03 \x01(\rR\x05level\x121\n" +
 	"\apropose\x18\n" +
 	" \x01(\v2\x15.fastqueue.fsm.ResultH\x00R\apropose\x121\n" +
 	"\areceive\x18\v \x01(\v2\x15.fastqueue.fsm.ResultH\x00R\areceive\x126\n" +

@@ -10,24 +10,34 @@ import (
 // LevelSource is what a node knows about the level of the cluster. httpd.Node describes the methods.
 type LevelSource interface {
 	HasLevel(level uint32) bool
-	Ready() []string
-	Draining() bool
+	Contact() cluster.Contact
 }
 
 // ErrLevelUnknown is the cause of a rejection by a node that may have missed the end of an upgrade.
 var ErrLevelUnknown = errors.New("this node is not ready")
 
-// ForDelete returns the fields UnreadSignals and AllRead of a delete command. Below level 4, only a
-// delete with follow-up jobs has a list, and an empty one means nothing.
-//
-// From level 4, a job with sent signals dies if its delete lacks these fields. So a node that cannot
-// know the level rejects the request instead of leaving them out, and the worker tries again.
-func (l Positions) ForDelete(node LevelSource, hasFollowUps bool) (unread []uint32, allRead bool, err error) {
+// HasLevel decides whether a command gets a field that the cluster ignores below a level. Leaving
+// the field out by mistake would change what the request does. So a node that cannot reach a leader
+// returns an error, and the client tries again.
+func HasLevel(node LevelSource, level uint32) (bool, error) {
 	switch {
-	case l == nil, hasFollowUps && len(l) > 0, node.HasLevel(fsm.WorkflowLevel):
-		return l, l.IsEmptyList(), nil
-	case len(node.Ready()) > 0 && !node.Draining():
-		return nil, false, &fsm.Error{Code: cluster.CodeNoLeader, Cause: ErrLevelUnknown}
+	case node.HasLevel(level):
+		return true, nil
+	case node.Contact().LevelUnknown:
+		return false, &fsm.Error{Code: cluster.CodeNoLeader, Cause: ErrLevelUnknown}
 	}
-	return nil, false, nil
+	return false, nil
+}
+
+// ForDelete returns the fields UnreadSignals and AllRead of a delete command. Below level 4, only a
+// delete with follow-up jobs has a list, and an empty one means nothing. From level 4, a job with
+// sent signals dies if its delete lacks these fields.
+func (l Positions) ForDelete(node LevelSource, hasFollowUps bool) (unread []uint32, allRead bool, err error) {
+	if l == nil || hasFollowUps && len(l) > 0 {
+		return l, false, nil
+	}
+	if has, err := HasLevel(node, fsm.WorkflowLevel); !has {
+		return nil, false, err
+	}
+	return l, l.IsEmptyList(), nil
 }
