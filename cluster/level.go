@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/cluster/replica"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -157,8 +158,18 @@ func (n *Node) askForLevel(r *replica.Replica) bool {
 	case n.directory.ID:
 		return r.Leadership() != nil
 	default:
-		return n.poll(r.Context(), leader).GetLeaderId() == leader
+		return settlesLevel(n.poll(r.Context(), leader))
 	}
+}
+
+// reportingLevel is the highest level of version 0.4, the first whose leaders report the level.
+const reportingLevel = 3
+
+// settlesLevel reports whether a status, which can be nil, rules out a higher level than this node
+// knows. A leader reports the level only when it has applied the log entries of earlier terms. An
+// older member never does, but it keeps the cluster from rising above its own version.
+func settlesLevel(s *clusterpb.StatusResult) bool {
+	return s != nil && (s.Level > 0 || s.GetMember().GetMaxLevel() < reportingLevel)
 }
 
 // learnLevel records a level that another member has reported. The level of a cluster never falls.

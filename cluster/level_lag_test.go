@@ -199,3 +199,23 @@ func TestNodeWithASilentLeaderDoesNotKnowTheLevel(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlySomeStatusesSettleTheLevel(t *testing.T) {
+	status := func(level, highest uint32) *clusterpb.StatusResult {
+		return &clusterpb.StatusResult{LeaderId: "n", Level: level, Member: &fsmpb.Member{Id: "n", MaxLevel: highest}}
+	}
+	for name, test := range map[string]struct {
+		status  *clusterpb.StatusResult
+		settles bool
+	}{
+		"no response":       {nil, false},
+		"just elected":      {status(0, fsm.MaxLevel), false},
+		"0.4, just elected": {status(0, 3), false},
+		"leader":            {status(3, fsm.MaxLevel), true},
+		"leader of 0.3":     {status(0, 2), true},
+	} {
+		if settlesLevel(test.status) != test.settles {
+			t.Errorf("%s: want %t", name, test.settles)
+		}
+	}
+}

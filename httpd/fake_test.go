@@ -27,7 +27,9 @@ type fakeNode struct {
 	keys     *fsmpb.Keys // this node's copy
 	leader   *fsmpb.Keys // the leader's copy
 	notReady []string
-	draining bool
+
+	levelUnknown bool
+	draining     bool
 
 	lastID   uint64
 	users    map[string]*fsmpb.User
@@ -92,7 +94,9 @@ func (n *fakeNode) Level() uint32        { return fsm.MaxLevel }
 func (n *fakeNode) HasLevel(uint32) bool { return true }
 func (n *fakeNode) Draining() bool       { return n.draining }
 
-func (n *fakeNode) Contact() cluster.Contact { return cluster.Contact{Current: true} }
+func (n *fakeNode) Contact() cluster.Contact {
+	return cluster.Contact{Current: true, LevelUnknown: n.levelUnknown}
+}
 
 func (n *fakeNode) Cluster() cluster.View {
 	return cluster.View{ClusterID: "c1", Node: "n1", Leader: "n2", Term: 3, LeaderLastContactMs: 12, Summary: "Well.", Members: []cluster.MemberView{

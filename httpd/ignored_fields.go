@@ -82,13 +82,13 @@ func (r *request) removeFields(fields since.Fields, level uint32) (removed bool)
 }
 
 // mayBeTooNew reports whether a request had no effect, and nodes below a level might have accepted it. They also ignore a new field with
-// an invalid value. A node that is catching up does not know the level.
+// an invalid value.
 func (s *Server) mayBeTooNew(err error, level uint32) bool {
 	e, ok := errors.AsType[*fsm.Error](err)
 	if !ok || e.Unknown {
 		return false
 	}
-	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && !s.node.HasLevel(level) && len(s.node.Ready()) == 0
+	return e.Code == fsm.CodeUpgradeUnfinished || e.Code == fsm.CodeInvalid && s.isBelow(level)
 }
 
 // bodyNames are the names in a JSON object, compared with the fields of a struct.

@@ -69,6 +69,21 @@ func TestNodeThatCannotKnowTheLevelDropsNoUnreadSignals(t *testing.T) {
 	}
 }
 
+// overtakenNode has got no response about the level, but another request has got one right after it.
+type overtakenNode struct{ Node }
+
+func (overtakenNode) HasLevel(uint32) bool { return false }
+
+func TestLevelFromAnotherRequestCounts(t *testing.T) {
+	a := newQueueAPI(t, "")
+	a.sendUnique("1", "signal")
+	a.sendUnique("2", "signal")
+	h := handle(t, a.receiveCounting())
+	a.server.node = overtakenNode{a.server.node}
+	a.shows(a.action("q", "DeleteMessage", `"ReceiptHandle":%q,"UnreadSignals":[]`, h), `{}`)
+	a.shows(a.do("GET", "/v1/queues/q", ""), `{"dead":0,"leased":0}`)
+}
+
 // A node that dropped the key would let the retry of a return take the job from its next worker.
 func TestNodeThatCannotKnowTheLevelDropsNoReturnKey(t *testing.T) {
 	a := newQueueAPI(t, "")

@@ -132,7 +132,7 @@ func TestNewRequestsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	a.shows(a.action("q", "ChangeMessageVisibility", `"ReceiptHandle":%q,"VisibilityTimeout":9`, h), `{}`)
 	a.shows(a.action("q", "DeleteMessageBatch", `"Entries":[{"Id":"a","ReceiptHandle":%q}]`, h), `{"Failed":[]}`)
 
-	a.node.notReady = []string{"it is catching up"} // so its level may be old
+	a.node.levelUnknown = true // although it is ready
 	a.expectError(a.action("q", "PeekMessage", `"Filter":{"State":"done"}`), 503, cluster.CodeNoLeader)
 	a.rejectsWith(a.action("q", "SendMessage", `"MessageBody":"x","KeepSeconds":-1`), 400, fsm.CodeInvalid, "KeepSeconds must")
 }

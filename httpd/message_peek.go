@@ -123,11 +123,14 @@ func levelOfPeek(q *fsmpb.PeekMessages) uint32 {
 
 // checkLevel rejects a request that needs a higher level than that of the cluster.
 func (s *Server) checkLevel(level uint32) error {
-	switch {
-	case s.node.HasLevel(level):
-		return nil
-	case len(s.node.Ready()) > 0: // a node that is catching up does not know the level
-		return &fsm.Error{Code: cluster.CodeNoLeader, Cause: wire.ErrLevelUnknown}
+	if has, err := wire.HasLevel(s.node, level); has || err != nil {
+		return err
 	}
 	return &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
+}
+
+// isBelow reports whether the cluster has certainly not reached a level.
+func (s *Server) isBelow(level uint32) bool {
+	has, err := wire.HasLevel(s.node, level)
+	return !has && err == nil
 }

@@ -218,7 +218,7 @@ func (s *Server) checkScheduleName(ctx context.Context, r *request) (any, error)
 	if !decode.IsQueueName(name) {
 		return nil, apierror.Invalid("name", "be %s", decode.QueueNameRule)
 	}
-	if !s.node.HasLevel(fsm.NeedsLevel) && len(s.node.Ready()) == 0 { // a node that is catching up does not know the level
+	if s.isBelow(fsm.NeedsLevel) {
 		return nil, &fsm.Error{Code: fsm.CodeUpgradeUnfinished}
 	}
 	_, err := r.caller.Read(ctx, &fsmpb.Query{Op: &fsmpb.Query_CheckScheduleName{CheckScheduleName: &fsmpb.CheckScheduleName{Name: name}}})

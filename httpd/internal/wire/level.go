@@ -9,6 +9,7 @@ import (
 
 // LevelSource is what a node knows about the level of the cluster. httpd.Node describes the methods.
 type LevelSource interface {
+	Level() uint32
 	HasLevel(level uint32) bool
 	Contact() cluster.Contact
 }
@@ -16,9 +17,9 @@ type LevelSource interface {
 // ErrLevelUnknown is the cause of a rejection by a node that may have missed the end of an upgrade.
 var ErrLevelUnknown = errors.New("this node is not ready")
 
-// HasLevel decides whether a command gets a field that the cluster ignores below a level. Leaving
-// the field out by mistake would change what the request does. So a node that cannot reach a leader
-// returns an error, and the client tries again.
+// HasLevel reports whether the cluster has reached a level. A wrong "no" would drop fields, and so
+// change what a request does. A node that cannot reach a leader therefore returns an error, and the
+// client tries again.
 func HasLevel(node LevelSource, level uint32) (bool, error) {
 	switch {
 	case node.HasLevel(level):
@@ -26,7 +27,7 @@ func HasLevel(node LevelSource, level uint32) (bool, error) {
 	case node.Contact().LevelUnknown:
 		return false, &fsm.Error{Code: cluster.CodeNoLeader, Cause: ErrLevelUnknown}
 	}
-	return false, nil
+	return node.Level() >= level, nil // another request may just have reached the leader
 }
 
 // ForDelete returns the fields UnreadSignals and AllRead of a delete command. Below level 4, only a
