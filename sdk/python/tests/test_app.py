@@ -77,6 +77,21 @@ def test_children_get_the_group_but_no_key():
     assert child.queue.details()["delayed"] == 2
 
 
+def test_result_that_was_deleted_early_gets_no_wrong_advice():
+    app = App("a")
+    order = app.job(lambda job: job.data, name="order", key=str, if_exists="once", max_finished=1)
+    with working(app):
+        first = order.send(1)
+        assert first.result(PATIENCE) == 1 and order.send(2).result(PATIENCE) == 2
+    eventually(lambda: order.queue.details()["finished"] == 1)
+    repeated = order.send(1)
+    assert repeated.duplicate
+    for handle in first, repeated:
+        with pytest.raises(NotFoundError, match="max_finished") as raised:
+            handle.result(PATIENCE)
+        assert "keep=" not in str(raised.value) and "deduplication_window" not in str(raised.value)
+
+
 def test_on_dead():
     app, seen = App("a"), []
 

@@ -334,6 +334,8 @@ class JobCalls(SavedAsId, Generic[Out]):
         try:
             peeked: dict[str, Any] = (yield from self._request("PeekMessage", "none", wait, deadline, **ended))["Messages"][0]
         except FastQueueError as error:
+            if error.code == "message_not_found" and self.id and self._queue._is_of_app:
+                raise  # an App keeps its jobs, so the advice below would mislead
             if error.code == "message_not_found" and self.duplicate:
                 error.detail += " The send was a duplicate of a job that is gone. Its key is taken for the queue's deduplication_window."
             elif error.code == "message_not_found" and ended:
