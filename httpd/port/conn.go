@@ -8,10 +8,14 @@ import (
 	"net"
 	"net/http"
 	"sync/atomic"
+	"time"
 )
 
 // readBuffer is large enough to read most requests with one system call.
 const readBuffer = 2 << 10
+
+// lingerTime is how long a client has to close its side, after the server has closed its own.
+const lingerTime = 500 * time.Millisecond
 
 // conn is a connection as net/http sees it. net/http can close it from any goroutine. It calls Read
 // once at a time, but the Read that detects a disconnect overlaps with the handler and StateClosed.
@@ -128,7 +132,26 @@ func (c *conn) Close() error {
 	if c.server.closing.Load() || c.upgraded.Load() { // the last TLS alert can wait five seconds for each slow client
 		return c.Conn.Close()
 	}
+	c.linger()
 	return c.stream().Close()
+}
+
+// linger ends the responses, and discards what the client still sends (RFC 9112, section 9.6). A
+// socket that closes with unread bytes resets the connection, which drops responses on their way.
+// Meanwhile the connection waits in its pool, so a new one can close it.
+func (c *conn) linger() {
+	c.server.wait(c)
+	c.endResponses()
+	if c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
+		_, _ = io.Copy(io.Discard, c.Conn)
+	}
+}
+
+// endResponses closes the sending side, or else the whole socket. Each further write fails.
+func (c *conn) endResponses() {
+	if half, ok := c.stream().(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+		c.abort()
+	}
 }
 
 // abort closes the socket without blocking. The next read or write fails.

@@ -112,10 +112,11 @@ func (c *conn) resetHeader() {
 	c.header = header{}
 }
 
-// reject sends a status and closes the connection. It returns the error for net/http.
+// reject sends a status as the last response. It returns the error for net/http, which then closes
+// the connection.
 func (c *conn) reject(status int) error {
-	defer c.abort()
-	c.reader.Reset(c.Conn) // net/http can read again after an error, and must get no more of the request
+	defer c.endResponses()
+	c.reader.Reset(http.NoBody) // net/http can read again after an error, and must get no more of the request
 	if err := c.SetWriteDeadline(time.Now().Add(c.server.ReadHeader)); err != nil {
 		return err
 	}

@@ -128,7 +128,27 @@ func compared(t testing.TB) (ours, theirs string) {
 	t.Helper()
 	_, ours = newServer(t, echo, nil)
 	reference := &http.Server{Handler: http.HandlerFunc(echo), MaxHeaderBytes: 8 << 10} // net/http allows 4 KiB more
-	return ours, serving(t, reference.Serve, reference.Shutdown)
+	return ours, serving(t, func(l net.Listener) error { return reference.Serve(drainingListener{l}) }, reference.Shutdown)
+}
+
+// drainingListener keeps net/http from closing a socket with unread bytes, which would lose a random number of responses.
+type drainingListener struct{ net.Listener }
+
+func (l drainingListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return drainingConn{c.(*net.TCPConn)}, nil
+}
+
+type drainingConn struct{ *net.TCPConn }
+
+func (c drainingConn) Close() error {
+	_ = c.CloseWrite()
+	_ = c.SetReadDeadline(time.Now().Add(testDeadline))
+	_, _ = io.Copy(io.Discard, c.TCPConn)
+	return c.TCPConn.Close()
 }
 
 const get, post = "GET /a?b=c HTTP/1.1\r\nHost: x\r\n", "POST /a HTTP/1.1\r\nHost: x\r\n"
@@ -185,6 +205,7 @@ var wire = map[string]string{
 	"a small chunk at a time":         post + "Transfer-Encoding: chunked\r\n\r\n" + strings.Repeat("1\r\nx\r\n", 5_000) + "0\r\n\r\n" + get + "\r\n",
 	"a chunk with a long extension":   post + "Transfer-Encoding: chunked\r\n\r\n1;" + strings.Repeat("x", 5_000) + "\r\nx\r\n0\r\n\r\n",
 	"a hundred requests in one piece": strings.Repeat(get+"\r\n", 100),
+	"a wrong request among a hundred": strings.Repeat(get+"\r\n", 49) + get + "X\r\n\r\n" + strings.Repeat(get+"\r\n", 50),
 	"a body of many lines":            post + "Content-Length: 3000\r\n\r\n" + strings.Repeat("\n", 3000) + get + "\r\n",
 	"100 header lines":                get + strings.Repeat("X: y\r\n", 99) + "\r\n" + get + "\r\n",
 	"100 long header lines":           get + strings.Repeat("X: "+strings.Repeat("y", 100)+"\r\n", 99) + "\r\n" + get + "\r\n",
