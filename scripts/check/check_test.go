@@ -143,6 +143,17 @@ func TestFailedStepsHideNoOthers(t *testing.T) {
 	r.ok("check vet | grep -E 'vet FAILED after [0-9]+ s'")
 }
 
+func TestRunEndsWithTheFailedTests(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`step_test() {
+			printf -- '--- FAIL: TestA (0.00s)\n    a_test.go:1: why\nFAIL\nFAIL\tp/a\t1s\n'
+			printf 'ok  \tp/%s\t1s\n' {1..50}
+			false
+		}
+		step_race() { :; }`)
+	r.fails("check test race >printed 2>&1 || { tail -n 5 printed; false; }", "--- FAIL: TestA", "a_test.go:1: why", "FAIL\tp/a")
+}
+
 // A step that mostly waits takes none of the two places.
 func TestWaitingStepRunsInAddition(t *testing.T) {
 	r := newRepository(t)

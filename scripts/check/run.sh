@@ -76,6 +76,15 @@ print_slowest_tests() {
       !seen[test]++ && ++printed <= 10 { printf "%6d s  %s\n", $1, $2 }'
 }
 
+# Prints the beginning of the first failures of Go tests in the output of some steps. They can be
+# far from its end, and many services show only the last lines of a run.
+print_failed_tests() {
+  local step
+  for step in "$@"; do
+    grep --text --no-messages --no-group-separator -A 4 -E '^ *--- FAIL|^(panic|fatal error): |^FAIL\s+\S' "$(step_directory "$step")/output" || true
+  done | awk '!/^(ok|\?) / && ++printed <= 18 { print substr($0, 1, 200) }'
+}
+
 # A step without a result has failed, too. Its process may have been killed.
 report() {
   local step dir failed=()
@@ -89,6 +98,7 @@ report() {
       tail -n 30 "$dir/output" || true
     fi
   done
+  print_failed_tests "${failed[@]}"
   ((${#failed[@]} == 0)) || { echo "==> these steps failed: ${failed[*]}" >&2; return 1; }
   echo "==> $# steps passed in $SECONDS s"
 }
