@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A socket that closes with unread bytes resets the connection, and drops what it has not sent yet.
@@ -66,5 +67,49 @@ func TestResponsesSurviveTheEndOfAConnection(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestEndedConnectionsMakeRoomFirst(t *testing.T) {
+	s, address := newServer(t, echo, func(s *Config) { s.Connections = 2 })
+	idle := newClient(t, address)
+	untilWaiting(t, s, &s.regular, 1)
+	ended := newClient(t, address)
+	ended.send(t, get+"Connection: close\r\n\r\n")
+	if _, err := io.Copy(io.Discard, ended); err != nil {
+		t.Fatal(err)
+	}
+	if got := [2]int{newClient(t, address).get(t), idle.get(t)}; got != [2]int{http.StatusOK, http.StatusOK} {
+		t.Errorf("the new and the idle connection got %v", got)
+	}
+}
+
+func TestRejectedHeadersDoNotCountAsLarge(t *testing.T) {
+	s, address := newServer(t, echo, nil)
+	c := newClient(t, address)
+	if a, _ := exchange(t, c, c.reader, get+"X: "+strings.Repeat("x", 16<<10)); a.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
+		t.Fatalf("status %s", a.Status)
+	}
+	if n := s.largeHeaders.Load(); n != 0 {
+		t.Errorf("%d large headers", n)
+	}
+}
+
+// Whoever closes first keeps the port in the state TIME_WAIT, and clients have few ports.
+func TestServerClosesTheSocketOfTLSFirst(t *testing.T) {
+	encrypt, forClients := withTLS(t)
+	_, address := newServer(t, func(_ http.ResponseWriter, r *http.Request) {
+		r.Context().Value(connKey{}).(*conn).endResponses()
+		<-r.Context().Done()
+	}, encrypt)
+	c := dialTLS(t, address, forClients)
+	if _, err := io.WriteString(c, get+"\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.SetReadDeadline(time.Now().Add(testDeadline / 2)); err != nil { // before the server's own limits
+		t.Fatal(err)
+	}
+	if _, err := io.Copy(io.Discard, c.NetConn()); err != nil {
+		t.Error(err)
 	}
 }

@@ -63,7 +63,8 @@ func (c *conn) handle(w http.ResponseWriter, r http.Request) {
 		return
 	}
 	if c.header.lines+len(r.Trailer) > 1+maxHeaderLines { // each announced name takes as much memory as a line
-		_ = c.reject(http.StatusRequestHeaderFieldsTooLarge) // net/http finds the connection closed
+		_ = c.reject(http.StatusRequestHeaderFieldsTooLarge)
+		c.abort() // net/http holds the names until the connection has closed
 		return
 	}
 	if r.ContentLength > 0 {
@@ -138,9 +139,8 @@ func (c *conn) Close() error {
 
 // linger ends the responses, and discards what the client still sends (RFC 9112, section 9.6). A
 // socket that closes with unread bytes resets the connection, which drops responses on their way.
-// Meanwhile the connection waits in its pool, so a new one can close it.
 func (c *conn) linger() {
-	c.server.wait(c)
+	c.server.offer(c)
 	c.endResponses()
 	if c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
 		_, _ = io.Copy(io.Discard, c.Conn)
@@ -149,7 +149,11 @@ func (c *conn) linger() {
 
 // endResponses closes the sending side, or else the whole socket. Each further write fails.
 func (c *conn) endResponses() {
-	if half, ok := c.stream().(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+	half, ok := c.Conn.(interface{ CloseWrite() error })
+	if encrypted := c.encrypted.Load(); encrypted != nil {
+		_ = encrypted.CloseWrite() // only an alert
+	}
+	if !ok || half.CloseWrite() != nil {
 		c.abort()
 	}
 }

@@ -6,7 +6,7 @@
 //   - A connection that a handler has taken over for a WebSocket still counts, but is never closed for a new one.
 //   - The memory for headers is limited (header.go).
 //   - The connection ends after a request whose body length is ambiguous to proxies (header.go).
-//   - The end of a connection loses no response, even if the client has sent more requests (conn.go).
+//   - After its last response, a connection discards further requests for a moment, so that no reset drops the response (conn.go).
 //
 // net/http parses the requests and writes the responses. The port does not offer HTTP/2.
 package port

@@ -77,6 +77,7 @@ func (c *conn) readLines(p []byte) (int, error) {
 	n := c.header.scan(next)
 	if !c.header.complete {
 		if status := c.growHeader(n); status != 0 {
+			c.resetHeader() // net/http drops it after the error
 			return 0, c.reject(status)
 		}
 	}

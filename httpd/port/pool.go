@@ -74,6 +74,17 @@ func (s *Server) wait(c *conn) {
 	}
 }
 
+// offer makes c the first connection that a new one closes, because it has had its last response.
+func (s *Server) offer(c *conn) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c.waiting != nil {
+		c.pool.waiting.MoveToFront(c.waiting)
+	} else if c.pool.open[c] {
+		c.waiting = c.pool.waiting.PushFront(c)
+	}
+}
+
 // keep prevents new connections from closing c.
 func (s *Server) keep(c *conn) {
 	s.mu.Lock()
