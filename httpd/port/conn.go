@@ -14,8 +14,11 @@ import (
 // readBuffer is large enough to read most requests with one system call.
 const readBuffer = 2 << 10
 
-// lingerTime is how long a client has to close its side, after the server has closed its own.
-const lingerTime = 500 * time.Millisecond
+// After the server has closed its side, it waits for the client's side within these limits.
+const (
+	lingerTime  = 500 * time.Millisecond
+	lingerBytes = 256 << 10
+)
 
 // conn is a connection as net/http sees it. net/http can close it from any goroutine. It calls Read
 // once at a time, but the Read that detects a disconnect overlaps with the handler and StateClosed.
@@ -143,7 +146,7 @@ func (c *conn) linger() {
 	c.server.offer(c)
 	c.endResponses()
 	if c.SetReadDeadline(time.Now().Add(lingerTime)) == nil {
-		_, _ = io.Copy(io.Discard, c.Conn)
+		_, _ = io.CopyN(io.Discard, c.Conn, lingerBytes)
 	}
 }
 
