@@ -8,7 +8,9 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -166,16 +168,43 @@ func (n *node) kill(rng *rand.Rand) {
 	n.fs = after
 }
 
-// copyDisk returns a new node with a copy of this disk, as a crash would leave it now. Raft must be
-// idle.
+// copyDisk returns a new node with a copy of this disk, as a crash would leave it now. Other
+// goroutines can change the log meanwhile, and no crash leaves files of different moments. So the
+// log must be the same before and after the copy of the state.
 func (n *node) copyDisk() *node {
 	n.t.Helper()
 	c := newNode(n.t, n.name, n.kind)
-	c.fs = n.fs.CrashClone(vfs.CrashCloneCfg{})
-	if err := os.CopyFS(c.dir, os.DirFS(n.dir)); err != nil {
-		n.t.Error(err)
+	for {
+		before, errBefore := n.logFiles()
+		c.fs = n.fs.CrashClone(vfs.CrashCloneCfg{})
+		after, errAfter := n.logFiles()
+		err := errors.Join(errBefore, errAfter)
+		if errors.Is(err, errFileGone) || err == nil && !reflect.DeepEqual(before, after) {
+			continue
+		}
+		if err := errors.Join(err, os.CopyFS(c.dir, after)); err != nil {
+			n.t.Error(err)
+		}
+		return c
 	}
-	return c
+}
+
+var errFileGone = errors.New("a file was deleted while the log was read")
+
+// logFiles reads the directory of the log.
+func (n *node) logFiles() (fstest.MapFS, error) {
+	entries, err := os.ReadDir(n.dir)
+	files := fstest.MapFS{}
+	for _, e := range entries {
+		data, err := os.ReadFile(filepath.Join(n.dir, e.Name()))
+		if os.IsNotExist(err) {
+			return nil, errFileGone
+		} else if err != nil {
+			return nil, err
+		}
+		files[e.Name()] = &fstest.MapFile{Data: data}
+	}
+	return files, err
 }
 
 // hash returns the machine's hash and the number of commands it holds.
