@@ -34,7 +34,7 @@ const patience = 5 * time.Minute
 type cluster struct {
 	*nodes.Cluster
 	b   *testing.B
-	key string // an API key with all rights on queues
+	key string // an API key with all rights on queues, or the token of the admin
 	api *client.Client
 
 	peak      atomic.Int64  // highest RssAnon of a node during the current step, in KiB
@@ -218,7 +218,7 @@ func (c *cluster) restart() {
 func (c *cluster) request(n *nodes.Node, method, path, body string) (status int, response string) {
 	r, err := http.NewRequestWithContext(c.b.Context(), method, n.URL()+path, strings.NewReader(body))
 	must(c.b, err)
-	r.Header = http.Header{"X-Api-Key": {c.key}, "Content-Type": {"application/json"}}
+	r.Header = http.Header{"Authorization": {"Bearer " + c.key}, "Content-Type": {"application/json"}}
 	r.Close = true
 	answer, err := http.DefaultClient.Do(r)
 	must(c.b, err)

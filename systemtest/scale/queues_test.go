@@ -98,7 +98,7 @@ func (c *cluster) expectQueues(want int, messages int64) {
 func (c *cluster) export(queues int) {
 	must(c.b, c.LogIn(c.b.Context()))
 	cmd := exec.CommandContext(c.b.Context(), c.Binary, "export")
-	cmd.Env = []string{"FASTQUEUE_URL=" + c.Nodes[0].URL(), "FASTQUEUE_TOKEN=" + c.Token(), "XDG_CONFIG_HOME=" + c.Dir}
+	cmd.Env = []string{"FASTQUEUE_URL=" + c.Nodes[0].URL(), "FASTQUEUE_TOKEN=" + c.Token(), "XDG_CONFIG_HOME=" + c.b.TempDir()}
 	out, err := cmd.CombinedOutput()
 	if n := strings.Count(string(out), "visibility_timeout"); err != nil || n != queues {
 		c.b.Fatalf("the export has %d queues: %v\n%.300s", n, err, out)

@@ -48,6 +48,9 @@ func BenchmarkSets(b *testing.B) {
 // BenchmarkSetLimit creates as many sets as a cluster can have.
 func BenchmarkSetLimit(b *testing.B) {
 	c := start(b, 1)
+	admin, err := c.NewClient(client.Config{URLs: c.URLs(0), Token: c.Token(), RetryTimeout: patience})
+	must(b, err)
+	c.api, c.key = admin, c.Token() // other callers can have only three quarters of the sets
 	c.createQueues(1)
 	c.step("create a set", maxSets, func() { c.createSets(maxSets, name(0)) })
 	c.rejects("/v1/sets", fmt.Sprintf(`{"name":"one-more","queue":%q}`, name(0)), http.StatusConflict, maxSets)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -32,6 +33,7 @@ func BenchmarkWorkersOfOwnQueues(b *testing.B) {
 
 func measureWorkers(c *cluster, workers, queues int) {
 	const jobs = 20_000
+	defer slog.SetLogLoggerLevel(slog.SetLogLoggerLevel(slog.LevelError)) // each worker warns of each kill
 	c.createQueues(queues)
 	ctx, stop := context.WithCancel(c.b.Context())
 	var working sync.WaitGroup
