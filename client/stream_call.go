@@ -92,11 +92,14 @@ func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error
 			return true, err
 		case !w.doubt && !s.forced && (e.Code == codeSessionExpired || e.Code == CodeLimitReached):
 			return false, nil
-		case (isMove || e.Code == codeOutOfOrder || e.Code == codeSessionExpired && !w.doubt) && moves < freeMoves:
+		case e.Code == codeOutOfOrder && !w.doubt: // no failed attempt: the node has just stored another send of this client
+			s.renumber(w)
+			continue
+		case (isMove || e.Code == codeSessionExpired && !w.doubt) && moves < freeMoves:
 			moves++
 			s.renumber(w)
 			continue
-		case !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil) && (w.doubt || e.Code != codeOutOfOrder):
+		case !isUnavailable(e) && !(w.doubt && isRefusal(err) && w.err == nil):
 			return true, err
 		case end.IsZero():
 			end = time.Now().Add(s.c.retryFor)

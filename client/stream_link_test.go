@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -107,6 +108,26 @@ func TestSendThatIsOvertakenOftenIsSentAgain(t *testing.T) {
 	c := streamClient(t, Config{URLs: []string{n.url}, RetryTimeout: time.Minute})
 	if _, err := c.Send(t.Context(), "orders", Message{Body: "x", Group: "g"}); err != nil {
 		t.Error(err)
+	}
+}
+
+// After a broken stream, concurrent calls repeat their sends in any order. So a call can be overtaken once for each stream.
+func TestOvertakenSendNeedsNoRetryTimeout(t *testing.T) {
+	n := newStreamNode(t, func(stream int64, ws *websocket.Conn, f sendFrame) {
+		switch {
+		case stream <= freeMoves:
+			_ = ws.Close(closeCodeBase+http.StatusServiceUnavailable, codeMove+": connect again")
+		case stream == freeMoves+1:
+			_ = ws.CloseNow()
+		case len(f.SendMessage) > 0 && f.SendMessage[0].Repeat != 0:
+			say(ws, `{"Time":1000,"Results":[{"Number":%d,"Error":{"status":409,"code":"out_of_order","outcome":"not_applied"}}]}`, f.SendMessage[0].Number)
+		default:
+			confirmSends(stream, ws, f)
+		}
+	})
+	sent, err := streamClient(t, Config{URLs: []string{n.url, n.url + "/"}}).Send(t.Context(), "orders", Message{Body: "x", Group: "g"})
+	if err != nil || !strings.HasSuffix(sent.MessageID, "/0") {
+		t.Errorf("%+v, %v", sent, err)
 	}
 }
 
