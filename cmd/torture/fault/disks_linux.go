@@ -60,7 +60,7 @@ func diskFaults() []Fault {
 		diskError{diskFault: d.fault("write-error", "a write fails with EIO on one node"), inject: writeError},
 		diskError{diskFault: d.fault("sync-error", "a sync fails with EIO on one node"), inject: syncError},
 		diskError{diskFault: d.fault("disk-full", "the disk of one node is full"), inject: fullDisk, full: true},
-		diskLow{d.fault("disk-low", "messages fill a majority of the disks until sends are rejected, and their queue is deleted")},
+		diskLow{d.fault("disk-low", "a majority of the disks fills or shrinks until sends are rejected")},
 		slowDisk{diskFault: d.fault("stall-leader", "the leader's syncs hang for ten seconds"), leader: true, stall: true},
 		slowDisk{diskFault: d.fault("stall-follower", "a follower's syncs hang for ten seconds"), stall: true},
 		slowDisk{diskFault: d.fault("slow-leader", "each sync of the leader takes another 200 ms"), leader: true},
