@@ -26,10 +26,11 @@ type devCluster struct {
 }
 
 // startWithoutCluster starts a program that gets no address and no key. The line can begin with variables.
+// With PYTHONUNBUFFERED, print would write each argument separately, and log lines could land between them.
 func startWithoutCluster(t *testing.T, dir string, line ...string) *nodes.Process {
 	t.Helper()
 	none := &cluster{Cluster: &nodes.Cluster{}}
-	return none.start(t, dir, append([]string{"env", "-u", "FASTQUEUE_URL", "-u", "FASTQUEUE_API_KEY"}, line...)...)
+	return none.start(t, dir, append([]string{"env", "-u", "FASTQUEUE_URL", "-u", "FASTQUEUE_API_KEY", "-u", "PYTHONUNBUFFERED"}, line...)...)
 }
 
 // startDev starts "fastqueue dev" for a user with this home directory.
