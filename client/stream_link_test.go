@@ -105,14 +105,14 @@ func TestSendThatIsOvertakenOftenIsSentAgain(t *testing.T) {
 		}
 		confirmSends(stream, ws, f)
 	})
-	c := streamClient(t, Config{URLs: []string{n.url}, RetryTimeout: time.Minute})
+	c := streamClient(t, Config{URLs: []string{n.url}})
 	if _, err := c.Send(t.Context(), "orders", Message{Body: "x", Group: "g"}); err != nil {
 		t.Error(err)
 	}
 }
 
 // After a broken stream, concurrent calls repeat their sends in any order. So a call can be overtaken once for each stream.
-func TestOvertakenSendNeedsNoRetryTimeout(t *testing.T) {
+func TestSendThatIsOvertakenAfterAnOutageIsSentAgain(t *testing.T) {
 	n := newStreamNode(t, func(stream int64, ws *websocket.Conn, f sendFrame) {
 		switch {
 		case stream <= freeMoves:
@@ -125,8 +125,9 @@ func TestOvertakenSendNeedsNoRetryTimeout(t *testing.T) {
 			confirmSends(stream, ws, f)
 		}
 	})
-	sent, err := streamClient(t, Config{URLs: []string{n.url, n.url + "/"}}).Send(t.Context(), "orders", Message{Body: "x", Group: "g"})
-	if err != nil || !strings.HasSuffix(sent.MessageID, "/0") {
+	twoNodes := []string{n.url, n.url + "/"} // the second one gets the last attempt
+	sent, err := streamClient(t, Config{URLs: twoNodes}).Send(t.Context(), "orders", Message{Body: "x", Group: "g"})
+	if err != nil || !strings.HasSuffix(sent.MessageID, "/0") { // stored as a new write, without Repeat
 		t.Errorf("%+v, %v", sent, err)
 	}
 }
