@@ -34,11 +34,12 @@ func (m *model) endedRun(q *modelQueue, n *fsmpb.NewMessage, ending *modelMessag
 		m.note("a finishing job sends its own key with once", true)
 		return 0
 	}
-	newest := q.newest(true, func(x *modelMessage) bool { return x != ending && x.name == text })
+	own := cmp.Or(ending, &modelMessage{}).number // also of the note that it has left in an earlier queue
+	newest := q.newest(true, func(x *modelMessage) bool { return x.number != own && x.name == text })
 	for _, number := range []uint64{q.takenBy(m, text), newest} {
 		x := cmp.Or(q.job(number), &modelMessage{})
 		blocks := x.place != "cancelled" && x.place != "expired" || x.once && x.stop != nil
-		if number != 0 && x != ending && blocks {
+		if number != 0 && number != own && blocks {
 			m.note("once finds a job that is done", x.place == "done")
 			return number
 		}
@@ -123,8 +124,12 @@ func (m *model) deleteReceiver(q *modelQueue, x *modelMessage, c *fsmpb.DeleteMe
 		m.finish(q, x, "done", result)
 		m.warnOfLost(m.bequeath(q, x, m.sent, x.unread(c.UnreadSignals)))
 	case code == invalidStep && x.receivedMS != 0:
-		m.copied += len(x.content)
-		m.endAttempt(q, x, &fsmpb.MessageReturn{Dead: true, Error: unreportedError}, true)
+		m.copied += len(x.content) // this pays for its notice, so it dies even if the entry can move no more
+		dies := !x.isReplaced()
+		m.applyReturn(q, q, x, &fsmpb.MessageReturn{Dead: true, Error: unreportedError}, dies)
+		if dies {
+			x.receivedMS = 0
+		}
 		m.warnings = append(m.warnings, &fsmpb.Warning{Code: WarnSignalsUnreported})
 		return ""
 	}
