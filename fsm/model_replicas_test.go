@@ -20,17 +20,39 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/store"
 )
 
-var modelTime = flag.Duration("model-time", 0, "how long TestStateMachineMatchesModel continues with further rounds")
+var modelTime = flag.Duration("model-time", 0, "how long each test against the model continues with further rounds")
 
 // TestStateMachineMatchesModel applies random entries to a simple model and to several replicas, with random budgets. The replicas
 // have other caches, blocks and batches, and they restart, crash, flush and install snapshots. All results, hashes and states must be
 // equal. Each round begins with two witnesses, which need no model. A longer run:
 //
-//	go test ./fsm -run MatchesModel -model-time 1h -timeout 2h
+//	go test ./fsm -run MatchesModel -model-time 1h -timeout 3h
 func TestStateMachineMatchesModel(t *testing.T) {
 	fewerChecks(t, 15)
+	checkForModelTime(t, modelRound)
+}
+
+// TestEachEntryMatchesModel leaves out restarts and whole states, so it reaches rare results in a fraction of the time.
+func TestEachEntryMatchesModel(t *testing.T) {
+	if *modelTime == 0 {
+		t.Skip("needs -model-time")
+	}
+	fewerChecks(t, 15)
+	checkForModelTime(t, func(t *rapid.T) {
+		c := newComparison(t, 0)
+		o := drawOptions(t, vfs.NewMem(), c.model.budget)
+		o.caches = defaultCaches
+		r := &modelReplica{FSM: mustOpen(t, o)}
+		defer r.Close()
+		actions := c.logActions()
+		actions[""] = func(t *rapid.T) { c.handEach(t, r) }
+		t.Repeat(actions)
+	})
+}
+
+func checkForModelTime(t *testing.T, round func(*rapid.T)) {
 	end, seed := time.Now().Add(*modelTime), flag.Lookup("rapid.seed").Value.(flag.Getter).Get().(uint64)
-	for rapid.Check(t, modelRound); time.Now().Before(end); rapid.Check(t, modelRound) {
+	for rapid.Check(t, round); time.Now().Before(end); rapid.Check(t, round) {
 		if seed != 0 { // otherwise each call draws one
 			seed += 1 << 32
 			setFlag(t, "rapid.seed", seed)
@@ -112,9 +134,13 @@ type comparison struct {
 	want     [][]*fsmpb.Result      // of each
 	hashes   map[uint64]uint64      // by index, from the first replica that stopped there
 	timers   map[uint64][]store.Due // by index, from the model
+	spent    map[uint64]spent       // likewise
 	replicas []*modelReplica
 	unmerged []unmergedEntry
 }
+
+// spent is what an entry has used of its budgets. Its results show a wrong amount only if a later command just fits.
+type spent struct{ movedBytes, copiedBytes, sets int }
 
 type unmergedEntry struct {
 	now      int64
@@ -128,10 +154,14 @@ type modelReplica struct {
 }
 
 func newComparison(t *rapid.T, replicas int) *comparison {
-	m := newModel(drawBudgets(t))
-	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}, timers: map[uint64][]store.Due{}}
+	return newComparisonAt(t, replicas, drawBudgets(t), uint32(MaxLevel-draw(t, "levels behind", 0, MaxLevel-MinLevel)))
+}
+
+func newComparisonAt(t *rapid.T, replicas int, b budgets, level uint32) *comparison {
+	m := newModel(b)
+	c := &comparison{speaker: newSpeaker(m), model: m, hashes: map[uint64]uint64{}, timers: map[uint64][]store.Due{}, spent: map[uint64]spent{}}
 	c.add(c.speaker.now, []*fsmpb.Command{{Op: &fsmpb.Command_InitCluster{InitCluster: &fsmpb.InitCluster{
-		Cluster: &fsmpb.Cluster{Level: uint32(MaxLevel - draw(t, "levels behind", 0, MaxLevel-MinLevel)), Id: "c"},
+		Cluster: &fsmpb.Cluster{Level: level, Id: "c"},
 		Keys:    &fsmpb.Keys{SigningKeys: []*fsmpb.SigningKey{{Id: "k"}}}, AdminName: "admin", Member: modelMember("n"),
 	}}}})
 	c.speaker.fifo = one(t, "fifo", []uint32{0, 0, 1})
@@ -189,6 +219,7 @@ func (c *comparison) add(now int64, commands []*fsmpb.Command) {
 	}
 	c.want = append(c.want, results)
 	c.timers[uint64(len(c.logs))] = slices.Collect(maps.Keys(c.model.due))
+	c.spent[uint64(len(c.logs))] = spent{c.model.moved, c.model.copied, min(c.model.ended, c.model.budget.setsPerEntry)}
 	c.unmerged = append(c.unmerged, unmergedEntry{now, c.model.unmerged})
 }
 
@@ -216,6 +247,13 @@ func applyAndForget(f *FSM, logs []*raft.Log) []any {
 	return results
 }
 
+// handEach applies the rest of the log one entry at a time.
+func (c *comparison) handEach(t *rapid.T, r *modelReplica) {
+	for from := int(r.Applied()); from < len(c.logs); from++ {
+		c.hand(t, r, from, from+1)
+	}
+}
+
 func (c *comparison) hand(t *rapid.T, r *modelReplica, from, to int) {
 	if from == to {
 		return
@@ -236,6 +274,10 @@ func (c *comparison) hand(t *rapid.T, r *modelReplica, from, to int) {
 				t.Fatalf("entry %d, command %d: the result is\n%v\nand the model gives\n%v\nfor %.2000v", from+i+1, j+1, results[j], want[j], command)
 			}
 		}
+	}
+	got := spent{r.state.moved, r.state.copied, r.state.sets.sent}
+	if want, known := c.spent[uint64(to)]; known && to > applied && got != want {
+		t.Fatalf("entry %d has spent %+v, and %+v in the model, with the results %.2000v", to, got, want, fmt.Sprint(c.want[to-1]))
 	}
 	hash, known := c.hashes[r.Applied()]
 	if known && hash != r.state.hash {

@@ -15,7 +15,7 @@ step_test() {
 step_documents() { go test ./internal/version ./systemtest/manual; }
 
 # The step "test" draws other rounds each time. These are always the same, so a failure comes from a change.
-step_model() { go test -vet=off ./fsm -run '^TestStateMachineMatchesModel$' -rapid.seed 1 -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
+step_model() { go test -vet=off ./fsm -run 'MatchesModel$' -rapid.seed 1 -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {

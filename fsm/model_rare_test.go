@@ -1,0 +1,87 @@
+package fsm
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// These tests compare a replica with the model in cases that random commands reach about once in a million entries.
+
+// compareScript runs commands of the administrator, each in its own entry. One entry can move one job.
+func compareScript(t *testing.T, script func(t *rapid.T, c *comparison, say func(*fsmpb.Command) *fsmpb.Result)) {
+	fewerChecks(t, 1)
+	rapid.Check(t, func(t *rapid.T) {
+		b := drawBudgets(t)
+		b.moved, b.copiesBytes, b.receiveBytes = 1, MaxCopiesBytes, MaxReceiveBytes
+		b.steps, b.signalsBytes, b.indexedKeys = MaxSteps, MaxSignalsBytes, MaxIndexedKeys
+		c := newComparisonAt(t, 1, b, MaxLevel)
+		script(t, c, func(command *fsmpb.Command) *fsmpb.Result {
+			command.Principal = c.speaker.users[0]
+			c.add(c.speaker.now, []*fsmpb.Command{command})
+			c.handEach(t, c.replicas[0])
+			return c.want[len(c.want)-1][0]
+		})
+		c.settle(t, 0)
+	})
+}
+
+func messageWithKey(key string, how fsmpb.IfExists) *fsmpb.NewMessage {
+	return &fsmpb.NewMessage{Content: encode(&fsmpb.Content{Body: key}), Key: key, IfExists: how, NeedsLevel_4: true}
+}
+
+func sendWithKey(queue, key string, how fsmpb.IfExists) *fsmpb.Command {
+	command := send(queue, 1)
+	command.GetSendMessage().Messages[0] = messageWithKey(key, how)
+	return command
+}
+
+// A delete without UnreadSignals kills its job even if the entry can move no more, because the budget for copies pays for the notice.
+func TestDeleteKillsJobBeyondBudgetForMoves(t *testing.T) {
+	compareScript(t, func(t *rapid.T, c *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		create := createQueue("q")
+		create.GetCreateQueue().Settings.OnDead, create.GetCreateQueue().Settings.MaxAttempts = "notices", 1
+		say(createQueue("notices"))
+		say(create)
+		for _, key := range []string{"a", "a", "b", "b", "c"} {
+			say(sendWithKey("q", key, sendAsSignal))
+		}
+		received, short := say(receive("q", 2)), receive("q", 1)
+		short.GetReceiveMessage().VisibilityTimeoutS = new(uint32(1))
+		say(short)
+		say(deleteReceived("q", received))
+
+		c.speaker.now += 1_000 // the short lease expires, and uses up the budget of the next entry
+		again := &fsmpb.MessageReturn{Receipt: receiptsOf(received.GetReceive())[1], Dead: true}
+		say(mergedAlone("q", &fsmpb.Operation{Return: again}))
+		if dead, notices := c.model.queues["q"].count("dead"), c.model.queues["notices"].count("ready"); dead != 3 || notices != 3 {
+			t.Fatalf("%d jobs are dead, with %d notices, want 3 and 3", dead, notices)
+		}
+	})
+}
+
+// A job has moved, and sends its key with once to the queue that has its note. That needs room, although it is a duplicate in the end.
+func TestMovedJobSendsItsKeyBackWithOnce(t *testing.T) {
+	compareScript(t, func(t *rapid.T, _ *comparison, say func(*fsmpb.Command) *fsmpb.Result) {
+		create := keepingQueue("old", 60)
+		create.GetCreateQueue().Settings.MaxLength = 1
+		say(create)
+		say(createQueue("new"))
+		say(sendWithKey("old", "k", sendOnce))
+		move := &fsmpb.ReturnMessage{Queue: "old", Returns: []*fsmpb.MessageReturn{{Receipt: &fsmpb.Receipt{Number: 1}, Queue: "new"}}}
+		say(&fsmpb.Command{Op: &fsmpb.Command_ReturnMessage{ReturnMessage: move}})
+		say(sendWithKey("old", "other", sendOnce))
+
+		finish := deleteReceived("new", say(receive("new", 1)))
+		finish.GetDeleteMessage().Send = []*fsmpb.QueuedMessage{{Queue: "old", Message: messageWithKey("k", sendOnce)}}
+		if result := say(finish); result.Error.GetCode() != CodeQueueFull {
+			t.Fatalf("with a full queue, the result is %v", result)
+		}
+		say(deleteReceived("old", say(receive("old", 1))))
+		if result := say(finish); only(only(result.GetDelete().GetSent()).GetExceptions()).GetDuplicate() != 1 {
+			t.Fatalf("with room, the result is %v", result)
+		}
+	})
+}
