@@ -14,7 +14,7 @@ cd "$(dirname "$0")/.."
 go build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
 go build -o "$out/torture" ./cmd/torture
 
-last_release=de36f777
+last_release=4f776c21
 source=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/faults-$last_release # always the same path, for the build cache
 mkdir -p "$source"
 git archive "$last_release" | tar --extract --directory "$source"

@@ -24,13 +24,14 @@ const (
 	Level1  = "2e21edc"  // version 0.2: state schema 4, cluster level 1
 	Level2  = "151b220"  // version 0.3: cluster level 2, the stream, the libraries for Python and TypeScript, the Helm chart
 	Level3  = "de36f777" // version 0.4: cluster level 3, step records, topics, standbys, the library for Java
+	Level4  = "4f776c21" // version 0.5: cluster level 4, quotas, stops, the tags of App
 
 	// Latest can run in one cluster with the working tree.
-	Latest = Level3
+	Latest = Level4
 )
 
 // Commits lists all releases, the oldest first.
-var Commits = []string{Schema2, Level1, Level2, Level3}
+var Commits = []string{Schema2, Level1, Level2, Level3, Level4}
 
 // Source returns a directory with the files of a commit. The caller must not change them.
 func Source(t testing.TB, commit string) string {
