@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,19 +11,21 @@ import (
 )
 
 func TestEnsureQueueFailsIfMessagesWouldBeLost(t *testing.T) {
-	ctx, c, done := connect("ensured.a", client.QueueSettings{Topic: true})
+	queue := rand.Text()
+	a, b := queue+".a", queue+".b"
+	ctx, c, done := connect(a, client.QueueSettings{Topic: true})
 	defer done()
-	checked(c.EnsureQueue(ctx, "ensured.b", client.QueueSettings{Topic: true}))
+	checked(c.EnsureQueue(ctx, b, client.QueueSettings{Topic: true}))
 	for range 2 {
-		if q := checked(c.EnsureQueue(ctx, "ensured", client.QueueSettings{Topics: []string{"ensured.a"}})); q.Warning != "" {
+		if q := checked(c.EnsureQueue(ctx, queue, client.QueueSettings{Topics: []string{a}})); q.Warning != "" {
 			t.Errorf("warning %q", q.Warning)
 		}
 	}
 	for want, settings := range map[string]client.QueueSettings{
-		"cannot become a topic":     {Topic: true},
-		`["ensured.a" "ensured.b"]`: {Topics: []string{"ensured.b"}},
+		"cannot become a topic":      {Topic: true},
+		fmt.Sprintf("[%q %q]", a, b): {Topics: []string{b}},
 	} {
-		_, err := c.EnsureQueue(ctx, "ensured", settings)
+		_, err := c.EnsureQueue(ctx, queue, settings)
 		if e, ok := errors.AsType[*client.Error](err); !ok || e.Code != client.CodeQueueExists || !strings.Contains(e.Error(), want) {
 			t.Errorf("got %v, want an error with %s", err, want)
 		}

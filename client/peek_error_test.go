@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"testing"
 	"time"
@@ -10,7 +11,7 @@ import (
 )
 
 func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
-	const queue = "outermost"
+	queue := rand.Text()
 	ctx, c, done := connect(queue, client.QueueSettings{MaxAttempts: 1})
 	defer done()
 	check := func(_ any, err error) {
@@ -58,7 +59,7 @@ func TestOnlyPeeksAndRetriesFindTheOutermostError(t *testing.T) {
 }
 
 func TestPeeksFindTheErrorOfAStepOrChild(t *testing.T) {
-	const queue = "inside"
+	queue := rand.Text()
 	ctx, c, done := connect(queue, client.QueueSettings{MaxAttempts: 1})
 	defer done()
 	reasons := []client.Message{
