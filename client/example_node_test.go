@@ -2,19 +2,18 @@ package client_test
 
 import (
 	"context"
-	"errors"
+	"io/fs"
 	"log"
-	"net/netip"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/fastqueue/fastqueue/auth"
 	"github.com/fastqueue/fastqueue/client"
-	"github.com/fastqueue/fastqueue/cluster"
-	"github.com/fastqueue/fastqueue/cluster/transport"
-	"github.com/fastqueue/fastqueue/httpd"
+	"github.com/fastqueue/fastqueue/client/clienttest"
 )
 
 const exampleAdmin, examplePassword = "admin", "the password of the examples"
@@ -27,6 +26,7 @@ func TestMain(m *testing.M) {
 }
 
 // exampleNode returns the URL and an API key of the node that all examples share. Each one has its own queue.
+// A test gives its queues random names, because -count repeats tests on the same node.
 var exampleNode = sync.OnceValues(func() (url, apiKey string) {
 	url, stopExampleNode = startNode()
 	admin := checked(client.New(client.Config{URLs: []string{url}, Username: exampleAdmin, Password: examplePassword}))
@@ -46,30 +46,63 @@ func connect(queue string, s client.QueueSettings) (ctx context.Context, c *clie
 	}
 }
 
-// startNode runs a real node in this process, with the empty queue "orders". It returns the URL of the node and the
-// function that removes it.
+// startNode runs a real node with the empty queue "orders". It returns the URL of the node and the
+// function that removes it. The node is another process: if these tests imported the server,
+// "go mod tidy" would download the server's modules for every user of the client.
 func startNode() (url string, stop func()) {
-	const admin, password, anyPort = exampleAdmin, examplePassword, "127.0.0.1:0"
-	ctx := context.Background()
-	dir := checked(os.MkdirTemp("", "fastqueue-example-"))
-	node := cluster.New(cluster.Config{
-		DataDir: dir, NodeName: "n1", LogStore: "wal", ClusterAddr: anyPort, AdvertiseCluster: anyPort, // no other node connects
-		DiskReserve: cluster.DiskReserve{Bytes: 1 << 20},
-		Exit:        func(_ int, reason string) { log.Fatal(reason) },
-		Restart:     func(reason string) { log.Fatal(reason) },
-	})
-	server := httpd.New(httpd.Config{Addr: anyPort, Auth: auth.New(auth.Config{}, node)}, node)
-	check(server.Open())
-	checked(node.Open())
-	hash := checked(auth.NewHasher().Hash(ctx, netip.Addr{}, password))
-	check(node.Bootstrap(cluster.BootstrapOptions{JoinToken: transport.NewJoinToken(), AdminName: admin, AdminPasswordHash: hash}))
-	check(node.WaitVoter(ctx))
+	useServerOfWorkingTree()
+	ctx, owner := context.Background(), new(nodeOwner)
+	node := clienttest.Start(owner)
+	secret := string(checked(os.ReadFile(filepath.Join(owner.dir, "data", "local-secret"))))
+	check(node.Client.ResetPasswordLocally(ctx, strings.TrimSpace(secret), exampleAdmin, examplePassword))
+	checked(node.Client.CreateQueue(ctx, "orders", client.QueueSettings{}))
+	return node.URL, owner.stop
+}
 
-	url = "http://" + server.Addr().String()
-	c := checked(client.New(client.Config{URLs: []string{url}, Username: admin, Password: password}))
-	defer c.Close()
-	checked(c.CreateQueue(ctx, "orders", client.QueueSettings{}))
-	return url, func() { check(errors.Join(server.Close(ctx), node.Close(), os.RemoveAll(dir))) }
+// useServerOfWorkingTree hides an installed fastqueue, which clienttest would prefer to a build.
+// It also lists the server's sources, so that "go test" discards its cached result when they change.
+var useServerOfWorkingTree = sync.OnceFunc(func() {
+	has := func(dir, program string) bool {
+		_, err := os.Stat(filepath.Join(dir, program))
+		return err == nil
+	}
+	dirs := slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool {
+		return has(dir, "fastqueue") && !has(dir, "go") && !has(dir, "cp") // the build runs these two
+	})
+	check(os.Setenv("PATH", strings.Join(dirs, string(os.PathListSeparator))))
+	for _, path := range []string{"auth", "cluster", "cmd", "fsm", "httpd", "internal", "go.sum"} {
+		check(filepath.WalkDir("../"+path, func(_ string, _ fs.DirEntry, err error) error { return err }))
+	}
+})
+
+// nodeOwner has the methods of testing.TB that clienttest.Start calls, because examples have no TB.
+type nodeOwner struct {
+	testing.TB
+	dir      string // the last result of TempDir
+	cleanups []func()
+}
+
+func (*nodeOwner) Helper()                  {}
+func (*nodeOwner) Failed() bool             { return false }
+func (*nodeOwner) Context() context.Context { return context.Background() }
+func (o *nodeOwner) Cleanup(f func())       { o.cleanups = append(o.cleanups, f) }
+
+func (o *nodeOwner) Fatalf(format string, args ...any) {
+	o.stop()
+	log.Fatalf(format, args...)
+}
+
+func (o *nodeOwner) TempDir() string {
+	dir := checked(os.MkdirTemp("", "fastqueue-example-"))
+	o.Cleanup(func() { check(os.RemoveAll(dir)) })
+	o.dir = dir
+	return dir
+}
+
+func (o *nodeOwner) stop() {
+	for _, cleanup := range slices.Backward(o.cleanups) {
+		cleanup()
+	}
 }
 
 func check(err error) {

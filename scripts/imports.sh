@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Checks that imports only go down: cmd, httpd, auth, cluster, fsm. Prints every import that breaks a rule.
+# Checks that imports only go down: cmd, httpd, auth, cluster, fsm, and that the Go client stays light.
+# Prints every import that breaks a rule.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -72,3 +73,20 @@ go list -f '{{$p := .ImportPath}}{{range .Imports}}{{$p}} {{.}}{{"\n"}}{{end}}' 
       if (from in forbidden && $2 ~ forbidden[from]) reject($1 " must not import " $2)
     }
     END { exit bad }'
+
+# "go mod tidy" downloads what a user's imports need, and what their tests need, with any build tag
+# and on any system. So this rule reads all files of the client and of the internal packages it uses.
+light="$module/(client|internal/(quickjson|since|version))"
+light+='|github.com/coder/websocket|github.com/go-json-experiment/json'
+find client internal/{quickjson,since,version} -name testdata -prune -o -name '*.go' -exec awk -v light="^($light)(/|\$)" '
+  FNR == 1 { inHeader = 1 }
+  /^(const|func|type|var) / { inHeader = 0 }
+  inHeader && /^(import |\t)([^ \/]+ )?"/ {
+    split($0, quoted, "\"")
+    isStandard = quoted[2] !~ "^[^/]*[.]"
+    if (!isStandard && quoted[2] !~ light) {
+      print FILENAME " must not import " quoted[2] ": users of the client would download its modules"
+      bad = 1
+    }
+  }
+  END { exit bad }' {} +
