@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
@@ -148,12 +146,4 @@ func (n appNode) drain(worker *nodes.Process, queue string, jobs int) (seconds, 
 func (n appNode) setPaused(queue string, paused bool) {
 	_, err := n.api.UpdateQueue(n.b.Context(), queue, client.QueueUpdate{Paused: &paused})
 	must(n.b, err)
-}
-
-// processCPU returns the CPU seconds of a running process. /proc would round them to 10 ms.
-func processCPU(b *testing.B, p *nodes.Process) float64 {
-	clock := int32(^p.PID()<<3 | 2) // what clock_getcpuclockid returns
-	var used unix.Timespec
-	must(b, unix.ClockGettime(clock, &used))
-	return time.Duration(used.Nano()).Seconds()
 }

@@ -60,7 +60,7 @@ func measureMistake(b *testing.B, m mistake) (row teamsRow) {
 	quiet, noisy := newQuietTeam(b, c), newNoisyTeam(b, c)
 	if m.prepare != nil {
 		m.prepare(noisy)
-		cpuWhenIdle(b, c)
+		waitUntilIdle(b, c)
 	}
 	row.before = quiet.measure(func() { time.Sleep(*noiseTime / 3) })
 	if m.action == nil {
