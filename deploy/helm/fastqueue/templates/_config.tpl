@@ -12,7 +12,7 @@
 {{- define "fastqueue.changedTexts" -}}
 {{- if kindIs "map" .Values.config }}
 {{- $installed := dig "data" "config.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (print (include "fastqueue.name" .) "-config")) }}
-{{- $schema := .Files.Get "files/apply.schema.json" | mustFromJson }}
+{{- $schema := include "fastqueue.file" (list . "files/apply.schema.json") | mustFromJson }}
 {{- include "fastqueue.checkTexts" (dict "path" "config" "value" .Values.config "schema" $schema "installed" (list (fromYaml $installed))) }}
 {{- end }}
 {{- end }}

@@ -124,3 +124,15 @@ storageClassName: {{ quote . }}
 resources:
   requests: {storage: {{ .Values.storage.size }}}
 {{- end }}
+
+{{/*
+The content of a file, for a list of the root context and a path. In a clone, these files are symbolic links.
+By default, Git for Windows turns a link into a text file that has only the path of its target.
+*/}}
+{{- define "fastqueue.file" -}}
+{{- $content := (first .).Files.Get (last .) }}
+{{- if hasPrefix "../" $content }}
+{{- fail (printf "%s must be a symbolic link, but Git has checked it out as text: use the chart of a release, or clone the repository inside WSL 2" (last .)) }}
+{{- end }}
+{{- $content }}
+{{- end }}

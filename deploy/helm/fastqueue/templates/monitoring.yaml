@@ -44,7 +44,7 @@ metadata:
   name: {{ $name }}
   labels: {{ merge (dict) .Values.metrics.rules.labels $labels | toJson }}
 spec:
-  {{- $rules := .Files.Get "files/alerts.yaml" }}
+  {{- $rules := include "fastqueue.file" (list . "files/alerts.yaml") }}
   {{- if $monitor.enabled }}
   {{- $rules = replace `job="fastqueue"` (printf "job=%q" $job) $rules }}
   {{- end }}
@@ -58,5 +58,5 @@ metadata:
   name: {{ $name }}-dashboard
   labels: {{ merge (dict) .Values.metrics.dashboard.labels $labels | toJson }}
 data:
-  fastqueue.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+  fastqueue.json: {{ include "fastqueue.file" (list . "files/dashboard.json") | toJson }}
 {{- end }}

@@ -39,7 +39,7 @@ metadata:
   labels:
     {{- include "fastqueue.labels" . | nindent 4 }}
 data:
-  kubernetes_update.sh: {{ .Files.Get "files/kubernetes_update.sh" | toJson }}
+  kubernetes_update.sh: {{ include "fastqueue.file" (list . "files/kubernetes_update.sh") | toJson }}
 ---
 # Runs before the Job that applies the configuration, which can need the new version.
 apiVersion: batch/v1
