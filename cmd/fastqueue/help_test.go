@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -168,6 +169,9 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 	}
 	for _, tc := range tests {
 		t.Run(tc.line, func(t *testing.T) {
+			if strings.Contains(tc.line, "/proc/") && runtime.GOOS != "linux" {
+				t.Skip("only Linux has /proc")
+			}
 			err := run(t.Context(), strings.Fields(tc.line))
 			if cli.ExitCode(err) != cli.ExitUsage {
 				t.Fatalf("error %v with exit code %d, want %d", err, cli.ExitCode(err), cli.ExitUsage)

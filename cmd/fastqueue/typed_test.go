@@ -49,7 +49,7 @@ func settingsOfServe(t *testing.T, file string) (values map[string]string, stder
 }
 
 func TestValuesMeanTheSameEverywhere(t *testing.T) {
-	t.Setenv("HOME", fixture.WithoutCredentials(t))
+	fixture.WithoutCredentials(t)
 	for _, tc := range []struct{ name, text, want string }{
 		{"backup-every", "1d12h", "36h0m0s"}, {"backup-every", "2w", "336h0m0s"}, {"drain-time", "30", "30s"}, {"drain-time", "600.0", "10m0s"},
 		{"backup-keep", "010", "10"}, {"trailing-logs", "10,000", "10000"}, {"metrics-open", "yes", "true"}, {"segment-bytes", "256K", "256KiB"},

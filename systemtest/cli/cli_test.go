@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -21,7 +22,7 @@ func TestCommandsFromLoginToLogout(t *testing.T) {
 	s.Refused(harness.ExitDenied, "invalid_credentials", "auth", "login", "admin", "--password-file", s.File("wrong", "not the password\n"))
 	s.OK("auth", "login", "admin", "--password-file", s.File("password", harness.AdminPassword+"\n"))
 	for path, want := range map[string]os.FileMode{"": 0o700, harness.LoginFile: 0o600} {
-		info, err := os.Stat(filepath.Join(s.Home, "fastqueue", path))
+		info, err := os.Stat(filepath.Join(fixture.ConfigDir(s.Home), "fastqueue", path))
 		if err != nil || info.Mode().Perm() != want {
 			t.Errorf("mode of %q: %v, %v; want %v", path, info.Mode(), err, want)
 		}
@@ -50,7 +51,7 @@ func TestCommandsFromLoginToLogout(t *testing.T) {
 	}
 	s.OK("auth", "logout")
 	s.Refused(harness.ExitDenied, "fastqueue auth login", "queue", "list")
-	if b, err := os.ReadFile(filepath.Join(s.Home, "fastqueue", harness.LoginFile)); err != nil || strings.Contains(string(b), "token") {
+	if b, err := os.ReadFile(filepath.Join(fixture.ConfigDir(s.Home), "fastqueue", harness.LoginFile)); err != nil || strings.Contains(string(b), "token") {
 		t.Errorf("after logout the file holds %s, %v", b, err)
 	}
 }

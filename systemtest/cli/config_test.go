@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -14,7 +15,7 @@ func TestConfigShow(t *testing.T) {
 	binary := harness.Program(t)
 	file := (&harness.Shell{T: t, Home: t.TempDir()}).File("config.yaml", "data-dir: /srv/q\nurl: [http://a:1, http://b:1]\n")
 	environment := []string{"FASTQUEUE_CONFIG=" + file, "FASTQUEUE_LOG_LEVEL=debug", "FASTQUEUE_JOIN_TOKEN=do-not-show-this", "FASTQUEUE_PERS=x"}
-	stdout, stderr, code := harness.RunProgram(t, binary, environment, "", "config", "show", "serve", "-o", "json")
+	stdout, stderr, code := harness.RunProgram(t, binary, fixture.HomeEnv(t.TempDir(), environment...), "", "config", "show", "serve", "-o", "json")
 	var shown struct {
 		File     string
 		Settings []struct{ Name, Value, Origin string }
@@ -38,7 +39,7 @@ func TestConfigShow(t *testing.T) {
 	if !strings.Contains(stderr, "FASTQUEUE_PEERS?") {
 		t.Errorf("no warning of the slip in a variable: %q", stderr)
 	}
-	stdout, _, _ = harness.RunProgram(t, binary, environment, "", "config", "show")
+	stdout, _, _ = harness.RunProgram(t, binary, fixture.HomeEnv(t.TempDir(), environment...), "", "config", "show")
 	for _, want := range []string{"Configuration file: " + file, "data-dir ", "[http://a:1,http://b:1]", "(not shown)"} {
 		if !strings.Contains(stdout, want) {
 			t.Errorf("all settings do not say %q:\n%s", want, stdout)

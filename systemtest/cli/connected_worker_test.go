@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
@@ -28,7 +29,7 @@ func TestConnectedWorkersOnTheCommandLine(t *testing.T) {
 		})
 	}
 	list("")
-	worker := harness.StartProcess(t, "worker", c.Binary, []string{"FASTQUEUE_TOKEN=" + c.Token(), "XDG_CONFIG_HOME=" + t.TempDir()},
+	worker := harness.StartProcess(t, "worker", c.Binary, fixture.HomeEnv(t.TempDir(), "FASTQUEUE_TOKEN="+c.Token()),
 		append(strings.Fields("receive jobs --follow --concurrency 3 --url "+c.Members[2].URL()), "--exec", "exec sleep 60"))
 	list(`\S+/\d+ +1 +3 +n2 +20\S+Z\n`)
 	c.Members[2].MustKill()

@@ -26,7 +26,7 @@ func TestSecondSignalStopsTheJobsOfAWorker(t *testing.T) {
 	}
 	dir := t.TempDir()
 	path := filepath.Join(dir, "pids")
-	env := []string{"XDG_CONFIG_HOME=" + dir, "FASTQUEUE_TOKEN=" + c.Token()}
+	env := fixture.HomeEnv(dir, "FASTQUEUE_TOKEN="+c.Token())
 	worker := harness.StartProcess(t, "worker", c.Binary, env, []string{"receive", "jobs", "--follow", "--exec", fixture.StubbornJob(path), "--url", n.URL()})
 	pids := fixture.StubbornProcesses(t, path)
 	worker.MustSignal(syscall.SIGINT)
@@ -57,7 +57,7 @@ func TestStoppedWorkerDeletesFinishedMessages(t *testing.T) {
 	}
 	dir := t.TempDir()
 	gate := filepath.Join(dir, "gate")
-	env := []string{"XDG_CONFIG_HOME=" + dir, "FASTQUEUE_TOKEN=" + c.Token()}
+	env := fixture.HomeEnv(dir, "FASTQUEUE_TOKEN="+c.Token())
 	command := `echo began; while [ ! -e ` + gate + ` ]; do sleep 0.05; done; echo finished`
 	worker := harness.StartProcess(t, "worker", c.Binary, env, []string{"receive", "jobs", "--follow", "--exec", command, "--url", n.URL()})
 	worker.Says("began")

@@ -46,7 +46,8 @@ func TestServeRejectsWrongAddresses(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			defaults := []string{"serve", "--data-dir", t.TempDir(), "--http-addr", fixture.FreeAddress(t), "--cluster-addr", fixture.FreeAddress(t)}
-			harness.Refusal(t, harness.StartProcess(t, "serve", binary, harness.Environment(), append(defaults, test.flags...)), test.want)
+			env := fixture.HomeEnv(t.TempDir(), harness.Environment()...)
+			harness.Refusal(t, harness.StartProcess(t, "serve", binary, env, append(defaults, test.flags...)), test.want)
 		})
 	}
 }

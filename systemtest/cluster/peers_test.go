@@ -13,9 +13,9 @@ func TestNodeThatRanAloneWarnsAboutPeers(t *testing.T) {
 	t.Parallel()
 	own := fixture.FreeAddress(t)
 	args := []string{"serve", "--data-dir", t.TempDir(), "--http-addr", fixture.FreeAddress(t), "--cluster-addr", own}
-	alone := harness.StartProcess(t, "alone", harness.Program(t), nil, args)
+	alone := harness.StartProcess(t, "alone", harness.Program(t), fixture.HomeEnv(t.TempDir()), args)
 	alone.Says("FastQueue is running")
 	alone.MustSignal(syscall.SIGTERM)
 	alone.MustWait()
-	harness.StartProcess(t, "with peers", harness.Program(t), nil, append(args, "--peers", own+","+fixture.FreeAddress(t))).Says("only member of its cluster")
+	harness.StartProcess(t, "with peers", harness.Program(t), fixture.HomeEnv(t.TempDir()), append(args, "--peers", own+","+fixture.FreeAddress(t))).Says("only member of its cluster")
 }

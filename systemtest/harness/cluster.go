@@ -14,6 +14,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 const AdminPassword = nodes.AdminPassword
@@ -162,7 +163,7 @@ func (c *Cluster) Run(stdin string, args ...string) (stdout, stderr string, code
 	for _, n := range c.Members {
 		urls = append(urls, n.URL())
 	}
-	environment := []string{"FASTQUEUE_URL=" + strings.Join(urls, ","), "FASTQUEUE_TOKEN=" + c.Token(), "XDG_CONFIG_HOME=" + c.T.TempDir()}
+	environment := fixture.HomeEnv(c.T.TempDir(), "FASTQUEUE_URL="+strings.Join(urls, ","), "FASTQUEUE_TOKEN="+c.Token())
 	return RunProgram(c.T, c.Binary, append(environment, c.Env...), stdin, args...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
 )
 
 // Shell runs the program like a user, with its own home directory.
@@ -24,7 +25,7 @@ type Shell struct {
 func NewShell(t *testing.T, n *Node) *Shell {
 	t.Helper()
 	home := t.TempDir()
-	return &Shell{T: t, Binary: n.Cluster.Binary, Home: home, Env: []string{"XDG_CONFIG_HOME=" + home, "FASTQUEUE_URL=" + n.URL()}}
+	return &Shell{T: t, Binary: n.Cluster.Binary, Home: home, Env: fixture.HomeEnv(home, "FASTQUEUE_URL="+n.URL())}
 }
 
 // CommandResult is the result of a command.

@@ -16,7 +16,7 @@ func TestFirstMessageInTwoCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := &harness.Shell{T: t, Binary: harness.Program(t), Home: t.TempDir(), Dir: dir}
-	s.Env = []string{"XDG_CONFIG_HOME=" + s.Home, "FASTQUEUE_HTTP_ADDR=" + fixture.FreeAddress(t), "FASTQUEUE_CLUSTER_ADDR=" + fixture.FreeAddress(t)}
+	s.Env = fixture.HomeEnv(s.Home, "FASTQUEUE_HTTP_ADDR="+fixture.FreeAddress(t), "FASTQUEUE_CLUSTER_ADDR="+fixture.FreeAddress(t))
 	node := harness.StartProcess(t, "serve", "sh", s.Env, []string{"-c", "cd " + dir + " && exec " + s.Binary + " serve"})
 	node.Says("add a node")
 

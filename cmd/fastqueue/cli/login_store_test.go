@@ -64,8 +64,8 @@ func TestLoginBelongsToItsAddresses(t *testing.T) {
 }
 
 func TestOnlyItsOwnerReadsALogin(t *testing.T) {
-	home := fixture.WithoutCredentials(t)
-	dir := filepath.Join(home, "fastqueue")
+	configDir := fixture.WithoutCredentials(t)
+	dir := filepath.Join(configDir, "fastqueue")
 	if err := os.Mkdir(dir, 0o755); err != nil { // like a user who creates it for a configuration file
 		t.Fatal(err)
 	}
@@ -150,12 +150,12 @@ func withoutWriting(s *LoginStore) (warnings *[]string) {
 }
 
 func TestLoginWorksOnAReadOnlyDisk(t *testing.T) {
-	home := fixture.WithoutCredentials(t)
+	configDir := fixture.WithoutCredentials(t)
 	keepLogin(t, "ada", "fresh", "http://a:1")
-	if err := os.Remove(filepath.Join(home, "fastqueue", loginLockFile)); err != nil {
+	if err := os.Remove(filepath.Join(configDir, "fastqueue", loginLockFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(filepath.Join(home, "fastqueue", loginLockFile), 0o500); err != nil { // can't be opened for writing
+	if err := os.Mkdir(filepath.Join(configDir, "fastqueue", loginLockFile), 0o500); err != nil { // can't be opened for writing
 		t.Fatal(err)
 	}
 	s := testLoginStore(t, "http://a:1")

@@ -88,7 +88,11 @@ func TestPrecedence(t *testing.T) {
 
 func TestConfigurationFileOfTheUser(t *testing.T) {
 	root, got := probe(t)
-	dir := filepath.Join(os.Getenv("XDG_CONFIG_HOME"), "fastqueue")
+	configDir, err := os.UserConfigDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(configDir, "fastqueue")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

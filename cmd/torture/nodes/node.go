@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -55,7 +56,9 @@ func (n *Node) Start() error {
 	}
 	line := append(append(append([]string{}, n.Prefix...), binary), args...)
 	cmd := exec.Command(line[0], line[1:]...)
-	cmd.Env = append(append(os.Environ(), Environment()...), n.Env...)
+	home := filepath.Join(n.c.Dir, "home") // hides the developer's configuration file
+	cmd.Env = append(os.Environ(), "HOME="+home, "XDG_CONFIG_HOME="+home)
+	cmd.Env = append(append(cmd.Env, Environment()...), n.Env...)
 	return n.StartCommand(cmd)
 }
 

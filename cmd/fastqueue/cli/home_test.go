@@ -1,0 +1,9 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+func TestMain(m *testing.M) { fixture.RunInEmptyHome(m) }

@@ -1,0 +1,9 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/fastqueue/fastqueue/systemtest/fixture"
+)
+
+func TestMain(m *testing.M) { fixture.RunInEmptyHome(m) }
