@@ -49,6 +49,9 @@ func TestSystemReleasedAlerts(t *testing.T) {
 			outputOf(t, c.withKey(python(t, todaysSource(t), "testdata/celery_long_chord.py"), key))
 		case release.Level3:
 			c.addStandby()
+		case release.Level4:
+			s.setQuota("full", client.QuotaUpdate{MaxBytes: new(int64(100))})
+			want.add("FastQueueQuotaNearLimit for the cluster")
 		}
 		firing := firingAlerts(t, commit, c.scrapeSettled())
 		for _, alert := range firing.without(want) {

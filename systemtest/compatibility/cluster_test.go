@@ -52,6 +52,9 @@ func (c *cluster) hasLevel2Data() bool { return c.origin != release.Level1 }
 // hasLevel3Data reports whether the cluster has had steps, topics and standbys from its start.
 func (c *cluster) hasLevel3Data() bool { return releasedSince(c.origin, release.Level3) }
 
+// hasLevel4Data reports whether the cluster has had quotas, stops and notices from its start.
+func (c *cluster) hasLevel4Data() bool { return releasedSince(c.origin, release.Level4) }
+
 // connect returns a client for all nodes.
 func (c *cluster) connect(config client.Config) *client.Client {
 	c.t.Helper()

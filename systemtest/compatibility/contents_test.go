@@ -5,6 +5,7 @@ package compatibility
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"regexp"
 	"slices"
@@ -13,6 +14,9 @@ import (
 
 // changing are the fields that change with time or by reading.
 var changing = []string{"oldest_message_age", "long_polls", "last_used", "count"}
+
+// ofStall matches the facts about what a stalled queue delivers, which can depend on the level.
+var ofStall = regexp.MustCompile(regexp.QuoteMeta(stalledQueue) + `\]\.(stalled|held_back|demand) = `)
 
 // contents returns everything that the API shows of the stored data, with a fact for each value. A later version can show more.
 func (c *cluster) contents() facts {
@@ -57,6 +61,10 @@ func (c *cluster) contents() facts {
 			}
 		}
 	}
+	if c.hasLevel4Data() {
+		read(http.MethodGet, "/v1/quotas", "")
+		maps.DeleteFunc(f, func(fact string, _ bool) bool { return ofStall.MatchString(fact) })
+	}
 	return f.requireSome(c.t, 500)
 }
 
@@ -74,7 +82,7 @@ func (f facts) addJSON(at string, value any) {
 		for i, item := range value {
 			var key any = i
 			object, _ := item.(map[string]any)
-			for _, field := range []string{"id", "username", "name"} {
+			for _, field := range []string{"id", "username", "name", "prefix"} {
 				if object[field] != nil {
 					key, named = object[field], true
 				}

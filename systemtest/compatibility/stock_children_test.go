@@ -62,10 +62,11 @@ func (s *workflowStock) finishDeadParents() {
 		equal(s.t, "the child of "+p.name+" keeps its ID", p.child.MessageID == deadID, revives)
 		s.finishChild(p.childQueue, p.child)
 		s.receiveNothing(p.childQueue, "all children of the call have ended")
+		hasAppended := p.diesTwice && !s.c.hasLevel4Data() // in its first retry
 		switch {
-		case revives && !p.diesTwice:
+		case revives && !hasAppended:
 			s.finish(p.name, call, good, retried)
-		case revives || !p.diesTwice:
+		case revives || !hasAppended:
 			s.finish(p.name, voidCall, good, voidChild, call, retried)
 		default:
 			s.finish(p.name, voidCall, good, voidChild, voidCall, voidChild, call, retried)

@@ -49,6 +49,7 @@ type stock struct {
 
 	level2 *level2Stock // nil: the release is older
 	level3 *level3Stock // nil: the release is older
+	level4 *level4Stock // nil: the release is older
 }
 
 func (c *cluster) newStock(name string) *stock {
@@ -65,6 +66,9 @@ func (c *cluster) newStock(name string) *stock {
 	}
 	if c.hasLevel3Data() {
 		s.level3 = newLevel3Stock(s)
+	}
+	if c.hasLevel4Data() {
+		s.level4 = newLevel4Stock(s)
 	}
 	return s
 }

@@ -23,6 +23,9 @@ func (s *stock) use() {
 
 // useRestored checks what also survives a restore, which starts a cluster with new keys.
 func (s *stock) useRestored() {
+	if s.level4 != nil {
+		s.level4.makeRoomForNotice()
+	}
 	s.useCredentials()
 	s.useKeys()
 	s.useOrder()
@@ -32,6 +35,9 @@ func (s *stock) useRestored() {
 	}
 	if s.level3 != nil {
 		s.level3.useData()
+	}
+	if s.level4 != nil {
+		s.level4.useData()
 	}
 }
 
