@@ -56,9 +56,13 @@ var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
 // releasedValues returns values files for the chart of a release, by name.
 func releasedValues(t *testing.T, commit string) map[string]string {
 	source := release.Source(t, commit)
+	tested := "systemtest/testdata/helm_values.yaml"
+	if releasedSince(commit, release.Level4) {
+		tested = "systemtest/deploy/testdata/helm_values.yaml"
+	}
 	all := map[string]string{
 		"values.yaml":      readFile(t, source, chart, "values.yaml"),
-		"helm_values.yaml": readFile(t, source, "systemtest/testdata/helm_values.yaml"),
+		"helm_values.yaml": readFile(t, source, tested),
 	}
 	blocks := yamlBlock.FindAllStringSubmatch(readFile(t, source, "docs/kubernetes.md"), -1)
 	if len(blocks) == 0 {

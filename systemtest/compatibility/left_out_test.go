@@ -26,12 +26,12 @@ const (
 var leftOut = []omission{
 	{
 		reason:  "They test private modules.",
-		commits: []string{release.Level2, release.Level3},
+		commits: []string{release.Level2, release.Level3, release.Level4},
 		tests:   []releasedTest{{file: pytestDir + "test_http.py"}},
 	},
 	{
 		reason:  "They test private modules.",
-		commits: []string{release.Level3},
+		commits: []string{release.Level3, release.Level4},
 		tests: []releasedTest{
 			{file: pytestDir + "test_gate.py"},
 			{file: pytestDir + "test_slots.py"},
@@ -42,9 +42,17 @@ var leftOut = []omission{
 		},
 	},
 	{
+		reason:  "They test private modules.",
+		commits: []string{release.Level4},
+		tests: []releasedTest{
+			{file: pytestDir + "test_old_cluster.py"},
+			{pytestDir + "test_option_names.py", "test_each_option_has_its_name"},
+		},
+	},
+	{
 		reason: "Their fixtures import a private name, and Django 6 needs a newer Python than the " +
 			"one that the library's tools are installed for.",
-		commits: []string{release.Level2, release.Level3},
+		commits: []string{release.Level2, release.Level3, release.Level4},
 		tests: []releasedTest{
 			{file: "sdk/python/django_tests/test_failures.py"},
 			{file: "sdk/python/django_tests/test_tasks.py"},
@@ -88,7 +96,7 @@ var leftOut = []omission{
 	},
 	{
 		reason:  "They compare files of the repository with each other, and do not use the library.",
-		commits: []string{release.Level3},
+		commits: []string{release.Level3, release.Level4},
 		tests: []releasedTest{
 			{file: "client/explanation_test.go"},
 			{pytestDir + "test_explanations.py", "test_the_django_backend_explains_its_options"},
@@ -123,7 +131,7 @@ func isFileLeftOut(commit, file string) bool {
 	return slices.Contains(testsLeftOut(commit, file), "")
 }
 
-func TestSystemQuickLeftOutTestsExist(t *testing.T) {
+func TestSystemLeftOutTestsExist(t *testing.T) {
 	t.Parallel()
 	for _, entry := range leftOut {
 		if entry.reason == "" || len(entry.commits) == 0 {

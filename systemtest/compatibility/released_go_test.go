@@ -23,6 +23,7 @@ func TestSystemReleasedGoTests(t *testing.T) {
 		"client": release.Schema2,
 		// In version 0.3, all tests of clienttest use private names.
 		"client/clienttest":    release.Level3,
+		"client/app":           release.Level4,
 		"sdk/go/otelfastqueue": release.Level2,
 	} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {

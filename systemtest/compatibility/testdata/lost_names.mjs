@@ -44,7 +44,12 @@ for (const [i, [path, entry]] of entries.entries()) {
   for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(old.getSourceFile(roots[i])))) {
     const { name } = exported;
     const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
-    if (symbol.flags & ts.SymbolFlags.Value) statements.push([name, `New${i}.${name} satisfies typeof Old${i}.${name};`]);
+    const isOnlyType = exported.declarations.some(ts.isTypeOnlyExportDeclaration);
+    if (symbol.flags & ts.SymbolFlags.Value && !isOnlyType) {
+      // No two unique symbols have the same type.
+      const isUnique = checker.getTypeOfSymbol(symbol).flags & ts.TypeFlags.UniqueESSymbol;
+      statements.push([name, `New${i}.${name} satisfies ${isUnique ? "symbol" : `typeof Old${i}.${name}`};`]);
+    }
     if (!(symbol.flags & ts.SymbolFlags.Type)) continue;
 
     const parameters = symbol.declarations[0].typeParameters?.map((one, n) => one.constraint?.getText() ?? `"${n}"`);
