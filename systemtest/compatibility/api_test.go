@@ -25,8 +25,17 @@ var apiExceptions = map[string][]string{
 // The tests of httpd compare each version's OpenAPI document and table of errors with its handlers.
 func TestSystemQuickRoutesFieldsAndErrors(t *testing.T) {
 	t.Parallel()
+	compareAPI(t, latestRelease)
+}
+
+func TestSystemOlderRoutesFieldsAndErrors(t *testing.T) {
+	t.Parallel()
+	compareAPI(t, olderReleasesFrom(release.Schema2))
+}
+
+func compareAPI(t *testing.T, commits releases) {
 	today := describeAPI(t, harness.Program(t), todaysSource(t))
-	eachRelease(t, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		released := describeAPI(t, release.Program(t, commit), release.Source(t, commit))
 		lost := released.facts.requireSome(t, 300).without(today.facts)
 		for _, field := range today.required.without(released.required) {

@@ -45,7 +45,12 @@ var clientExceptions = map[string][]string{
 
 func TestSystemQuickClientNames(t *testing.T) {
 	t.Parallel()
-	comparePackage(t, "client", release.Schema2, clientExceptions)
+	comparePackage(t, "client", latestRelease, clientExceptions)
+}
+
+func TestSystemOlderGoClientNames(t *testing.T) {
+	t.Parallel()
+	comparePackage(t, "client", olderReleasesFrom(release.Schema2), clientExceptions)
 }
 
 func TestSystemNamesOfOtherGoPackages(t *testing.T) {
@@ -53,7 +58,7 @@ func TestSystemNamesOfOtherGoPackages(t *testing.T) {
 	for _, dir := range []string{"client/clienttest", "sdk/go/otelfastqueue"} {
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			t.Parallel()
-			comparePackage(t, dir, release.Level2, nil)
+			comparePackage(t, dir, releasesFrom(release.Level2), nil)
 		})
 	}
 }
@@ -75,9 +80,9 @@ func TestSystemNamesOfTheGoModule(t *testing.T) {
 	})
 }
 
-// comparePackage compares the exported names of a Go package with those of each release from first on.
-func comparePackage(t *testing.T, dir, first string, exceptions map[string][]string) {
-	eachReleaseInParallel(t, first, func(t *testing.T, commit string) {
+// comparePackage compares the exported names of a Go package with those of some releases.
+func comparePackage(t *testing.T, dir string, commits releases, exceptions map[string][]string) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		reportLost(t, lostGoNames(t, commit, dir), exceptions[commit])
 	})
 }
@@ -101,14 +106,32 @@ func lostGoNames(t *testing.T, commit, dir string) (lost []string) {
 
 func TestSystemQuickReleasedClientWithTodaysNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Schema2, func(t *testing.T, commit string) {
+	runReleasedClients(t, latestRelease)
+}
+
+func TestSystemOlderGoClientsWithTodaysNode(t *testing.T) {
+	t.Parallel()
+	runReleasedClients(t, olderReleasesFrom(release.Schema2))
+}
+
+func runReleasedClients(t *testing.T, commits releases) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		runUsersProgram(t, commit, release.Source(t, commit), harness.Program(t))
 	})
 }
 
 func TestSystemQuickTodaysClientWithReleasedNode(t *testing.T) {
 	t.Parallel()
-	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) {
+	runTodaysClient(t, latestRelease)
+}
+
+func TestSystemOlderNodesWithTodaysGoClient(t *testing.T) {
+	t.Parallel()
+	runTodaysClient(t, olderReleasesFrom(release.Level1))
+}
+
+func runTodaysClient(t *testing.T, commits releases) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		runUsersProgram(t, commit, todaysSource(t), release.Program(t, commit))
 	})
 }

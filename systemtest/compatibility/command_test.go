@@ -38,13 +38,23 @@ var choices = map[string][]string{
 		"restore --log-store=wal --log-store=bolt",
 	},
 	release.Level3: {"send --if-exists=ignore --if-exists=replace --if-exists=update"},
+	release.Level4: {"send --if-exists=once --if-exists=signal"},
 }
 
 // Nothing here runs a command: each command line has --help.
 func TestSystemQuickCommandsAndFlags(t *testing.T) {
 	t.Parallel()
+	compareCommands(t, latestRelease)
+}
+
+func TestSystemOlderCommandsAndFlags(t *testing.T) {
+	t.Parallel()
+	compareCommands(t, olderReleasesFrom(release.Schema2))
+}
+
+func compareCommands(t *testing.T, commits releases) {
 	today := &cli{t: t, program: harness.Program(t), pages: map[string]helpPage{}}
-	eachRelease(t, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		today.t = t
 		released := &cli{t: t, program: release.Program(t, commit), pages: map[string]helpPage{}}
 		lost := released.lostIn(today, nil)
@@ -166,9 +176,18 @@ func (c *cli) lostIn(other *cli, path []string) (lost []string) {
 // A setting is a key of the configuration file, and a variable.
 func TestSystemQuickSettings(t *testing.T) {
 	t.Parallel()
+	compareSettings(t, latestRelease)
+}
+
+func TestSystemOlderSettings(t *testing.T) {
+	t.Parallel()
+	compareSettings(t, olderReleasesFrom(release.Schema2))
+}
+
+func compareSettings(t *testing.T, commits releases) {
 	today := harness.Program(t)
 	listed, topics := settingsOf(t, today), helpTopics(t, today)
-	eachRelease(t, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		program := release.Program(t, commit)
 		lost := helpTopics(t, program).without(topics)
 		for name, value := range settingsOf(t, program) {

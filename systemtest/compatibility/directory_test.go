@@ -24,14 +24,9 @@ func TestSystemQuickDirectoryAfterKill(t *testing.T) {
 
 func TestSystemOlderDirectoryAfterKill(t *testing.T) {
 	t.Parallel()
-	for _, commit := range release.Commits {
-		if commit != release.Schema2 && commit != release.Latest {
-			t.Run(commit, func(t *testing.T) {
-				t.Parallel()
-				openDirectoriesOf(t, commit, "wal", (*cluster).kill)
-			})
-		}
-	}
+	olderReleasesFrom(release.Level1).eachInParallel(t, func(t *testing.T, commit string) {
+		openDirectoriesOf(t, commit, "wal", (*cluster).kill)
+	})
 }
 
 func TestSystemDirectoryAfterKillWithBolt(t *testing.T) {
@@ -94,16 +89,21 @@ func openDirectoriesOf(t *testing.T, commit, logStore string, end func(*cluster,
 
 func TestSystemQuickBackup(t *testing.T) {
 	t.Parallel()
-	restoreBackup(t, "wal")
+	restoreBackup(t, latestRelease, "wal")
+}
+
+func TestSystemOlderBackup(t *testing.T) {
+	t.Parallel()
+	restoreBackup(t, olderReleasesFrom(release.Level1), "wal")
 }
 
 func TestSystemBackupWithBolt(t *testing.T) {
 	t.Parallel()
-	restoreBackup(t, "bolt")
+	restoreBackup(t, releasesFrom(release.Level1), "bolt")
 }
 
-func restoreBackup(t *testing.T, logStore string) {
-	eachReleaseInParallel(t, release.Level1, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
+func restoreBackup(t *testing.T, commits releases, logStore string) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) { restoreBackupOf(t, commit, logStore) })
 }
 
 func restoreBackupOf(t *testing.T, commit, logStore string) {

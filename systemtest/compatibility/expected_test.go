@@ -73,10 +73,10 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"worker.test.mjs: follow-up jobs are sent only with a success",
 		intended, "The test expects an error for 11 follow-up jobs, and the limit is now 500."},
-	{"TestSystemQuickTypeScriptNames", release.Level2,
+	{"TestSystemOlderTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:6:",
 		irreparable, "Job has ten more required members, which a user's fake lacks."},
-	{"TestSystemQuickTypeScriptNames", release.Level2,
+	{"TestSystemOlderTypeScriptNames", release.Level2,
 		"151b220-fakes.mts:22: Property 'errors' is missing",
 		irreparable, "JobStatus has one more required member, which a user's fake lacks."},
 

@@ -16,7 +16,7 @@ const japicmp = "com.github.siom79.japicmp:japicmp:0.27.0"
 
 func TestSystemJavaProgramWithOtherNodes(t *testing.T) {
 	t.Parallel()
-	bothWays(t, release.Level3, runJavaProgram)
+	bothWays(t, releasesFrom(release.Level3), runJavaProgram)
 }
 
 // The program expects nothing that its own release did not do.

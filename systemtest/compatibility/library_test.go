@@ -19,8 +19,17 @@ import (
 
 func TestSystemQuickPythonNames(t *testing.T) {
 	t.Parallel()
+	comparePythonNames(t, latestRelease)
+}
+
+func TestSystemOlderPythonNames(t *testing.T) {
+	t.Parallel()
+	comparePythonNames(t, olderReleasesFrom(release.Level2))
+}
+
+func comparePythonNames(t *testing.T, commits releases) {
 	today := todaysSource(t)
-	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		lost := outputOf(t, python(t, today, "testdata/lost_names.py", release.Source(t, commit), today))
 		reportLost(t, slices.Collect(strings.Lines(lost)), nil)
 		cache := filepath.Join(today, "sdk/python/.mypy_cache")
@@ -30,9 +39,17 @@ func TestSystemQuickPythonNames(t *testing.T) {
 
 func TestSystemQuickTypeScriptNames(t *testing.T) {
 	t.Parallel()
-	expected := expectFailures(t)
+	compareTypeScriptNames(t, latestRelease, expectFailures(t))
+}
+
+func TestSystemOlderTypeScriptNames(t *testing.T) {
+	t.Parallel()
+	compareTypeScriptNames(t, olderReleasesFrom(release.Level2), expectFailures(t))
+}
+
+func compareTypeScriptNames(t *testing.T, commits releases, expected *expectations) {
 	today := typeScriptPackage(t, todaysSource(t))
-	eachReleaseInParallel(t, release.Level2, func(t *testing.T, commit string) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		expected.report(t, commit, lostTypeScriptNames(t, commit, today)...)
 	})
 }
@@ -54,19 +71,9 @@ func lostTypeScriptNames(t *testing.T, commit, library string) []string {
 	return slices.Collect(strings.Lines(lost))
 }
 
-// eachReleaseInParallel runs a parallel subtest for each release from first on.
-func eachReleaseInParallel(t *testing.T, first string, test func(t *testing.T, commit string)) {
-	for _, commit := range release.Commits[slices.Index(release.Commits, first):] {
-		t.Run(commit, func(t *testing.T) {
-			t.Parallel()
-			test(t, commit)
-		})
-	}
-}
-
 // bothWays combines the libraries of each release with today's node, and today's libraries with its node.
-func bothWays(t *testing.T, first string, test func(t *testing.T, commit, source, node string)) {
-	eachReleaseInParallel(t, first, func(t *testing.T, commit string) {
+func bothWays(t *testing.T, commits releases, test func(t *testing.T, commit, source, node string)) {
+	commits.eachInParallel(t, func(t *testing.T, commit string) {
 		t.Run("released library", func(t *testing.T) {
 			t.Parallel()
 			test(t, commit, release.Source(t, commit), harness.Program(t))
@@ -80,7 +87,12 @@ func bothWays(t *testing.T, first string, test func(t *testing.T, commit, source
 
 func TestSystemQuickLibrariesWithOtherNodes(t *testing.T) {
 	t.Parallel()
-	bothWays(t, release.Level2, runLibraryPrograms)
+	bothWays(t, latestRelease, runLibraryPrograms)
+}
+
+func TestSystemOlderPythonAndTypeScriptWithOtherNodes(t *testing.T) {
+	t.Parallel()
+	bothWays(t, olderReleasesFrom(release.Level2), runLibraryPrograms)
 }
 
 // The programs expect nothing that their own release did not do.

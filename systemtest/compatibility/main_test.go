@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/fastqueue/fastqueue/systemtest/harness"
-	"github.com/fastqueue/fastqueue/systemtest/release"
 )
 
 // tree is the root of the working tree.
@@ -40,18 +39,6 @@ func todaysSource(t *testing.T) string {
 	return get(filepath.Abs(tree))(t)
 }
 
-// eachRelease runs a subtest for each released commit.
-func eachRelease(t *testing.T, test func(t *testing.T, commit string)) {
-	eachReleaseFrom(t, release.Commits[0], test)
-}
-
-// eachReleaseFrom leaves out the releases before first.
-func eachReleaseFrom(t *testing.T, first string, test func(t *testing.T, commit string)) {
-	for _, commit := range release.Commits[slices.Index(release.Commits, first):] {
-		t.Run(commit, func(t *testing.T) { test(t, commit) })
-	}
-}
-
 // eachLogStore runs a parallel subtest for each log store.
 func eachLogStore(t *testing.T, test func(t *testing.T, logStore string)) {
 	for _, logStore := range []string{"wal", "bolt"} {
@@ -60,11 +47,6 @@ func eachLogStore(t *testing.T, test func(t *testing.T, logStore string)) {
 			test(t, logStore)
 		})
 	}
-}
-
-// releasedSince reports whether a commit is the release first or a later one.
-func releasedSince(commit, first string) bool {
-	return slices.Index(release.Commits, commit) >= slices.Index(release.Commits, first)
 }
 
 // facts is a set of statements about a version, such as "GET /v1/queues exists".

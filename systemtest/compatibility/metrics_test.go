@@ -30,9 +30,18 @@ var metricExceptions = map[string][]string{
 
 func TestSystemQuickMetrics(t *testing.T) {
 	t.Parallel()
+	compareMetrics(t, latestRelease)
+}
+
+func TestSystemOlderMetrics(t *testing.T) {
+	t.Parallel()
+	compareMetrics(t, olderReleasesFrom(release.Schema2))
+}
+
+func compareMetrics(t *testing.T, commits releases) {
 	scraped := scrapeMetrics(t, harness.Program(t))
 	documented := documentedMetrics(t, todaysSource(t))
-	eachRelease(t, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		released := scrapeMetrics(t, release.Program(t, commit))
 		lost := released.without(scraped)
 		// One idle node lacks some metrics, such as those of its peers. Each version's tests compare the tables with its code.

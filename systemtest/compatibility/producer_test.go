@@ -45,7 +45,7 @@ func (c *cluster) requestsOf(t *testing.T, language, source, mode string) (reque
 	return requests
 }
 
-func TestSystemQuickProducersWithOlderClusters(t *testing.T) {
+func TestSystemPythonAndTypeScriptProducersAtLevel2(t *testing.T) {
 	t.Parallel()
 	c := startReleased(t, release.Level2, 1)
 	check := func(t *testing.T) {
@@ -67,13 +67,23 @@ func TestSystemQuickProducersWithOlderClusters(t *testing.T) {
 	c.waitLevel(2)
 }
 
-// A producer that uses nothing new sends the requests of version 0.4, which its nodes understand.
-func TestSystemPythonAndTypeScriptProducersAtLevel3(t *testing.T) {
+func TestSystemQuickProducers(t *testing.T) {
 	t.Parallel()
-	c := startReleased(t, release.Level3, 1)
+	latestRelease.eachInParallel(t, compareProducers)
+}
+
+func TestSystemOlderPythonAndTypeScriptProducers(t *testing.T) {
+	t.Parallel()
+	olderReleasesFrom(release.Level3).eachInParallel(t, compareProducers)
+}
+
+// compareProducers checks that a producer that uses nothing new sends the requests of a release,
+// which the nodes of that release understand.
+func compareProducers(t *testing.T, commit string) {
+	c := startReleased(t, commit, 1)
 	check := func(t *testing.T) {
 		for _, language := range []string{"python", "typescript"} {
-			released := c.requestsOf(t, language, release.Source(t, release.Level3), "old")
+			released := c.requestsOf(t, language, release.Source(t, commit), "old")
 			today := c.requestsOf(t, language, todaysSource(t), "old")
 			if len(released) < 10 || !slices.Equal(today, released) {
 				t.Errorf("%s sends\n%s\nwant\n%s", language, strings.Join(today, "\n"), strings.Join(released, "\n"))
@@ -83,6 +93,6 @@ func TestSystemPythonAndTypeScriptProducersAtLevel3(t *testing.T) {
 	t.Run("released node", check)
 	c.stop(c.Nodes...)
 	c.start(harness.Program(t), c.Nodes...)
-	t.Run("today's node at level 3", check)
-	c.waitLevel(3)
+	t.Run("today's node at the released level", check)
+	c.waitLevel(releasedLevel(t, commit))
 }

@@ -17,6 +17,15 @@ const chart = "deploy/helm/fastqueue"
 
 func TestSystemQuickHelmValues(t *testing.T) {
 	t.Parallel()
+	compareHelmValues(t, latestRelease)
+}
+
+func TestSystemOlderHelmValues(t *testing.T) {
+	t.Parallel()
+	compareHelmValues(t, olderReleasesFrom(release.Level2))
+}
+
+func compareHelmValues(t *testing.T, commits releases) {
 	defaults := func(t *testing.T, source string) facts {
 		var values map[string]any
 		must(t, yaml.Unmarshal([]byte(readFile(t, source, chart, "values.yaml")), &values))
@@ -24,7 +33,7 @@ func TestSystemQuickHelmValues(t *testing.T) {
 		f.addJSON("default ", values)
 		return f.requireSome(t, 50)
 	}
-	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) {
+	commits.each(t, func(t *testing.T, commit string) {
 		reportLost(t, defaults(t, release.Source(t, commit)).without(defaults(t, todaysSource(t))), nil)
 		compareSchema(t, commit, chart+"/values.schema.json")
 	})
@@ -32,7 +41,16 @@ func TestSystemQuickHelmValues(t *testing.T) {
 
 func TestSystemQuickFilesOfApply(t *testing.T) {
 	t.Parallel()
-	eachReleaseFrom(t, release.Level2, func(t *testing.T, commit string) { compareSchema(t, commit, "docs/apply.schema.json") })
+	compareFilesOfApply(t, latestRelease)
+}
+
+func TestSystemOlderFilesOfApply(t *testing.T) {
+	t.Parallel()
+	compareFilesOfApply(t, olderReleasesFrom(release.Level2))
+}
+
+func compareFilesOfApply(t *testing.T, commits releases) {
+	commits.each(t, func(t *testing.T, commit string) { compareSchema(t, commit, "docs/apply.schema.json") })
 }
 
 // compareSchema fails if today's JSON Schema may reject a file that the release accepts. It cannot tell whether another pattern
