@@ -80,6 +80,20 @@ var expectedFailures = []expectedFailure{
 		"151b220-fakes.mts:22: Property 'errors' is missing",
 		irreparable, "JobStatus has one more required member, which a user's fake lacks."},
 
+	// The lines of the upgrade guide in admittedBreaks
+	{"TestSystemBreakOnAFullDisk", release.Level3,
+		"1/5 of the reserve rejects [follow-up child]",
+		irreparable, diskStages},
+	{"TestSystemBreakOnAFullDisk", release.Level3,
+		"1/10 of the reserve rejects [follow-up child step result]",
+		irreparable, diskStages},
+	{"TestSystemBreakOfJavaLifecycleBeans", release.Level3,
+		"PlainBean has not started",
+		irreparable, "An application for 0.5 may start such a bean itself, as without the starter."},
+	{"TestSystemBreakOfWebhooksWithOneAttempt", release.Level3,
+		"each failed request has killed a job",
+		irreparable, "Since 0.5, one attempt means one run, even if all jobs fail."},
+
 	// Helm values and alerts
 	{
 		test: "TestSystemKubernetesReleasedValues", commit: release.Level2,
@@ -109,6 +123,7 @@ var expectedFailures = []expectedFailure{
 
 // The reasons that several entries share.
 const (
+	diskStages       = "The writes of workers could fill the disks of 0.4, which stops the cluster."
 	errorWithoutCode = "A mock's error without a code looks like the page of a proxy, after which a " +
 		"client of 0.4 tries its other addresses."
 	handlerRunsOnce = "The test creates a missing follow-up queue only in the third run of its " +

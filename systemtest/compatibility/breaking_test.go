@@ -1,0 +1,117 @@
+//go:build system
+
+package compatibility
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/systemtest/harness"
+	"github.com/fastqueue/fastqueue/systemtest/release"
+)
+
+// admittedBreaks has the test for each line that the upgrade guide marks as "Breaking:" in the
+// upgrades from version 0.4 and later. The key is a part of that line.
+var admittedBreaks = map[string]string{
+	"disk reserve":            "TestSystemBreakOnAFullDisk",
+	"plain `Lifecycle` beans": "TestSystemBreakOfJavaLifecycleBeans",
+	"with `max_attempts` 1":   "TestSystemBreakOfWebhooksWithOneAttempt",
+}
+
+func TestSystemQuickAdmittedBreaksHaveTests(t *testing.T) {
+	t.Parallel()
+	guide, _, _ := strings.Cut(readFile(t, tree, "docs/upgrading.md"), "\n## Upgrade from 0.3\n")
+	untested := slices.DeleteFunc(strings.Split(guide, "\n"), func(line string) bool {
+		return !strings.Contains(line, "Breaking:")
+	})
+	for part, test := range admittedBreaks {
+		i := slices.IndexFunc(untested, func(line string) bool { return strings.Contains(line, part) })
+		if i < 0 {
+			t.Errorf("docs/upgrading.md marks no line with %q as breaking", part)
+			continue
+		}
+		untested = slices.Delete(untested, i, i+1)
+		if !slices.ContainsFunc(expectedFailures, func(e expectedFailure) bool { return e.test == test }) {
+			t.Errorf("%s needs an entry in expectedFailures", test)
+		}
+	}
+	for _, line := range untested {
+		t.Errorf("this line of docs/upgrading.md needs a test in admittedBreaks: %s", line)
+	}
+}
+
+// A scenario uses the libraries in source and a binary, and returns what has not worked.
+type scenario func(t *testing.T, source, binary string) (failures []string)
+
+// showBreak checks that a scenario works with a release, and has only the expected failures today.
+func showBreak(t *testing.T, expected *expectations, commit string, run scenario) {
+	t.Run(commit, func(t *testing.T) {
+		t.Parallel()
+		for _, failure := range run(t, release.Source(t, commit), release.Program(t, commit)) {
+			t.Errorf("the release itself fails: %s", failure)
+		}
+	})
+	t.Run("today", func(t *testing.T) {
+		t.Parallel()
+		expected.report(t, commit, run(t, todaysSource(t), harness.Program(t))...)
+	})
+}
+
+func TestSystemBreakOfWebhooksWithOneAttempt(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level3, postDuringOutage)
+}
+
+// postDuringOutage relies on a worker that spares last attempts after ten failures in a row.
+func postDuringOutage(t *testing.T, _, binary string) []string {
+	const jobs, failedRequests, failuresOfOutage = 20, 12, 10
+	var requests atomic.Int64
+	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) <= failedRequests {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	defer application.Close()
+	c := newCluster(t, binary, 1)
+	must(t, c.Open(t.Context()))
+	s := &stock{t: t, c: c, api: c.admin()}
+	s.create("hooks", client.QueueSettings{MaxAttempts: 1})
+	get(s.api.SendBatch(t.Context(), "hooks", slices.Repeat([]client.Message{{Body: "{}"}}, jobs)))(t)
+
+	key := get(s.api.CreateAPIKey(t.Context(), "hooks", []string{"receive hooks"}, 0))(t)
+	worker := command(t, binary, "receive", "hooks", "--post", application.URL, "--until-empty")
+	worker.Env = append(worker.Env, "FASTQUEUE_WEBHOOK_SECRET=whsec_"+strings.Repeat("test", 11))
+	out, err := c.withKey(worker, key).CombinedOutput() // failed jobs change the exit code
+	if requests.Load() < jobs {
+		t.Fatalf("the worker ended with %v after %d requests:\n%s", err, requests.Load(), out)
+	}
+	dead := s.details("hooks").Dead
+	if dead <= failuresOfOutage {
+		return nil
+	}
+	equal(t, "dead jobs", dead, failedRequests)
+	return []string{"each failed request has killed a job"}
+}
+
+func TestSystemBreakOfJavaLifecycleBeans(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level3, startLifecycleBeans)
+}
+
+func startLifecycleBeans(t *testing.T, source, binary string) (failures []string) {
+	classPath := slices.DeleteFunc(javaStarter.dependencies(t, source), onlyForBoot4.MatchString)
+	classPath = append(classPath, javaStarter.jar(t, source))
+	out := outputOf(t, javaCommand(t, "-Dfastqueue.program="+binary,
+		"-cp", strings.Join(classPath, ":"), "testdata/LifecycleBeans.java"))
+	for _, bean := range []string{"PlainBean", "SmartBean"} {
+		if !strings.Contains(out, bean+" has started\n") {
+			failures = append(failures, bean+" has not started")
+		}
+	}
+	return failures
+}
