@@ -18,6 +18,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
+	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 var modelTime = flag.Duration("model-time", 0, "how long each test against the model continues with further rounds")

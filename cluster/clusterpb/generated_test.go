@@ -12,6 +12,7 @@ import (
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 // generated contains the methods that protoc-gen-go-vtproto generates.

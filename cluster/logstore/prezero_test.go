@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
 	"pgregory.net/rapid"
+
+	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 // countedFile records how many bytes are written to it, and up to which offset.

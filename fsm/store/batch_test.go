@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 // TestBatchBehavesLikeMap compares random reads, writes and scans of a batch with a map. After each

@@ -7,6 +7,8 @@ import (
 	_ "time/tzdata"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/fastqueue/fastqueue/internal/fixedseed"
 )
 
 // expect checks that a parser returns these values, and errors that contain these words.

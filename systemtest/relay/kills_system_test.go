@@ -38,9 +38,10 @@ func TestSystemRelayKills(t *testing.T) {
 		producing.Go(func() { produceRows(ctx, o.URL(), producer, &commits, &rollbacks) })
 	}
 
+	random := rand.New(rand.NewPCG(1, 1))
 	relays := []*harness.Process{o.relay(), o.relay()}
 	killRelay := func() {
-		i := rand.N(len(relays))
+		i := random.IntN(len(relays))
 		must(t, relays[i].Kill())
 		relays[i] = o.relay()
 	}
@@ -55,10 +56,10 @@ func TestSystemRelayKills(t *testing.T) {
 		},
 	}
 	for range rounds {
-		for _, i := range rand.Perm(len(faults)) {
+		for _, i := range random.Perm(len(faults)) {
 			// Each fault hits relays that are at work.
 			o.Await("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'fastqueue relay'", "2")
-			want := commits.Load() + 20 + rand.Int64N(50)
+			want := commits.Load() + 20 + random.Int64N(50)
 			harness.Eventually(t, "producers commit", func() error {
 				if commits.Load() < want {
 					return fmt.Errorf("%d of %d commits", commits.Load(), want)
@@ -99,6 +100,7 @@ func TestSystemRelayKills(t *testing.T) {
 
 // produceRows runs transactions until ctx ends. They stay open for a random time, so they commit in another order than they insert.
 func produceRows(ctx context.Context, url string, producer int, commits, rollbacks *atomic.Int64) {
+	random := rand.New(rand.NewPCG(2, uint64(producer)))
 	for n := 0; ctx.Err() == nil; nodes.Pause(ctx, 20*time.Millisecond) {
 		conn, err := pgx.Connect(ctx, url+"&application_name=producer")
 		if err != nil {
@@ -109,10 +111,10 @@ func produceRows(ctx context.Context, url string, producer int, commits, rollbac
 			_, err = conn.Exec(ctx, fmt.Sprintf(`BEGIN;
 				WITH made AS (INSERT INTO orders SELECT '%s', '%d/%09d/' || i FROM generate_series(10, %d) i RETURNING *)
 				INSERT INTO fastqueue_outbox (queue, body, message_group) SELECT queue, body, '%[2]d' FROM made ORDER BY body`,
-				[]string{"jobs", "steps"}[rand.N(2)], producer, n, 10+rand.N(20)))
-			nodes.Pause(ctx, rand.N(20*time.Millisecond))
+				[]string{"jobs", "steps"}[random.IntN(2)], producer, n, 10+random.IntN(20)))
+			nodes.Pause(ctx, time.Duration(random.Int64N(int64(20*time.Millisecond))))
 			end, count := "COMMIT", commits
-			if rand.N(3) == 0 {
+			if random.IntN(3) == 0 {
 				end, count = "ROLLBACK", rollbacks
 			}
 			if err == nil {
