@@ -14,7 +14,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN mkdir -p /out/ && scripts/licenses.sh >/out/LICENSES.txt
-# The flags are the same in scripts/release.sh, so both builds share Go's cache.
+# These are the settings of scripts/go.sh, so both builds share Go's cache.
 RUN CGO_ENABLED=0 go build -trimpath -tags nomsgpack -ldflags=-s -o /out/fastqueue ./cmd/fastqueue
 # A new volume gets the owner of /data. "restore --check" writes to /tmp, as any user. COPY keeps the mode only of subdirectories.
 RUN mkdir -p /out/data /out/root/tmp && chmod 1777 /out/root/tmp

@@ -11,14 +11,14 @@ times=${2:-2}
 mkdir "$1" # a new directory, so that no older round counts
 out=$(realpath "$1")
 cd "$(dirname "$0")/.."
-go build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
-go build -o "$out/torture" ./cmd/torture
+scripts/go.sh build -tags faultclock -o "$out/fastqueue" ./cmd/fastqueue
+scripts/go.sh build -o "$out/torture" ./cmd/torture
 
 last_release=4f776c21
 source=${XDG_CACHE_HOME:-$HOME/.cache}/fastqueue/faults-$last_release # always the same path, for the build cache
 mkdir -p "$source"
 git archive "$last_release" | tar --extract --directory "$source"
-go -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
+scripts/go.sh -C "$source" build -buildvcs=false -o "$out/released" ./cmd/fastqueue
 
 # Prints the names of the faults from $1 to $2 in the order of "torture list", except for those with their own rounds.
 between() { "$out/torture" list | cut -d' ' -f1 | sed -n "/^upgrade\$/d; /^distant-nodes\$/d; /^$1\$/,/^$2\$/p" | paste -sd,; }

@@ -77,9 +77,9 @@ scripts/release_libraries.sh "$out"
 scripts/release_java.sh "$out"
 for platform in "${platforms[@]}"; do
   os=${platform%/*} arch=${platform#*/}
-  # The settings of this machine must not change the result. nomsgpack leaves out a codec of gin that no route uses.
-  env GOFLAGS= GOEXPERIMENT= GOAMD64=v1 GOARM64=v8.0 CGO_ENABLED=0 GOOS="$os" GOARCH="$arch" \
-    go build -trimpath -buildvcs=false -tags nomsgpack -ldflags=-s -o "$out/fastqueue-$version-$os-$arch" ./cmd/fastqueue
+  # The settings of this machine must not change the result.
+  env GOFLAGS= GOEXPERIMENT= GOAMD64=v1 GOARM64=v8.0 GOOS="$os" GOARCH="$arch" \
+    scripts/go.sh build -buildvcs=false -ldflags=-s -o "$out/fastqueue-$version-$os-$arch" ./cmd/fastqueue
   build_archive "fastqueue-$version-$os-$arch"
   if [[ $os == linux ]]; then
     scripts/release_packages.sh "$version" "$out" "$arch"

@@ -202,7 +202,7 @@ func (o *runOptions) nodeFlags(seed uint64) []string {
 func (o *runOptions) printFailure(out io.Writer, r *trial.Result, dir string) {
 	printViolations(out, r)
 	fmt.Fprintf(out, "data and logs: %s\n", dir)
-	fmt.Fprintf(out, "repeat: go run ./cmd/torture run --seed %d --log-store %s --fault %s --injections %d --nodes %d", r.Seed, r.LogStore, strings.Join(o.faults, ","), o.injections, o.nodes)
+	fmt.Fprintf(out, "repeat: scripts/go.sh run ./cmd/torture run --seed %d --log-store %s --fault %s --injections %d --nodes %d", r.Seed, r.LogStore, strings.Join(o.faults, ","), o.injections, o.nodes)
 	if !o.smallLogs {
 		fmt.Fprint(out, " --small-logs=false")
 	}

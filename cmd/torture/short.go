@@ -41,7 +41,7 @@ func newShortCommand() *cobra.Command {
 				}
 				if r.Err() != nil {
 					printViolations(c.OutOrStdout(), r)
-					fmt.Fprintf(c.OutOrStdout(), "data and logs: %s\nrepeat: go run ./cmd/torture short --seed %d\n", dir, r.Seed)
+					fmt.Fprintf(c.OutOrStdout(), "data and logs: %s\nrepeat: scripts/go.sh run ./cmd/torture short --seed %d\n", dir, r.Seed)
 					return errFailed
 				}
 				fmt.Fprintln(c.OutOrStdout(), summary(r))

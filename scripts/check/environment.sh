@@ -1,14 +1,21 @@
 # shellcheck shell=sh
-# The environment of all checks. TypeScript's script also reads this file, with a plain sh.
+# The environment of all checks. scripts/go.sh and TypeScript's script read it with a plain sh.
 
-# Without -trimpath, the keys of Go's build cache contain the folder of the checkout, and each
-# clone compiles everything again.
+# These are the build settings of a release. Tests and benchmarks use them too, so they run what
+# ships and share one build cache.
+# - With cgo, Pebble would allocate its memory outside Go's heap, and compile a C library.
+# - nomsgpack leaves out a codec of gin that no route uses.
+# - Without -trimpath, the keys of Go's build cache contain the folder of the checkout, and each
+#   clone compiles everything again.
+RELEASE_TAGS=nomsgpack
 GOFLAGS=$(go env GOFLAGS)
-case " $GOFLAGS " in
-  *" -trimpath "*) ;;
-  *) GOFLAGS="${GOFLAGS:+$GOFLAGS }-trimpath" ;;
-esac
-export GOFLAGS
+for release_flag in -trimpath "-tags=$RELEASE_TAGS"; do
+  case " $GOFLAGS " in
+    *" $release_flag "*) ;;
+    *) GOFLAGS="${GOFLAGS:+$GOFLAGS }$release_flag" ;;
+  esac
+done
+export GOFLAGS CGO_ENABLED=0
 
 # Many container images set this. Each worker of a test would then compile all its imports again.
 unset PYTHONDONTWRITEBYTECODE

@@ -27,19 +27,29 @@ step_shellcheck() {
 
 # The tag "system" only adds files, so these commands see all code. The slower test steps do not repeat vet.
 step_vet() {
-  go vet -tags system ./...
-  go vet -tags faultclock ./cmd/fastqueue/node
+  scripts/go.sh vet -tags system ./...
+  scripts/go.sh vet -tags faultclock ./cmd/fastqueue/node
   go vet scripts/screenshots.go
   for module in "${other_modules[@]}"; do go -C "$module" vet ./...; done
 }
 
+# The program and "go test ./..." must also compile on macOS.
+step_macos() { GOOS=darwin GOARCH=arm64 go vet ./...; }
+
 step_staticcheck() {
-  go run "$staticcheck" -tags system ./...
-  go run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
+  scripts/go.sh run "$staticcheck" -tags system ./...
+  scripts/go.sh run "$staticcheck" -tags faultclock ./cmd/fastqueue/node
   for module in "${other_modules[@]}"; do go -C "$module" run "$staticcheck" ./...; done
 }
 
 step_imports() { scripts/imports.sh; }
+
+# Without internal/fixedseed, rapid draws new cases in each run, and an unchanged commit can fail.
+step_seeds() {
+  go list -tags system -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... |
+    awk '/pgregory.net\/rapid/ && !/internal\/fixedseed/ { print "the tests of " $1 " must import internal/fixedseed"; bad = 1 }
+      END { exit bad }'
+}
 
 # A release needs the license of every module.
 step_licenses() { scripts/licenses.sh >/dev/null; }

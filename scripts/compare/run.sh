@@ -12,5 +12,7 @@
 # are part of a run unless it has a flag that selects loads or systems.
 set -euo pipefail
 cd "$(dirname "$0")"
+# shellcheck source=scripts/check/environment.sh
+source ../check/environment.sh # the comparison passes the build settings on to the nodes
 go build -o compare .
 exec ./compare "$@"

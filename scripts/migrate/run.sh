@@ -26,6 +26,6 @@ if [[ ! -d $release/source ]]; then
   rm -rf "$unfinished"
 fi
 
-go build -C "$release/source" -buildvcs=false -o "$here/bin/export" "$here/export.go" "$here/record.go"
-go build -C "$here" -buildvcs=false -o "$here/bin/migrate" .
+"$here/../go.sh" build -C "$release/source" -buildvcs=false -o "$here/bin/export" "$here/export.go" "$here/record.go"
+"$here/../go.sh" build -C "$here" -buildvcs=false -o "$here/bin/migrate" .
 exec "$here/bin/migrate" "$@"

@@ -65,7 +65,11 @@ var buildProgram = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(Scratch(), "bin", "fastqueue")
-	return path, nodes.Build(context.Background(), path)
+	if flag.Lookup("test.bench").Value.String() != "" {
+		return path, nodes.Build(context.Background(), path)
+	}
+	// Tests pass on their own build settings. Otherwise a plain "go test" would compile everything twice.
+	return path, nodes.BuildWith(context.Background(), "go", path)
 })
 
 // dependOnSources lists the directories of the repository. "go test" does not know that these tests build the program, but it

@@ -58,8 +58,12 @@ func Source(t testing.TB, commit string) string {
 func Program(t testing.TB, commit string) string {
 	t.Helper()
 	source := Source(t, commit)
-	return Cached(t, commit, "fastqueue-"+runtime.Version(), func(path string) error {
-		_, err := run(source, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cmd/fastqueue")
+	return Cached(t, commit, "program-"+runtime.Version(), func(path string) error {
+		root, err := run(".", "git", "rev-parse", "--show-toplevel")
+		if err != nil {
+			return err
+		}
+		_, err = run(source, filepath.Join(root, "scripts/go.sh"), "build", "-buildvcs=false", "-o", path, "./cmd/fastqueue")
 		return err
 	})
 }

@@ -10,7 +10,7 @@ stop_nodes() { # signal: TERM by default
 }
 trap 'stop_nodes; rm -rf "$work"' EXIT
 
-go build -o "$work/fastqueue" ./cmd/fastqueue
+scripts/go.sh run -exec 'cp -f' ./cmd/fastqueue "$work/fastqueue"
 FASTQUEUE_JOIN_TOKEN=$(head -c 32 /dev/urandom | base64)
 FASTQUEUE_ADMIN_PASSWORD=$(head -c 18 /dev/urandom | base64)
 export FASTQUEUE_JOIN_TOKEN FASTQUEUE_ADMIN_PASSWORD

@@ -142,14 +142,23 @@ func (p *Process) ExitCode() (code int, ended bool) {
 // program is the import path of FastQueue.
 const program = "github.com/fastqueue/fastqueue/cmd/fastqueue"
 
-// Build builds FastQueue with extra flags for go build. Call it inside the repository.
+// Build builds FastQueue with the settings of a release, and extra flags for go build. Call it inside the repository.
 func Build(ctx context.Context, path string, flags ...string) error {
+	root, err := Repository(ctx)
+	if err != nil {
+		return err
+	}
+	return BuildWith(ctx, filepath.Join(root, "scripts/go.sh"), path, flags...)
+}
+
+// BuildWith is like Build, but runs another command in place of scripts/go.sh.
+func BuildWith(ctx context.Context, goCommand, path string, flags ...string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
 	// Linking takes seconds, and only "go run" caches its result. With -exec, it copies the program instead of running it.
 	args := append(append([]string{"run", "-exec", "cp -f"}, flags...), program, path)
-	out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, goCommand, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build fastqueue: %w\n%s", err, out)
 	}

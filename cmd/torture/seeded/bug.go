@@ -117,7 +117,7 @@ func (b *Bug) InClient() bool {
 
 // Build builds a program with the bug, for example "./cmd/fastqueue".
 func (b *Bug) Build(ctx context.Context, path, program string) error {
-	return b.compile(ctx, path, program, "build")
+	return b.compile(ctx, path, program, "scripts/go.sh", "build")
 }
 
 // BuildPatched builds a program with any patch.
@@ -137,7 +137,7 @@ func (b *Bug) RunTest(ctx context.Context) (failure string, err error) {
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "test")
-	if err := b.compile(ctx, binary, b.Test.Package, "test", "-c"); err != nil {
+	if err := b.compile(ctx, binary, b.Test.Package, "go", "test", "-c"); err != nil {
 		return "", err
 	}
 	pattern := "^" + b.Test.Name + "$"
@@ -172,7 +172,7 @@ func (b *Bug) compile(ctx context.Context, path, target string, command ...strin
 	if err != nil {
 		return fmt.Errorf("seeded bug %s: %w", b.Name, err)
 	}
-	out, err := b.command(ctx, ".", "go", append(command, "-overlay", overlay, "-o", path, target)...).CombinedOutput()
+	out, err := b.command(ctx, ".", command[0], append(command[1:], "-overlay", overlay, "-o", path, target)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build %s with %s: %w\n%s", target, b.Name, err, out)
 	}

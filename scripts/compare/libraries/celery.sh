@@ -23,7 +23,7 @@ ln --symbolic "$redis" "$folder/venv/bin/redis-server" # the name selects what t
 if [[ -n ${FASTQUEUE_PROGRAM:-} ]]; then
   cp "$FASTQUEUE_PROGRAM" "$folder/venv/bin/fastqueue"
 else
-  go -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$folder/venv/bin/fastqueue"
+  "$tree/scripts/go.sh" -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$folder/venv/bin/fastqueue"
 fi
 pip install --no-compile --requirement "$here/requirements.txt" --editable "$tree/sdk/python"
 

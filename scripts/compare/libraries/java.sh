@@ -12,8 +12,8 @@ built=$here/java/target
 install() {
   [[ -d $built/venv ]] || python3 -m venv "$built/venv"
   "$built/venv/bin/pip" install --quiet --disable-pip-version-check --constraint "$here/requirements.txt" psycopg psycopg-binary redis
-  go -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$built/venv/bin/fastqueue" # unlike "go build", this caches the linked program
-  go -C "$here" run -exec 'cp -f' ./goworker "$built/venv/bin/goworker"
+  "$tree/scripts/go.sh" -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$built/venv/bin/fastqueue" # unlike "go build", this caches the linked program
+  "$tree/scripts/go.sh" -C "$here" run -exec 'cp -f' ./goworker "$built/venv/bin/goworker"
   "$tree/sdk/java/check.sh" install
   if [[ $here/java/pom.xml -nt $built/jars ]]; then
     rm -rf "$built/jars"

@@ -21,7 +21,7 @@ install() {
   "$here/.venv/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt" --editable "$tree/sdk/python"
   npm --prefix "$here" ci --silent --ignore-scripts --no-audit --no-fund
   "$tree/sdk/typescript/check.sh" install
-  go -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$here/.venv/bin/fastqueue" # unlike "go build", this caches the linked program
+  "$tree/scripts/go.sh" -C "$tree" run -exec 'cp -f' ./cmd/fastqueue "$here/.venv/bin/fastqueue" # unlike "go build", this caches the linked program
 
   # Debian's package redis-server adds only a service and this link to redis-tools.
   if ! command -v redis-server >/dev/null; then

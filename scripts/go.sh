@@ -1,0 +1,18 @@
+#!/bin/sh
+# Runs a command of Go with the build settings of a release, such as: scripts/go.sh test ./...
+set -e
+# shellcheck source=scripts/check/environment.sh
+. "$(dirname "$0")/check/environment.sh"
+
+previous=
+for argument; do
+  shift
+  case $previous:$argument in
+    # The flag -tags replaces the tags in GOFLAGS instead of adding to them.
+    -tags:* | *:-tags=*) argument=$argument,$RELEASE_TAGS ;;
+    *:-race) CGO_ENABLED=1 ;;
+  esac
+  set -- "$@" "$argument"
+  previous=$argument
+done
+exec go "$@"
