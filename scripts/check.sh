@@ -4,6 +4,7 @@
 #   scripts/check.sh                    the quick steps
 #   scripts/check.sh slow               the slow steps; some need root
 #   scripts/check.sh all                both
+#   scripts/check.sh nightly            both, and fuzzing and the build for macOS
 #   scripts/check.sh changed [COMMIT]   the steps that the changes since a commit need
 #   scripts/check.sh vet race           only these two steps
 #   scripts/check.sh contract:java      one step, for one library
@@ -11,6 +12,7 @@
 #
 # CHECK_STEPS (2) steps with tests run concurrently, and CHECK_TESTS (3) system tests in each.
 # CHECK_LOGS names an empty directory that keeps the output of each step.
+# CHECK_SEED (1) selects the cases of the random tests. "new" draws a seed, and prints it.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 command -v go >/dev/null || { echo "install Go first: https://go.dev/doc/install" >&2; exit 1; }
@@ -24,10 +26,12 @@ source scripts/check/changed.sh
 source scripts/check/run.sh
 
 # Steps start in this order. Long ones come first, so that none is left to run alone at the end.
-static_steps=(gofmt shellcheck imports layout determinism generated licenses vet staticcheck)
+static_steps=(gofmt shellcheck imports seeds layout determinism generated licenses vet staticcheck)
 quick_steps=("${static_steps[@]}" test system race java python typescript)
-slow_steps=(alone contract system_slow compatibility libraries race_slow fuzz java_slow deploy
+slow_steps=(alone contract system_slow compatibility libraries race_slow java_slow deploy
   kubernetes sdk release spring console relay django manual seeded_bugs model)
+# These run only at night or by name: fuzzing has no seed, and macos compiles everything again.
+nightly_steps=(fuzz macos)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time.
@@ -47,7 +51,7 @@ usage_error() {
 check_step() {
   local name=${1%%:*} argument=${1#*:}
   [[ $(type -t "step_$name") == function ]] ||
-    usage_error "unknown step \"$1\"; use slow, all, changed or some of: ${quick_steps[*]} ${slow_steps[*]}"
+    usage_error "unknown step \"$1\"; use slow, all, nightly, changed or some of: ${quick_steps[*]} ${slow_steps[*]} ${nightly_steps[*]}"
   case $1 in
     fuzz:?*) ;;
     alone:* | system:* | contract:* | compatibility:* | libraries:*)
@@ -61,7 +65,7 @@ check_step() {
 # Prints steps in the order of the lists. "contract" includes "contract:java", so that is left out.
 in_order() {
   local name
-  for name in "${slow_steps[@]}" "${quick_steps[@]}" documents; do
+  for name in "${slow_steps[@]}" "${quick_steps[@]}" "${nightly_steps[@]}" documents links; do
     if [[ " $* " == *" $name "* ]]; then
       echo "$name"
     else
@@ -88,6 +92,7 @@ main() {
       quick) steps+=("${quick_steps[@]}") ;;
       slow) steps+=("${slow_steps[@]}") ;;
       all) steps+=("${quick_steps[@]}" "${slow_steps[@]}") ;;
+      nightly) steps+=("${quick_steps[@]}" "${slow_steps[@]}" "${nightly_steps[@]}") ;;
       *) check_step "$word" && steps+=("$word") ;;
     esac
   done

@@ -230,6 +230,13 @@ mistake_compatibility:go_module() {
   only_guard_test TestSystemNamesOfTheGoModule
   sed -i 's/^func NewHasher()/func NewHasher(...int)/' auth/*.go
 }
+cases+=(seeds links macos)
+expected[seeds]='fsm/store must import internal/fixedseed'
+mistake_seeds() { sed -i '/internal\/fixedseed/d' fsm/store/*_test.go; }
+expected[links]='SECURITY\.md.*mistake\.md'
+mistake_links() { echo '[A page](mistake.md)' >>SECURITY.md; }
+expected[macos]='undefined: syscall\.Fdatasync'
+mistake_macos() { printf 'package main\n\nimport "syscall"\n\nvar _ = syscall.Fdatasync\n' >cmd/fastqueue/mistake.go; }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests

@@ -25,10 +25,39 @@ jobs:
       - uses: actions/setup-java@v4
         with: {distribution: temurin, java-version: 17, cache: maven} # likewise
       - run: .ci/run
-  all:
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0}
+      - uses: actions/setup-go@v5
+        with: {go-version: 1.26.x, check-latest: true}
+      - run: scripts/go.sh test ./...
+  # The script lists the steps of the night, so a new step needs no line here. The static steps share a job.
+  plan:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    outputs:
+      steps: ${{ steps.list.outputs.steps }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version: 1.26.x, check-latest: true}
+      - id: list
+        run: |
+          all=$(scripts/check.sh --list nightly)
+          static=$(scripts/check.sh --list static)
+          steps=$(jq -nc --arg all "$all" --arg static "$static" '($all / " ") - ($static / " ") + ["static"]')
+          echo "steps=$steps" >>"$GITHUB_OUTPUT"
+  nightly:
+    needs: plan
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.plan.outputs.steps) }}
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}
@@ -40,7 +69,7 @@ jobs:
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" FUZZ_TIME=1m scripts/check.sh all
+          sudo env "PATH=$PATH" CHECK_SEED=new FUZZ_TIME=1m MODEL_TIME=15m scripts/check.sh ${{ matrix.step }}
   vulnerabilities:
     runs-on: ubuntu-latest
     steps:

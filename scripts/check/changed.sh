@@ -5,6 +5,7 @@ library_steps() { echo "documents alone:$1 system:$1 contract:$1 compatibility:$
 
 steps_of_path() {
   local node_steps='quick alone system_slow compatibility contract'
+  [[ $1 == *.md ]] || echo static
   if grep -qs '^[[:space:]]// Runs alone, because' "$1"; then echo alone; fi
   case $1 in
     *.md) steps_of_page "$1" ;;
@@ -35,12 +36,15 @@ steps_of_path() {
     systemtest/sdk/*) echo sdk ;;
 
     httpd/console/*) echo test race console ;;
-    httpd/sqs/*) echo test race sdk fuzz:httpd/sqs ;;
-    fsm/*) echo "$node_steps" race_slow seeded_bugs model fuzz:fsm ;;
-    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes fuzz:cluster ;;
-    httpd/* | auth/*) echo "$node_steps" console deploy kubernetes sdk "fuzz:${1%%/*}" ;;
+    httpd/sqs/*) echo test race sdk ;;
+    fsm/*) echo "$node_steps" race_slow seeded_bugs model ;;
+    cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes ;;
+    httpd/* | auth/*) echo "$node_steps" console deploy kubernetes sdk ;;
     cmd/fastqueue/relay/*) echo test system relay spring ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
+    cmd/fastqueue/job/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;
+    cmd/fastqueue/manifest/*) echo test system manual libraries kubernetes ;;
+    cmd/fastqueue/admin/*) echo test system system_slow manual deploy ;;
     cmd/torture/nodes/* | cmd/torture/load/*) echo all ;; # most system tests use them
     cmd/torture/* | scripts/seeded_bugs/*) echo test system system_slow seeded_bugs ;;
     deploy/helm/* | deploy/kubernetes*) echo test system kubernetes release ;;
@@ -51,13 +55,22 @@ steps_of_path() {
   esac
 }
 
-# Tests run the examples of the manual, so a page also needs the slow tests that name it.
+# Tests run the examples of the manual, so a page needs the tests that name it. The tests of the
+# feature guides take their names from the part "Jobs" of docs/README.md.
 steps_of_page() {
   local reader
-  echo quick manual
+  echo links
+  if [[ $1 == docs/* && $(sed -n '/^## Jobs/,/^## /p' docs/README.md) == *"(${1#docs/}"* ]]; then
+    echo documents system manual
+  fi
   git grep --untracked --files-with-matches --fixed-strings "${1##*/}" -- \
-    systemtest sdk/python/django_tests 'sdk/java/*Test.java' '*_system_test.go' ':!*.md' \
-    ':!*/doc.go' ':!systemtest/harness' | while read -r reader; do steps_of_path "$reader"; done
+    systemtest 'sdk/*/*test*/*' '*_test.go' ':!*.md' ':!*/doc.go' ':!systemtest/harness' \
+    ':!scripts/check' | while read -r reader; do
+    case $reader in
+      systemtest/* | sdk/* | *_system_test.go) steps_of_path "$reader" ;;
+      *) echo test ;;
+    esac
+  done
 }
 
 # Prints the steps for all paths that differ from a commit, also the uncommitted and the deleted
@@ -70,5 +83,5 @@ changed_steps() {
   [[ -n $paths ]] ||
     usage_error "nothing has changed since $since; name an earlier commit, as in: changed HEAD~3"
   while read -r path; do steps_of_path "$path" || true; done <<<"$paths" |
-    tr ' ' '\n' | sort -u | xargs echo static
+    tr ' ' '\n' | sort -u | xargs echo
 }

@@ -22,7 +22,7 @@ func newRepository(t *testing.T) repository {
 	}
 	r := repository{t, t.TempDir()}
 	scripts, _ := filepath.Glob("*.sh")
-	for _, name := range append(scripts, "../check.sh") {
+	for _, name := range append(scripts, "../check.sh", "../go.sh") {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
@@ -31,6 +31,8 @@ func newRepository(t *testing.T) repository {
 	}
 	r.write("fsm/old.go", "package fsm")
 	r.write("systemtest/relay/page_test.go", `open("docs/outbox.md")`)
+	r.write("httpd/page_test.go", `open("docs/api.md")`)
+	r.write("docs/README.md", "## Jobs\n- [A](guide.md)\n## Reference\n- [B](new.md)\n")
 	r.ok("git init --initial-branch main && git add . && commit")
 	return r
 }
@@ -89,9 +91,12 @@ func (r repository) selects(arguments, want string) {
 func TestChangedPathsSelectSteps(t *testing.T) {
 	for paths, want := range map[string]string{
 		"sdk/java/client/A.java":   "java java_slow alone:java contract:java compatibility:java -contract -python",
-		"sdk/python/a.py fsm/a.go": "contract -contract:python libraries:python fuzz:fsm model",
-		"docs/outbox.md":           "test manual relay -contract",
-		"docs/new.md":              "test manual -relay",
+		"sdk/python/a.py fsm/a.go": "contract -contract:python libraries:python -fuzz:fsm model vet",
+		"docs/outbox.md":           "links relay -contract",
+		"docs/guide.md":            "links documents system manual -test",
+		"docs/api.md":              "links test -contract",
+		"cmd/fastqueue/job/a.go":   "vet test system manual -contract -alone",
+		"docs/new.md":              "links -test -manual -relay -vet",
 	} {
 		t.Run(paths, func(t *testing.T) {
 			r := newRepository(t)
@@ -126,6 +131,7 @@ func TestWrongArguments(t *testing.T) {
 	r.fails("check contract:rust", "the libraries are")
 	r.fails("check vet:java", "takes no argument")
 	r.fails("CHECK_STEPS=0 check vet", "CHECK_STEPS must be")
+	r.fails("CHECK_SEED=0 check vet", "CHECK_SEED must be")
 }
 
 // replaceSteps adds functions after those of the scripts.
@@ -185,4 +191,31 @@ func TestStepsOverlapAndPrintImmediately(t *testing.T) {
 		}
 		step_java() { step_python; }`)
 	r.ok("check python java >printed")
+}
+
+func TestSeedIsFixedUnlessANewOneIsWanted(t *testing.T) {
+	r := newRepository(t)
+	r.replaceSteps(`step_test() { printenv RAPID_SEED >>seeds; false; }`)
+	r.ok("! check test; ! check test; ! CHECK_SEED=new check test; ! CHECK_SEED=new check test >printed")
+	seeds := strings.Fields(r.ok("cat seeds"))
+	if seeds[0] != "1" || seeds[1] != "1" || seeds[2] == "1" || seeds[2] == seeds[3] {
+		t.Errorf("the seeds are %q, want 1 twice and two new ones", seeds)
+	}
+	r.ok("tail -n 1 printed | grep CHECK_SEED=" + seeds[3])
+}
+
+func TestGoRunsWithTheSettingsOfARelease(t *testing.T) {
+	r := newRepository(t)
+	for flags, want := range map[string]string{
+		"":             "false [nomsgpack]",
+		"-tags system": "false [system nomsgpack]",
+		"-tags=a,b":    "false [a b nomsgpack]",
+		"-race":        "true [nomsgpack]",
+	} {
+		got := r.ok("GOENV=off GOFLAGS= CGO_ENABLED=1 sh scripts/go.sh list " + flags +
+			" -f '{{context.CgoEnabled}} {{context.BuildTags}}' errors")
+		if strings.TrimSpace(got) != want {
+			t.Errorf("with %q, the settings are %s, want %s", flags, got, want)
+		}
+	}
 }

@@ -6,7 +6,9 @@ test_gogc=400
 
 step_test() {
   export GOGC=$test_gogc
-  go test ./...
+  # Go does not notice that a cached result had another seed.
+  ((CHECK_SEED == 1)) || GOFLAGS+=' -count=1'
+  scripts/go.sh test ./...
   # shellcheck disable=SC2154 # from static.sh
   for module in "${other_modules[@]}"; do go -C "$module" test ./...; done
 }
@@ -14,14 +16,19 @@ step_test() {
 # The part of the step "test" that reads the files of the libraries.
 step_documents() { go test ./internal/version ./systemtest/manual; }
 
-# The step "test" draws other rounds each time. These are always the same, so a failure comes from a change.
-step_model() { go test -vet=off ./fsm -run 'MatchesModel$' -rapid.seed 1 -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
+# The part of the step "test" that reads every page. It needs no node.
+step_links() {
+  go test -run 'Names?Existing|TwoClicksAway' ./systemtest/manual
+  go test ./internal/version
+}
+
+step_model() { go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
   locked need gcc:gcc,libc6-dev
   # The hash of a password shares no memory, and is many times slower under the detector.
-  GOGC=$test_gogc go test -race -gcflags golang.org/x/crypto/argon2=-race=false -vet=off -parallel "$(nproc)" -timeout 30m "$@"
+  GOGC=$test_gogc scripts/go.sh test -race -gcflags golang.org/x/crypto/argon2=-race=false -vet=off -parallel "$(nproc)" -timeout 30m "$@"
 }
 
 # The quick step has the packages whose goroutines share the most state, and these tests of whole clusters. The slowest starts first.
@@ -33,11 +40,17 @@ step_race() {
   race -run "$quick_race_tests" ./cluster
 }
 
-# The model test uses one goroutine, and the race detector would slow it down to minutes.
+# The state machine has one writer, so only those tests of fsm can show a race whose file starts a goroutine.
+concurrent_fsm_tests() {
+  grep -lE '^\s*go |\.Go\(' fsm/*_test.go | xargs sed -n 's/^func \(Test\w*\)(.*/\1/p' | paste -sd '|'
+}
+
 step_race_slow() {
-  local packages
-  mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list "${quick_race_packages[@]}" | sort))
-  race -skip "$quick_race_tests|^TestStateMachineMatchesModel\$" "${packages[@]}"
+  local packages tests
+  mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list ./fsm "${quick_race_packages[@]}" | sort))
+  race -skip "$quick_race_tests" "${packages[@]}"
+  tests=$(concurrent_fsm_tests)
+  race -run "^($tests)\$" ./fsm
 }
 
 # The torture test must find these three bugs. "go run ./cmd/torture seeded-bugs" tries all of them.

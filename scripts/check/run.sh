@@ -99,9 +99,19 @@ report() {
     fi
   done
   print_failed_tests "${failed[@]}"
+  print_seed
   ((${#failed[@]} == 0)) || { echo "==> these steps failed: ${failed[*]}" >&2; return 1; }
   echo "==> $# steps passed in $SECONDS s"
 }
+
+choose_seed() {
+  [[ ${CHECK_SEED:=1} != new ]] || CHECK_SEED=$((2 + RANDOM * 32768 + RANDOM))
+  [[ $CHECK_SEED =~ ^[1-9][0-9]{0,17}$ ]] || usage_error 'CHECK_SEED must be a number from 1, or "new"'
+  export RAPID_SEED=$CHECK_SEED
+  print_seed
+}
+
+print_seed() { ((CHECK_SEED == 1)) || echo "==> to repeat this run, set CHECK_SEED=$CHECK_SEED"; }
 
 run_steps() {
   local step exclusive=() racing=() waiting=() foreground=() background=()
@@ -126,6 +136,7 @@ run_steps() {
       foreground+=("$step")
     fi
   done
+  choose_seed
   prepare "$@"
   {
     {

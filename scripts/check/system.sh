@@ -43,7 +43,7 @@ system_tests() {
   log=$(mktemp "$CHECK_LOGS/XXXXXX.tests")
   # Unlike "go test", gotestsum prints each result when the test ends, and the output of failures.
   go run "$gotestsum" --format testname --hide-summary output --no-color -- \
-    -tags system -vet=off -count 1 -p 1 -parallel "${CHECK_TESTS:-3}" -timeout 1h \
+    -tags "system,$RELEASE_TAGS" -vet=off -count 1 -p 1 -parallel "${CHECK_TESTS:-3}" -timeout 1h \
     -run "^($any_name)\$" "${packages[@]/#/./}" "${test_flags[@]}" 2>&1 |
     tee "$log" | grep --text --line-buffered -Ev '^PASS \S*\.Test\w*/' || status=1
   for name in "${names[@]}"; do
@@ -81,7 +81,8 @@ step_contract() {
 }
 
 worker_contract() {
-  [[ -z $1 ]] || test_flags=(-kinds "${worker_kinds[$1]}")
+  test_flags=(-seed "$CHECK_SEED")
+  [[ -z $1 ]] || test_flags+=(-kinds "${worker_kinds[$1]}")
   system_tests . "$own_step_names" systemtest/contract
 }
 
