@@ -42,6 +42,9 @@ type testNode struct {
 
 func newTestCluster(t testing.TB, logStore string, nodes int, change func(*Config)) *testCluster {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("runs a cluster")
+	}
 	c := &testCluster{t: t, logStore: logStore, change: change, connect: new(net.Dialer).DialContext}
 	c.startAll(nodes)
 	return c

@@ -149,6 +149,9 @@ func (m *model) countPairs() {
 // TestFeaturesMeet runs the actions of the model test with a fixed seed and without replicas, which
 // take most of the time. With -v, it lists the rarest cases.
 func TestFeaturesMeet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries very many cases")
+	}
 	setFlag(t, "rapid.seed", 1)
 	setFlag(t, "rapid.checks", 300)
 	reached := requiredCases(t)

@@ -63,6 +63,9 @@ func checkForModelTime(t *testing.T, round func(*rapid.T)) {
 
 // fewerChecks replaces the default of 100 rounds, which takes too long for every run.
 func fewerChecks(t *testing.T, n uint64) {
+	if testing.Short() { // rapid then runs a fifth of the rounds, which must not be none
+		n = max(n, 5)
+	}
 	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
 		setFlag(t, "rapid.checks", n)
 	}

@@ -187,6 +187,9 @@ tick 1h
 
 // After a rewind, the timers of every scenario must still find their records.
 func TestRewindOfScenarios(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries very many cases")
+	}
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scenarios: %v", err)

@@ -23,7 +23,7 @@ import (
 
 // TestScenarios runs the scenarios in testdata in virtual time. Each file runs four times: as it is,
 // in one batch with the smallest window, with a restart after each command, and with a snapshot
-// install half-way. All runs must end with the same stored bytes.
+// install half-way. All runs must end with the same stored bytes. -short leaves out the last two.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -31,20 +31,24 @@ func TestScenarios(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			t.Parallel()
 			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
 			s := newScenario(t)
 			checkResults(t, file, s.run(string(text)), string(text))
-			want := contents(s.fsm)
-			if got := contents(replayAtOnce(t, s.logs)); got != want {
+			want := finalContents(t, s.fsm)
+			if got := finalContents(t, replayAtOnce(t, s.logs)); got != want {
 				t.Errorf("replayed in one batch the state is\n%s", firstDifference(got, want))
 			}
-			if got := contents(replayReopened(t, s.logs)); got != want {
+			if testing.Short() {
+				return
+			}
+			if got := finalContents(t, replayReopened(t, s.logs)); got != want {
 				t.Errorf("opened again after each command the state is\n%s", firstDifference(got, want))
 			}
-			if got := contents(replayInstalled(t, s.logs)); got != want {
+			if got := finalContents(t, replayInstalled(t, s.logs)); got != want {
 				t.Errorf("carried over by a checkpoint the state is\n%s", firstDifference(got, want))
 			}
 		})
@@ -140,6 +144,15 @@ func contents(f *FSM) string {
 		return true
 	})
 	return b.String()
+}
+
+// finalContents is contents for a state machine that is no longer needed, and frees its memory.
+func finalContents(t *testing.T, f *FSM) string {
+	all := contents(f)
+	if err := f.Close(); err != nil {
+		t.Error(err)
+	}
+	return all
 }
 
 func firstDifference(got, want string) string {

@@ -158,6 +158,9 @@ func findsEdits[T any, P interface {
 }
 
 func TestVerifyFindsDamageOfEveryRecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries very many cases")
+	}
 	s := newFullState(t)
 	tables, timers := map[byte]bool{}, map[store.DueKind]bool{}
 	for key, value := range s.records {

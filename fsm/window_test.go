@@ -18,6 +18,9 @@ import (
 // one item, a few and many, and to one that drops its windows at random. All must have the same
 // results and stored bytes, and correct counters.
 func TestWindowSizeDoesNotChangeState(t *testing.T) {
+	if testing.Short() {
+		t.Skip("tries very many cases")
+	}
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			replicas := []*FSM{

@@ -152,6 +152,10 @@ var permissions = []permission{
 
 // TestPermissions sends every request as every kind of caller. A new route or Action needs a row.
 func TestPermissions(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("tries very many cases")
+	}
 	issuer := newTestIssuer(t)
 	rows := map[string]bool{"POST " + messagePath: true} // it has the Actions
 	for _, p := range permissions {

@@ -3,6 +3,7 @@ package httpd
 import "testing"
 
 func TestStreamWithTwoPolls(t *testing.T) {
+	t.Parallel()
 	runOnRealNode(t, []rigTest{
 		{"credit", (*rig).creditOfTwoPolls},
 		{"lowered credit", (*rig).loweredCreditOfTwoPolls},

@@ -29,6 +29,7 @@ const (
 
 // TestStream talks to a real node through raw WebSockets. Each subtest has its own server and queue.
 func TestStream(t *testing.T) {
+	t.Parallel()
 	runOnRealNode(t, []rigTest{
 		{"frames of the document", (*rig).documentedFrames}, // first, because it shows the ID of the first message
 		{"handshakes", (*rig).handshakes},
@@ -89,6 +90,9 @@ type rigTest struct {
 }
 
 func runOnRealNode(t *testing.T, tests []rigTest) {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	node, token := startRealNode(t), ""
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

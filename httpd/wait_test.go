@@ -16,6 +16,7 @@ import (
 )
 
 func TestWaits(t *testing.T) {
+	t.Parallel()
 	runOnRealNode(t, []rigTest{
 		{"requests for jobs", endingEarly((*rig).waitsForJobs)},
 		{"requests that cannot wait", endingEarly((*rig).rejectedWaits)},

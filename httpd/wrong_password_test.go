@@ -25,6 +25,7 @@ const (
 )
 
 func TestWrongPasswordsAreLimited(t *testing.T) {
+	t.Parallel()
 	a := register(t)
 	token := a.login().text("access_token")
 	for _, guess := range []struct{ path, body string }{
@@ -61,6 +62,7 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 
 // The limit must not reveal which users exist.
 func TestWrongPasswordsOfUnknownUsersAreLimited(t *testing.T) {
+	t.Parallel()
 	a := newAPI(t)
 	for range auth.MaxWrongPasswords {
 		a.expectError(a.from(attacker, "/v1/auth/login", wrongLogin), 401, auth.CodeInvalidCredentials)
@@ -70,6 +72,7 @@ func TestWrongPasswordsOfUnknownUsersAreLimited(t *testing.T) {
 
 // Clients of a trusted proxy have separate limits and cannot choose their address.
 func TestWrongPasswordsBehindAProxy(t *testing.T) {
+	t.Parallel()
 	a := register(t)
 	a.server.auth = auth.New(auth.Config{TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")}}, a.node)
 	const proxy = "10.0.0.1:80"

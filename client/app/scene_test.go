@@ -35,6 +35,9 @@ type scene struct {
 }
 
 func TestWithNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	node := clienttest.Start(t)
 	for name, test := range map[string]func(scene){
 		"workflow": testWorkflow, "keys": testKeys, "batch": testBatch, "payload": testWrongPayload,

@@ -79,6 +79,9 @@ func changedBackup(t *testing.T, change func(*store.Batch)) (path string) {
 }
 
 func TestRestoreBeforeAnEntry(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	backup := changedBackup(t, func(*store.Batch) {})
 	restoreSays(t, cli.ExitUsage, "A backup has no log", backup, "--check", "--before-entry=2")
 	for _, kind := range []string{"wal", "bolt"} {

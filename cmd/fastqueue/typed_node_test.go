@@ -173,6 +173,9 @@ func (f fieldTest) savedKeys() {
 }
 
 func TestPasswordsAsSaved(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	const password = "grüne Wiese 7 "
 	f := fieldTest{T: t, fieldNode: startFieldNode(t)}
 	token, err := f.api.Token(t.Context())

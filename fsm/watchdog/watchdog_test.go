@@ -32,6 +32,9 @@ const childVariable = "WATCHDOG_CHILD"
 
 // TestSuspendedProcessIsNotReported suspends a process with SIGSTOP for longer than the limit.
 func TestSuspendedProcessIsNotReported(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes several seconds")
+	}
 	if os.Getenv(childVariable) != "" {
 		watchInChild()
 		return

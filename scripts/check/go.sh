@@ -35,8 +35,11 @@ race() {
 quick_race_packages=(./httpd/... ./client/... ./auth/... ./cluster/replica ./cluster/transport)
 quick_race_tests='^Test(LongPolls|SendsSucceedDuringTransfer|SendContinuesWithNextLeader|RemovingMembers|BackupsIncludeConfirmedWrites|InterruptedSnapshotIsSentAgain)$'
 
+# These tests of those packages try very many inputs, but one at a time.
+slow_race_tests='^(TestPermissions|Fuzz.*)$'
+
 step_race() {
-  race "${quick_race_packages[@]}"
+  race -skip "$slow_race_tests" "${quick_race_packages[@]}"
   race -run "$quick_race_tests" ./cluster
 }
 
@@ -49,6 +52,7 @@ step_race_slow() {
   local packages tests
   mapfile -t packages < <(comm -23 <(go list ./cluster/... ./fsm/... | sort) <(go list ./fsm "${quick_race_packages[@]}" | sort))
   race -skip "$quick_race_tests" "${packages[@]}"
+  race -run "$slow_race_tests" "${quick_race_packages[@]}"
   tests=$(concurrent_fsm_tests)
   race -run "^($tests)\$" ./fsm
 }

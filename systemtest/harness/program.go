@@ -87,6 +87,9 @@ func dependOnSources() error {
 // Program returns the program of the working tree.
 func Program(t testing.TB) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("runs the program")
+	}
 	path, err := buildProgram()
 	Must(t, err)
 	return path
