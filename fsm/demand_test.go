@@ -34,3 +34,9 @@ func TestDemand(t *testing.T) {
 		}
 	}
 }
+
+func TestStalledQueueNeedsOneWorker(t *testing.T) {
+	if got := Demand(&fsmpb.QueueInfo{Ready: 100, Stalled: true}, false); got != 1 {
+		t.Errorf("the demand is %d, so an autoscaler would not let the queue drain", got)
+	}
+}

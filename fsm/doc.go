@@ -40,7 +40,7 @@
 // A deduplication key prevents a job from being sent twice, and names the job until its end (key.go, key_index.go). A newer
 // job with the same key can replace it (if_exists.go).
 //
-// All features learn in one place what becomes of a job, and where it is (life_cycle.go). Only room.go and quota_limit.go decide
+// All features learn in one place what becomes of a job, and where it is (life_cycle.go). Only room.go and quota_*.go decide
 // whether a queue takes more jobs.
 //
 // The function finish ends a message. A job that is kept stays as a finished job with its result (finished.go), and callers can
@@ -88,6 +88,7 @@
 //     schedule.go, schedule_run.go and topic_listener.go (subscribers that do not block).
 //   - Quotas: bytes.go counts the bytes of each queue, bytes_count.go adds the jobs of earlier
 //     releases, and quota.go sums them up by prefix. demand.go has the number for autoscalers.
+//     quota_share.go and quota_stall.go let accepted work end, and blocked.go shows what it waits for.
 //   - Results and sets: peek_one.go reads one job, and set_name.go separates sets with one name.
 //   - Steps: step_state.go counts records, step_delete.go deletes long lists, step_retry.go
 //     invalidates a failure, and step_successor.go passes signals to a follow-up job.

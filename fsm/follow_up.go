@@ -38,28 +38,31 @@ func (s *state) sendDuringRun(by *caller, q *queue, m *message, jobs []*fsmpb.Qu
 	if len(jobs) == 0 {
 		return nil, nil
 	}
+	room := &followUpRoom{from: q, overflow: true, kept: kept}
 	i, err := by.lacksSends(jobs)
 	if err == nil {
-		i, err = s.checkFollowUps(by, m, jobs, &followUpRoom{from: q, overflow: true, kept: kept})
+		i, err = s.checkFollowUps(by, m, jobs, room)
 	}
 	if err != nil {
+		s.noteBlocked(q, m.number, jobs[i].Queue, err)
 		return nil, followUpRejected(i, err).Error
 	}
 	if m.state != leased { // after an expired lease, a replacement would cancel it
 		s.leave(q, m)
 		s.enter(q, m, leased, s.now)
 	}
-	sent := s.sendChecked(by, m, jobs)
+	sent := s.sendChecked(by, room, jobs)
 	*m = s.listed(q, m.number)
 	return sent, nil
 }
 
 // sendChecked sends the jobs that checkFollowUps has accepted.
-func (s *state) sendChecked(by *caller, sender *message, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
-	s.listened = 0
+func (s *state) sendChecked(by *caller, room *followUpRoom, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
+	s.listened, s.borrowers = 0, room.borrowers
 	for _, f := range jobs {
-		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, sender).GetSend())
+		sent = append(sent, s.send(by, s.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, room.sender).GetSend())
 	}
+	s.borrowers = nil
 	return sent
 }
 
@@ -79,7 +82,11 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if slices.ContainsFunc(c.Send, func(f *fsmpb.QueuedMessage) bool { return f.Message.GetIfExists() == fsmpb.IfExists_ONCE }) {
 		s.ending = s.ownKey(q, &m)
 	}
-	if i, err := s.checkFollowUps(by, &m, c.Send, &followUpRoom{from: q, ending: m.number, freed: m.openBytes(), overflow: c.Overflow}); err != nil {
+	room := &followUpRoom{from: q, ending: m.number, freed: q.freedByEnd(&m), overflow: c.Overflow}
+	if i, err := s.checkFollowUps(by, &m, c.Send, room); err != nil {
+		if !isID(receipt) {
+			s.noteBlocked(q, m.number, c.Send[i].Queue, err)
+		}
 		return followUpRejected(i, err)
 	}
 	h, err := s.handOver(q, &m, c)
@@ -90,7 +97,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	}
 	unread := s.unreadNames(q, &m, receipt, c.UnreadSignals)
 	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
-	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: s.sendChecked(by, &m, c.Send)}
+	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: s.sendChecked(by, room, c.Send)}
 	if lost := s.passOn(q, h); m.hasSends {
 		s.warnOfUnread(lost)
 	} else if len(lost) == len(h.signals) && unread != nil {
@@ -103,7 +110,7 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 
 // checkFollowUps completes the jobs that m sends. It returns the first one that cannot be sent, and the reason.
 func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessage, room *followUpRoom) (int, *fsmpb.Error) {
-	room.added, room.keys = map[*queue]uint64{}, map[keyInQueue]bool{}
+	room.sender, room.added, room.keys = m, map[*queue]uint64{}, map[keyInQueue]bool{}
 	s.clearReusedSetName(room.from, m, jobs)
 	fullAt, full := 0, (*fsmpb.Error)(nil)
 	for i, f := range jobs {
@@ -127,11 +134,11 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 		}
 		switch {
 		case exists:
-			err = room.grow(to, s.growthOfExisting(to, f.Message, room.ending))
+			err = s.grow(room, to, s.growthOfExisting(to, f.Message, room.ending))
 		case to.isTopic():
 			err = s.addCopies(room, to, f.Message)
 		default:
-			err = room.add(to, f.Message)
+			err = s.addFollowUp(room, to, f.Message)
 		}
 		switch {
 		case err == nil:
@@ -150,6 +157,7 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 // followUpRoom counts what the follow-up jobs of a job in the queue from will store.
 type followUpRoom struct {
 	from     *queue
+	sender   *message
 	ending   uint64    // the number of that job if it ends; 0: it stays
 	kept     *workflow // the signals of that job if it stays
 	freed    int64     // bytes of that job that no follow-up job has used yet
@@ -157,6 +165,8 @@ type followUpRoom struct {
 	added    map[*queue]uint64
 	keys     map[keyInQueue]bool // of the new jobs
 	signals  map[keyInQueue][]*fsmpb.Step
+
+	borrowers map[*queue]bool // their new jobs have borrowed bytes (see quota_share.go)
 
 	hasSubscribers   bool
 	copied, listened int // bytes: see requiredBytes and whoMisses
@@ -172,8 +182,8 @@ func (r *followUpRoom) growth(q *queue) uint64 {
 
 func (r *followUpRoom) isFull(q *queue) bool { return !q.takes(r.growth(q), forSends) }
 
-// add counts a message, and returns an error if its queue has no room for it.
-func (r *followUpRoom) add(to *queue, n *fsmpb.NewMessage) *fsmpb.Error {
+// addFollowUp counts a message, and returns an error if its queue has no room for it.
+func (s *state) addFollowUp(r *followUpRoom, to *queue, n *fsmpb.NewMessage) *fsmpb.Error {
 	growth, factor := r.growth(to), forSends
 	if r.added[to]++; r.overflow {
 		factor = forWorkers
@@ -189,10 +199,10 @@ func (r *followUpRoom) add(to *queue, n *fsmpb.NewMessage) *fsmpb.Error {
 	if !to.takes(growth, factor) {
 		return &fsmpb.Error{Code: CodeQueueFull, Count: to.length() + growth - 1, Limit: to.capacity(factor)}
 	}
-	return r.grow(to, bytesOfNew(n.Content))
+	return s.grow(r, to, bytesOfNew(n.Content))
 }
 
-// addCopies is followUpRoom.add for a topic. A full subscriber is the reason only if there is no other one.
+// addCopies is addFollowUp for a topic. A full subscriber is the reason only if there is no other one.
 func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (full *fsmpb.Error) {
 	all := s.topics.subscribers[topic.rec.Name]
 	if err := s.uncopyable(all, n); err != nil {
@@ -207,7 +217,7 @@ func (s *state) addCopies(r *followUpRoom, topic *queue, n *fsmpb.NewMessage) (f
 		if misses[i] {
 			continue
 		}
-		if err := r.add(one.q, n); err.GetCode() == CodeNeverFits || err.GetCode() == CodeOwnQueueFull {
+		if err := s.addFollowUp(r, one.q, n); err.GetCode() == CodeNeverFits || err.GetCode() == CodeOwnQueueFull {
 			return err
 		} else if err != nil && full == nil {
 			full = &fsmpb.Error{Code: CodeSubscriberFull, Count: err.Count, Limit: err.Limit, Queue: one.Queue, Quota: err.Quota}

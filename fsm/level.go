@@ -167,6 +167,9 @@ func (s *state) applyRaiseLevel(c *fsmpb.RaiseLevel) *fsmpb.Result {
 	if !s.hasLevel(QuotaLevel) && c.Level >= QuotaLevel {
 		s.beginCount()
 	}
+	if c.Level >= drainLevel {
+		s.publishStalls()
+	}
 	s.cluster.Level = c.Level
 	s.saveCluster()
 	if err := s.checkLevel(s.batch); err != nil { // an operator has just gone back to an older version

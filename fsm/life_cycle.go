@@ -34,6 +34,9 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m)
 	}
+	if c.from.rec.Draining == m.number && (c.ends() || c.moves()) {
+		c.from.rec.Draining = 0
+	}
 	if m.once && m.freesOnceKey(c.outcome) {
 		s.forgetOnce(c.from, m)
 	}
@@ -54,6 +57,7 @@ func (s *state) stopsRunningIn(q *queue, m *message) {
 	if m.waitsOn == onChildren && !m.binds {
 		s.warn(WarnChildrenContinue, m.waitName)
 	}
+	q.noteUnblocked(m.number)
 	m.resumes, m.overdue, m.mustEnd, m.postponed = false, false, false, 0
 }
 
@@ -63,6 +67,7 @@ func (s *state) queueEmptied(q *queue) {
 	s.cancelMembers(q)
 	s.orphanLists(q)
 	s.deleteNotices(q)
+	q.published.blocked.Store(nil)
 	s.changes.All = true
 }
 

@@ -72,8 +72,8 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 	var g *group
 	var memory []fsmpb.Delivery // for the next deliveries
 	bytes, heldBack, room := 0, 0, s.room(q)
-	if q.rec.Steps.GetResuming() > 0 {
-		s.touch(q) // canResume can fill windows, whose memory must be counted
+	if q.rec.Steps.GetResuming() > 0 || q.rec.Draining != 0 {
+		s.touch(q) // canResume and room can fill windows, whose memory must be counted
 	}
 	allowed := q.allowedStarts(s.now)
 	for len(result.Deliveries) < int(min(uint64(c.Max), room)) && (allowed > 0 || s.canResume(q)) {
@@ -113,6 +113,7 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		d := &memory[0]
 		memory = memory[1:]
 		s.deliver(&m, c.Worker, until, d)
+		m.borrowed = m.borrowed || q.isStalled()
 		m.counted, d.HasTries = c.Tries, c.Tries && m.triesBytes > 0
 		d.KeepS, d.Member = keepOf(q.rec, &m), s.showsSet(q, &m)
 		isRedone := m.child == reportedChild && m.source == "" && s.hasLevel(WorkflowLevel)

@@ -140,6 +140,9 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 		return nil, err
 	}
 	to, err := s.destination(q, m, r)
+	if !isID(r.Receipt) {
+		s.noteBlocked(q, m.number, r.Queue, err)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -63,6 +63,8 @@ type extras struct {
 	keep   uint32 // seconds for which it stays when it is finished, plus 1; 0: as its queue says
 	flags  finishedFlags
 
+	borrowed bool // only a share or a stall has let it pass its quota (see quota_share.go). From level 5
+
 	readyMS int64 // from when its age counts (see oldest_message.go); 0: from its send. From level 3
 
 	replacement
@@ -82,6 +84,9 @@ const (
 	countedFlag = 1 << 11 // among the flags of the extras
 	countedBit  = 1 << 2  // among stateBits, if there are no extras
 )
+
+// borrowedFlag is among the flags of the extras.
+const borrowedFlag = 1 << 12
 
 // extrasOf returns the extras of a new message.
 func extrasOf(content *fsmpb.Message) extras {
@@ -104,7 +109,7 @@ const maxContentRead = 4 << 10
 // needsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
 // priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *message) needsRecord() bool {
-	return m.uniqueKey != "" || m.once || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
+	return m.uniqueKey != "" || m.once || m.borrowed || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
 }
 
 // Bits of the first byte, which also has the state.
@@ -149,6 +154,9 @@ func (m *message) encode() []byte {
 		flags := uint64(m.flags)
 		if counted {
 			flags |= countedFlag
+		}
+		if m.borrowed {
+			flags |= borrowedFlag
 		}
 		if m.readyMS != 0 {
 			flags |= readyTimeBit
@@ -267,7 +275,7 @@ func (m *message) cutExtras(b []byte) (rest []byte, ok bool) {
 	flags := v[1]
 	m.counted = flags&countedFlag != 0
 	m.state = fsmpb.MessageState(min(v[0], 0xff))
-	m.extras = extras{flags: finishedFlags(flags), keep: uint32(v[2]), set: v[3], sender: v[4]}
+	m.extras = extras{flags: finishedFlags(flags), keep: uint32(v[2]), set: v[3], sender: v[4], borrowed: flags&borrowedFlag != 0}
 	if flags&readyTimeBit != 0 {
 		if b, ok = cutNumbers(b, v[:1]); !ok {
 			return nil, false

@@ -110,6 +110,7 @@ func (m *model) appendCall(c modelCall, known *fsmpb.Step) *fsmpb.Error {
 func (m *model) sendChild(c modelCall, index uint32, item *fsmpb.NewMessage) *modelMessage {
 	set, _ := m.setToJoin(c.by, item.Set, c.parent)
 	child := m.push(c.by.id, c.to, item, "", set, nil)
+	child.borrowed = m.borrowers[c.to]
 	m.await(c, index, c.to, child)
 	return child
 }
@@ -182,6 +183,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 			return err
 		}
 	}
+	m.borrowers = nil
 	switch most := int(to.settings.MaxLength); {
 	case n == 0:
 	case to == q && len(to.messages)+n > 1000*most, to != q && n > 2*most:
@@ -189,6 +191,11 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	case to != q && len(to.messages)+n > 2*most:
 		return &fsmpb.Error{Code: CodeQueueFull}
 	case m.isAt(to, 3), m.isAt(to, 2) && to.count("ready") > 0:
+		if m.hasShare(to) {
+			m.note("children take a share", true)
+			m.borrowers = map[*modelQueue]bool{to: true}
+			return nil
+		}
 		m.note("a quota rejects children", true)
 		return &fsmpb.Error{Code: CodeQueueFull}
 	}

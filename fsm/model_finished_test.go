@@ -57,6 +57,7 @@ func (m *model) finish(q *modelQueue, x *modelMessage, how, result string) {
 	m.endWait(q, x)
 	m.parentEnds(x)
 	x.stopsRunning()
+	q.jobLeaves(x)
 	if x.open > 0 && !x.wait.binds {
 		m.warn(WarnChildrenContinue, x.wait.name)
 	}

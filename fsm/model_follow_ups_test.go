@@ -68,8 +68,14 @@ func (c *modelCaller) lacksAny(jobs []*fsmpb.QueuedMessage) *fsmpb.Error {
 
 func (m *model) sendEach(by *modelCaller, x *modelMessage, jobs []*fsmpb.QueuedMessage) (sent []*fsmpb.SendResult) {
 	m.listened = 0
+	last := m.sent
 	for _, f := range jobs {
 		sent = append(sent, m.send(by, m.queues[f.Queue], []*fsmpb.NewMessage{f.Message}, x).GetSend())
+	}
+	for q, borrows := range m.borrowers {
+		for _, job := range q.messages {
+			job.borrowed = job.borrowed || borrows && job.number > last
+		}
 	}
 	return sent
 }
@@ -140,7 +146,8 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 			if err != nil {
 				return i, err
 			}
-			if outgrows(to, newBytes(f.Message)) {
+			wakes := m.level >= 5 && receiver != nil && receiver.wait.endsWith(sentSignal(by, f.Message))
+			if !wakes && outgrows(to, newBytes(f.Message)) {
 				full = append(full, i)
 			}
 			continue

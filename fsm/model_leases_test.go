@@ -62,6 +62,8 @@ func (m *model) receive(by uint64, q *modelQueue, c *fsmpb.ReceiveMessage) *fsmp
 		q.turn++
 		q.served[x.group], x.place = q.turn, "leased"
 		bytes += size
+		x.borrowed = x.borrowed || q.stalledAbove != 0
+		m.note("a stalled queue delivers the job that has grown", q.draining == x)
 		x.deliveries++
 		x.cleanedUp, x.counted = x.source != "", c.Tries
 		x.attempts++

@@ -8,13 +8,14 @@ import (
 )
 
 // target finds the queue in which a message continues. It returns an error code if the message cannot move there now.
-func (m *model) target(q *modelQueue, x *modelMessage, name string, died bool) (to *modelQueue, code string) {
+func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID bool) (to *modelQueue, code string) {
 	to = m.queues[name]
 	full := to != nil && uint64(len(to.messages)) >= to.settings.MaxLength
 	overQuota := to != nil && m.quotaOf(to) != m.quotaOf(q) && m.isAt(to, 1)
 	m.note("a quota rejects a move", overQuota && !died)
 	m.note("a quota rejects a dead letter", overQuota && died)
-	full = full || overQuota
+	needsShare := to != nil && m.quotaOf(to) == m.quotaOf(q) && x.borrowed && !byID && m.isAt(q, 3)
+	full = full || overQuota || needsShare && !m.hasShare(to)
 	other := to != nil && !q.canMoveTo(to)
 	isBusy := m.moved > 0 && m.moved+m.moveCost(x) > m.budget.movedBytes
 	switch {
@@ -59,6 +60,7 @@ func (m *model) move(from, to *modelQueue, x *modelMessage, died bool) {
 	if from == to {
 		return
 	}
+	from.jobLeaves(x)
 	m.relativeArrives(to, x)
 	if m.level >= 4 {
 		m.moveRecords(from, m.nameOf(to), x, died)
@@ -113,7 +115,7 @@ func (m *model) returnByID(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	} else if name == "" && x.wait == nil && !stays && q.canMoveTo(m.queues[x.source]) {
 		name = x.source
 	}
-	if to, code = m.target(q, x, name, died); code != "" {
+	if to, code = m.target(q, x, name, died, true); code != "" {
 		return nil, code
 	}
 	if code = m.mayReturn(x, r, died, to != q); code != "" {

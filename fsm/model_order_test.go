@@ -66,7 +66,7 @@ func (q *modelQueue) next(last *modelMessage) *modelMessage {
 	var can []*modelMessage
 	for _, x := range q.messages {
 		atLimit := !fifo && x.group != "" && limit > 0 && held[x.group] >= limit || q.isAtRate(x.group) && !x.resumes
-		if x.place == "ready" && !atLimit && (!fifo || held[x.group] == 0 || continues(x) == 0) {
+		if x.place == "ready" && !atLimit && !q.waitsForDrain(x) && (!fifo || held[x.group] == 0 || continues(x) == 0) {
 			can = append(can, x)
 		}
 	}

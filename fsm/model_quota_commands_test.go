@@ -24,6 +24,9 @@ func (c *comparison) reachQuotas(t *rapid.T) {
 	if c.model.level < QuotaLevel {
 		c.say(t, raiseLevel(QuotaLevel))
 	}
+	if c.model.level < drainLevel && rarely(t, "upgrade", 2) {
+		c.say(t, raiseLevel(drainLevel))
+	}
 	c.prepareTeam(t)
 	s.inTeams = true
 	defer func() { s.inTeams = false }()
@@ -91,7 +94,7 @@ func (c *comparison) meetQuota(t *rapid.T, queue string) {
 	}
 	stage := one(t, "stage", []func(*rapid.T, string, *modelMessage){
 		c.succeed, c.grow, c.ask, c.replaceAtQuota, c.choose, c.interruptCall,
-		c.loop, c.sendToKey, c.dieWithNotice, c.crowd,
+		c.loop, c.sendToKey, c.dieWithNotice, c.crowd, c.stall, c.passAlong,
 	})
 	stage(t, queue, one(t, "job", jobs))
 }
@@ -139,5 +142,39 @@ func (c *comparison) crowd(t *rapid.T, queue string, _ *modelMessage) {
 			c.say(t, limitBytes(at, most))
 			c.say(t, returnJobs(at, &fsmpb.MessageReturn{Receipt: r, Wait: &fsmpb.Wait{Kind: signalEntry, Name: "z"}}))
 		}
+	}
+}
+
+// stall lets a job outgrow a tiny quota, and goes on with its queue.
+func (c *comparison) stall(t *rapid.T, _ string, x *modelMessage) {
+	if queue, r := c.lease(t, x.number); r != nil {
+		c.say(t, limitBytes(queue, 1))
+		for _, name := range []string{"s", "t", "u"} {
+			c.say(t, saveStep(queue, r, &fsmpb.Step{Name: strings.Repeat(name, 100)}))
+		}
+		c.say(t, returnJobs(queue, &fsmpb.MessageReturn{Receipt: r}))
+		for range 3 {
+			c.say(t, receive(queue, 2))
+			c.say(t, c.speaker.flowCommand(t, queue))
+		}
+	}
+}
+
+// passAlong hands a job through the queues of a team that is far above its quota.
+func (c *comparison) passAlong(t *rapid.T, _ string, x *modelMessage) {
+	c.say(t, limitBytes("a", 10))
+	for number, left := x.number, 3; left > 0; number, left = c.model.sent, left-1 {
+		queue, r := c.lease(t, number)
+		if r == nil {
+			return
+		}
+		to := one(t, "target", []string{"abc", "ab", "a"})
+		job := &fsmpb.NewMessage{Group: "g1", Content: encode(&fsmpb.Content{Body: "next"})}
+		call := &fsmpb.Wait{Kind: callEntry, Name: "p", Queue: to, Children: []*fsmpb.NewMessage{job}}
+		c.say(t, one(t, "way", []*fsmpb.Command{
+			mergedAlone(queue, &fsmpb.Operation{Delete: r, FollowUps: []*fsmpb.QueuedMessage{{Queue: to, Message: job}}}),
+			returnJobs(queue, &fsmpb.MessageReturn{Receipt: r, Wait: call}),
+			returnJobs(queue, &fsmpb.MessageReturn{Receipt: r, Queue: to}),
+		}))
 	}
 }

@@ -120,16 +120,55 @@ func (m *model) quotaRejects(by *modelCaller, q *modelQueue, n *fsmpb.NewMessage
 // growthCheck returns a function that reports for each follow-up job whether its quota rejects it.
 // Together, they can use the bytes of the job in q that ends, which can be nil.
 func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueue, int64) bool {
-	var used int64
+	var freed int64
+	isRestricted := ending != nil && ending.borrowed && m.isAt(q, 3)
+	if isRestricted {
+		freed = JobOverhead + int64(len(ending.content))
+	} else if ending != nil {
+		freed = ending.bytes()
+	}
+	m.borrowers = map[*modelQueue]bool{}
 	return func(to *modelQueue, bytes int64) bool {
-		if bytes <= 0 || !m.isAt(to, 2) {
-			return false
+		switch {
+		case bytes <= 0 || !m.isAt(to, 2):
+		case m.quotaOf(to) == m.quotaOf(q) && bytes <= freed && (to == q || !isRestricted):
+			m.note("a follow-up job takes the bytes of its sender", true)
+			freed -= bytes
+			m.borrowers[to] = m.borrowers[to] || ending.borrowed
+		case m.hasShare(to):
+			m.note("a follow-up job takes a share", true)
+			m.borrowers[to] = true
+		default:
+			m.note("a quota rejects a follow-up job", true)
+			m.note("a job cannot hand on borrowed bytes", isRestricted && bytes <= freed)
+			return true
 		}
-		used += bytes
-		fits := ending != nil && m.quotaOf(to) == m.quotaOf(q) && used <= ending.bytes()
-		m.note("a follow-up job takes the bytes of its sender", fits)
-		m.note("a quota rejects a follow-up job", !fits)
-		return !fits
+		return false
+	}
+}
+
+func (m *model) hasShare(q *modelQueue) bool {
+	var queues int64
+	for _, other := range m.queues {
+		if m.quotaOf(other) == m.quotaOf(q) {
+			queues++
+		}
+	}
+	return m.level >= 5 && (m.openBytes(q) == 0 || m.openBytes(q) < m.quotaOf(q).MaxBytes/queues)
+}
+
+// waitsForDrain reports whether a job must wait for the end of another one in a stalled queue.
+func (q *modelQueue) waitsForDrain(x *modelMessage) bool {
+	first := q.draining
+	if first == nil || first == x {
+		return false
+	}
+	return q.settings.Fifo == 0 || first.place != "ready" || first.group != x.group
+}
+
+func (q *modelQueue) jobLeaves(x *modelMessage) {
+	if q.draining == x {
+		q.draining = nil
 	}
 }
 
@@ -180,7 +219,7 @@ func (q *modelQueue) heldBack() (n uint64) {
 func (m *model) endStalls(t *fsmpb.Quota) {
 	for _, q := range m.queues {
 		if m.quotaOf(q) == t {
-			q.stalledAbove, q.holdsFrom = 0, 0
+			q.stalledAbove, q.holdsFrom, q.draining = 0, 0, nil
 		}
 	}
 }
@@ -195,7 +234,7 @@ func (m *model) settleQuotas() {
 		m.note("a quota holds back new jobs", q.heldBack() > 0)
 		if q.stalledAbove != 0 && (m.openBytes(q) <= q.stalledAbove || !m.isAtCeiling(q)) {
 			m.note("a stalled queue shrinks", m.isAt(q, 3))
-			q.stalledAbove = 0
+			q.stalledAbove, q.draining = 0, nil
 		}
 		m.note("a stalled queue has ready jobs", q.stalledAbove != 0 && q.count("ready") > 0)
 	}
@@ -262,6 +301,9 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 		got := [...]int64{rec.OpenBytes, rec.FinishedBytes, rec.StalledAbove}
 		if want := [...]int64{m.openBytes(q), m.finishedBytes(q), q.stalledAbove}; got != want {
 			t.Fatalf("the open, finished and stalling bytes of %s are %d, in the model %d", name, got, want)
+		}
+		if want := cmp.Or(q.draining, &modelMessage{}).number; rec.Draining != want {
+			t.Fatalf("%s takes job %d to its end, in the model %d", name, rec.Draining, want)
 		}
 		if rec.HoldsFrom != q.holdsFrom {
 			t.Fatalf("%s holds back new jobs while %d wait, in the model %d", name, rec.HoldsFrom, q.holdsFrom)

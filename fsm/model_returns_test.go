@@ -119,7 +119,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if died {
 		name = q.settings.DeadLetterQueue
 	}
-	if to, code = m.target(q, x, name, died); code != "" {
+	if to, code = m.target(q, x, name, died, false); code != "" {
 		return nil, code
 	}
 	if !died && !x.began && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {

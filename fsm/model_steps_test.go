@@ -189,7 +189,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent))})
 	x.dropTries(step.Name)
-	m.advances(x)
+	m.advances(q, x)
 	x.attempts = 1
 	return nil
 }
@@ -232,7 +232,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	if r.Wait.Progress != nil || x.postponed > 0 || m.level < 4 {
 		x.output = r.Wait.GetProgress()
 	}
-	m.endRun(x)
+	m.endRun(q, x)
 	if w.kind == signalEntry && !stops {
 		x.held, x.late = nil, 0
 	}
@@ -259,9 +259,9 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 }
 
 // endRun ends a delivery with a wait or a restart.
-func (m *model) endRun(x *modelMessage) {
+func (m *model) endRun(q *modelQueue, x *modelMessage) {
 	x.recordFailure(m.now, "")
-	m.advances(x)
+	m.advances(q, x)
 	x.attempts, x.firstMS, x.receivedMS, x.postponed, x.unconfirmed = 0, 0, 0, 0, false
 }
 

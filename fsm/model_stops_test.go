@@ -168,7 +168,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 	case x.source != "":
 		return &fsmpb.Error{Code: invalidStep}
 	case x.mustStop() && x.restarts > x.stop.restarts:
-		m.endRun(x)
+		m.endRun(q, x)
 		m.wakeStopped(q, x, fsmpb.StepKind_RESTART, "restart")
 		return nil
 	case limit > 0 && ContentBytes(content) > limit:
@@ -193,7 +193,7 @@ func (m *model) beginAgain(by *modelCaller, q *modelQueue, x *modelMessage, r *f
 		return nil
 	}
 	m.mayStall(q)
-	m.endRun(x)
+	m.endRun(q, x)
 	late := x.late
 	m.forgetTurn(x)
 	for _, e := range unread {

@@ -58,6 +58,8 @@ type model struct {
 	member map[string]bool      // members of the cluster
 	trail  []*fsmpb.AuditRecord // oldest first
 	due    map[store.Due]bool   // may contain finished work, so check each item again
+
+	borrowers map[*modelQueue]bool // of the latest check of follow-up jobs or children
 }
 
 type modelQueue struct {
@@ -86,8 +88,9 @@ type modelQueue struct {
 	notices        []*fsmpb.NewMessage // that wait for the queue on_dead
 	droppedNotices uint64
 
-	stalledAbove int64  // open bytes; 0: it delivers
-	holdsFrom    uint64 // waiting jobs; 0: no hold
+	stalledAbove int64         // open bytes; 0: it delivers
+	draining     *modelMessage // the job that has advanced during the stall
+	holdsFrom    uint64        // waiting jobs; 0: no hold
 
 	hidesSteps bool            // whoever has named its dead-letter queue could not receive there
 	purgeIDs   [2]uint64       // of the timers for its children and its parents after a purge; 0: none needed so far
@@ -142,6 +145,8 @@ type modelMessage struct {
 	features uint64 // one bit for each feature that the job has ever had, see featuresOf
 
 	modelFlow
+
+	borrowed bool // it has needed a share, or has run in a stalled queue
 }
 
 func newModel(b budgets) *model {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -56,7 +57,10 @@ func (m *model) inheritGroup(q *modelQueue, x *modelMessage, to *modelQueue, n *
 }
 
 // advances notes that a job has saved a step or begins a wait.
-func (m *model) advances(x *modelMessage) {
+func (m *model) advances(q *modelQueue, x *modelMessage) {
+	if m.level >= 5 && q.stalledAbove != 0 {
+		q.draining = cmp.Or(q.draining, x)
+	}
 	x.began, x.progress, x.handled = true, x.deliveries, m.level >= 4 && x.source != ""
 	if _, tie := m.tieOf(x); tie != nil && x.source == "" && (tie.bound || x.parent.knows) {
 		tie.began = true

@@ -30,7 +30,7 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 	switch {
 	case to == q:
 		return q, nil
-	case died && (to == nil || to.isFull() || rejectsMove(q, to, forSends) != nil):
+	case died && (to == nil || to.isFull() || s.rejectsReturn(q, to, m, r) != nil):
 		return q, nil
 	case to == nil:
 		return nil, targetNotFound(r.Queue)
@@ -40,8 +40,8 @@ func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queu
 		return nil, otherOrder(to)
 	case to.isFull():
 		return nil, to.noRoom(CodeTargetFull, to.length(), forSends)
-	case rejectsMove(q, to, forSends) != nil:
-		return nil, rejectsMove(q, to, forSends)
+	case s.rejectsReturn(q, to, m, r) != nil:
+		return nil, s.rejectsReturn(q, to, m, r)
 	case !s.mayCopy(m):
 		return nil, reject(CodeTooManyMoves)
 	}

@@ -14,6 +14,9 @@ import (
 // a FIFO queue, one receive takes all messages of a group before it takes those of another.
 func (s *state) next(q *queue, last *group) (*group, message, bool) {
 	s.touch(q) // also counts the memory of the windows
+	if q.rec.Draining != 0 {
+		return s.nextToDrain(q)
+	}
 	g := last
 	if g == nil || !q.isFIFO() || g.rec.Ready == 0 || g.rec.Limited {
 		turn, ok := s.nextTurn(q)
@@ -184,7 +187,7 @@ func (s *state) firstTurn(q *queue, priority int8) store.Turn {
 // room returns how many messages receives can lease now, if enough are ready and the rates allow it.
 func (q *queue) room() uint64 {
 	settings := q.rec.Settings
-	if settings.GetPaused() != 0 || q.isStalled() {
+	if settings.GetPaused() != 0 {
 		return 0
 	}
 	limit := settings.GetMaxLeased()

@@ -18,8 +18,11 @@ func (s *state) isPaused() bool { return s.cluster.GetPaused() }
 
 // room returns how many messages of a queue receives can lease now, if enough are ready and the rates allow it.
 func (s *state) room(q *queue) uint64 {
-	if s.isPaused() {
+	switch {
+	case s.isPaused(), q.isStalled() && !s.deliversInStall(q):
 		return 0
+	case q.isStalled():
+		return min(1, q.room())
 	}
 	return q.room()
 }

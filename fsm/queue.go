@@ -51,6 +51,7 @@ type published struct {
 	topic    atomic.Bool
 	leases   atomic.Bool                   // it has leased messages
 	oldest   atomic.Pointer[oldestMessage] // found by a view; nil: unknown
+	blocked  atomic.Pointer[blockedJob]    // nil: no worker waits for room
 }
 
 // spareRoom is how many more messages a queue must take for HasRoom.

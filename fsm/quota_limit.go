@@ -14,10 +14,10 @@ import (
 //	max_bytes      direct sends, and moves from another quota
 //	1.5 times      new jobs of a queue in which many others wait (see quota_hold.go)
 //	twice that     signals, copies, schedules, notices, follow-up jobs and children
-//	three times    after some headroom, deliveries of a queue whose jobs keep growing
+//	three times    after some headroom, deliveries of a queue whose jobs keep growing (see quota_stall.go)
 //
 // So that workflows can end, a signal that ends a wait always passes, and children for a queue without
-// ready jobs pass until the last limit.
+// ready jobs pass until the last limit. Workers can always fill the share of a queue (see quota_share.go).
 //
 // A limit applies once it is reached, so the last operation can exceed it, and none is too large.
 
@@ -58,7 +58,7 @@ func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, a admissi
 		return &fsmpb.Error{Code: CodeQueueFull, Queue: q.rec.Name, Quota: q.quota.rec.Load().Prefix}
 	case !q.quota.isAt(forSends), q.isTopic() && !slices.ContainsFunc(s.topics.subscribers[q.rec.Name], sharesQuota):
 		return nil
-	case a.receiver != nil && a.receiver.isWokenBy(&fsmpb.Step{Kind: fsmpb.StepKind_SIGNAL, Name: SentSignal}):
+	case waitsForSend(a.receiver):
 		return nil
 	case by.isSchedule, a.receiver != nil:
 		return q.overQuota(CodeQueueFull, forWorkers)
@@ -82,27 +82,23 @@ func rejectsMove(from, to *queue, f fillFactor) *fsmpb.Error {
 	return to.overQuota(CodeTargetFull, f)
 }
 
-// grow counts the bytes of a follow-up job, and returns an error if they grow a quota at its limit.
-func (r *followUpRoom) grow(to *queue, bytes int64) *fsmpb.Error {
-	if !to.quota.isAt(forWorkers) || bytes <= 0 {
-		return nil
-	}
-	if to.quota == r.from.quota && bytes <= r.freed {
-		r.freed -= bytes
-		return nil
-	}
-	return to.overQuota(CodeQueueFull, forWorkers)
-}
-
 // growthOfExisting returns the bytes for grow of a follow-up job whose key names another job.
 func (s *state) growthOfExisting(to *queue, n *fsmpb.NewMessage, ending uint64) int64 {
-	switch {
-	case n.IfExists == fsmpb.IfExists_AS_SIGNAL:
-		return bytesOfNew(n.Content)
-	case replaces(n) && to.quota.isAt(forWorkers):
-		return bytesOfNew(n.Content) - freedByReplacing(s.openJob(to, keyText(to.rec.Settings, n.Group, to.keyOf(n)), ending))
+	if !to.quota.isAt(forWorkers) {
+		return 0
 	}
-	return 0
+	switch key := keyText(to.rec.Settings, n.Group, to.keyOf(n)); {
+	case replaces(n):
+		return bytesOfNew(n.Content) - freedByReplacing(s.openJob(to, key, ending))
+	case n.IfExists != fsmpb.IfExists_AS_SIGNAL, s.hasLevel(drainLevel) && waitsForSend(s.receiverOf(to, key, ending)):
+		return 0
+	}
+	return bytesOfNew(n.Content)
+}
+
+// waitsForSend reports whether a send as a signal ends the wait of a job, which can be nil.
+func waitsForSend(m *message) bool {
+	return m != nil && m.isWokenBy(&fsmpb.Step{Kind: fsmpb.StepKind_SIGNAL, Name: SentSignal})
 }
 
 // rejectsObject returns an error if the quota for a queue's name has no room for another object.
@@ -118,8 +114,6 @@ func (s *state) rejectsObject(name string) *fsmpb.Error {
 	return &fsmpb.Error{Code: CodeTooManyObjects, Quota: rec.Prefix, Count: uint64(n), Limit: uint64(rec.MaxObjects)}
 }
 
-func (q *queue) isStalled() bool { return q.rec.StalledAbove != 0 }
-
 func (q *queue) isRestricted() bool { return q.isStalled() || q.rec.HoldsFrom != 0 }
 
 // restrict runs before a queue is stalled or holds back new jobs, so that settleQuotas can end that.
@@ -128,31 +122,6 @@ func (s *state) restrict(q *queue) {
 	s.quotas.change(q.quota)
 	if !q.isRestricted() {
 		q.quota.restricted = append(q.quota.restricted, q)
-	}
-}
-
-// isAtCeiling reports whether a quota, which can be nil, has used up its headroom.
-func (t *quota) isAtCeiling() bool {
-	return t.isAt(forSteps) && t.rec.Load().Ceiling != 0 && t.open.Load() >= t.rec.Load().Ceiling
-}
-
-// jobMayGrow runs before a step or a restart changes a job. The first one at the last limit gives
-// all queues of the quota together a third of its usage as headroom. Beyond that, the job's queue
-// delivers only when it is no larger than now, which is usually when that job has ended.
-func (s *state) jobMayGrow(q *queue) {
-	if t := q.quota; t.isAt(forSteps) && t.rec.Load().Ceiling == 0 {
-		s.editQuota(t, func(rec *fsmpb.Quota) { rec.Ceiling = t.open.Load() * 4 / 3 })
-	}
-	if q.quota.isAtCeiling() && !q.isStalled() {
-		s.restrict(q)
-		q.rec.StalledAbove = max(1, q.rec.OpenBytes)
-	}
-}
-
-func (s *state) endStall(q *queue) {
-	if q.isStalled() {
-		s.touch(q)
-		q.rec.StalledAbove = 0
 	}
 }
 

@@ -36,6 +36,9 @@ func (s *scenario) quotaCommand(verb string, args []string, a arguments) string 
 		defer v.Close()
 		q := v.Queue(args[0])
 		marks := markIf(q.Stalled, " stalled") + markIf(q.HeldBack > 0, fmt.Sprint(" held-back=", q.HeldBack))
+		if by := q.BlockedBy; by != nil {
+			marks += fmt.Sprintf(" blocked by %s of %s", by.Limit, by.Queue)
+		}
 		return fmt.Sprintf("open=%d finished=%d%s\n", q.OpenBytes, q.FinishedBytes, marks)
 	}
 	c := &fsmpb.PutQuota{Prefix: args[0]}

@@ -58,6 +58,8 @@ type state struct {
 	allBytes      int64  // the same, with the open jobs
 	uncounted     []byte // see bytes_count.go; nil: all jobs are counted
 
+	borrowers map[*queue]bool // followUpRoom.borrowers, while those jobs are sent
+
 	tasksChanged, schedulesChanged bool // since they were published
 
 	scopes   map[uint64]*scope      // lists of stored results

@@ -227,6 +227,8 @@ func (s *state) advances(q *queue, m *message) {
 		}
 	}
 	m.began, m.progressIn, m.attempts = true, m.deliveries, 1
+	s.beginDrain(q, m)
+	q.noteUnblocked(m.number)
 }
 
 // slots returns the slots of all records of a job under store.StepKey.

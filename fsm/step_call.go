@@ -43,6 +43,7 @@ type call struct {
 	by       *caller
 	from, to *queue // of the parent and of the children; to can be nil before checkChildren
 	parent   *message
+	borrows  bool // its children need the share of their queue
 }
 
 // record returns the entry of the call.
@@ -101,7 +102,7 @@ func (s *state) callFirst(c *call) *fsmpb.Error {
 
 // admitChild lists the next new job as the child for an item.
 func (s *state) admitChild(c *call, index int, n *fsmpb.NewMessage) admission {
-	a := admission{parent: c.parentOf(index)}
+	a := admission{parent: c.parentOf(index), borrowed: c.borrows}
 	a.set, _ = s.setToJoin(c.by, n.Set, c.parent)
 	s.addToList(s.childrenIn(c.to), s.nextNumber, s.encode(a.parent))
 	return a
@@ -154,8 +155,5 @@ func (s *state) checkChildren(c *call, count uint64) *fsmpb.Error {
 	case !to.takes(count, forWorkers):
 		return to.noRoom(CodeTargetFull, to.length(), forWorkers)
 	}
-	if to.rec.Ready == 0 { // only more children can let the parents end
-		return to.overQuota(CodeTargetFull, forSteps)
-	}
-	return to.overQuota(CodeTargetFull, forWorkers)
+	return s.rejectsChildren(c)
 }

@@ -32,6 +32,7 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	case kind != onSignal:
 		err = s.noRoomForSteps(m, 1, len(w.Name))
 	}
+	s.noteBlocked(q, m.number, w.Queue, err)
 	if err.GetCode() == CodeTargetFull && w.Postpone {
 		s.postpone(q, m, w.Queue)
 		return nil

@@ -29,6 +29,12 @@ func (v *queueVerifier) byteCounters() {
 	if v.q.isStalled() && (rec.OpenBytes <= rec.StalledAbove || !v.q.quota.isAtCeiling()) {
 		v.report("%s delivers nothing, although its quota allows it", v.name)
 	}
+	if rec.Draining != 0 {
+		value, _ := v.Get(store.StateKey(v.id, rec.Draining))
+		if m, ok := decodeMessage(rec.Draining, value); !ok || m.state > dead || !v.q.isStalled() {
+			v.report("%s waits for the end of job %d without a reason", v.name, rec.Draining)
+		}
+	}
 }
 
 func (v *verifier) quotas() {

@@ -140,6 +140,7 @@ func (v *View) Queue(name string) *fsmpb.QueueInfo {
 
 func (v *View) details(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 	q := info(rec)
+	q.BlockedBy = v.f.blocker(rec.Name)
 	q.OldestMs, q.NeededBy = v.oldestMS(rec), v.f.needs.Load().of(rec)
 	q.Subscribers = v.f.topics.Load().subscribersOf(rec.Name)
 	return q
@@ -175,6 +176,7 @@ func (v *View) listQueues(by *caller, c *fsmpb.ListQueues) (queues []*fsmpb.Queu
 		}
 		if more = len(queues) == int(c.Limit); !more {
 			q := info(rec)
+			q.BlockedBy = v.f.blocker(rec.Name)
 			if c.Details {
 				q.OldestMs, q.NeededBy = v.oldestMS(rec), v.f.needs.Load().of(rec)
 			} else { // 100,000 queues can have more than a GiB of them

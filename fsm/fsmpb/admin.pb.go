@@ -5750,9 +5750,10 @@ type QueueInfo struct {
 	DroppedNotices uint64                 `protobuf:"varint,19,opt,name=dropped_notices,json=droppedNotices,proto3" json:"dropped_notices,omitempty"`
 	OpenBytes      int64                  `protobuf:"varint,20,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
 	FinishedBytes  int64                  `protobuf:"varint,21,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	Stalled        bool                   `protobuf:"varint,22,opt,name=stalled,proto3" json:"stalled,omitempty"`                   // its quota stops its deliveries
-	HeldBack       uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"` // ready jobs that its quota does not let begin yet
-	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                 // ready jobs that no rate applies to
+	Stalled        bool                   `protobuf:"varint,22,opt,name=stalled,proto3" json:"stalled,omitempty"`                     // its quota allows at most one job at a time
+	HeldBack       uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`   // ready jobs that its quota does not let begin yet
+	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                   // ready jobs that no rate applies to
+	BlockedBy      *Blocker               `protobuf:"bytes,25,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // only queries set it. Absent: no worker waits for room
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5955,6 +5956,74 @@ func (x *QueueInfo) GetResuming() uint64 {
 	return 0
 }
 
+func (x *QueueInfo) GetBlockedBy() *Blocker {
+	if x != nil {
+		return x.BlockedBy
+	}
+	return nil
+}
+
+// Blocker is the limit for which the workers of a queue wait. See fsm/blocked.go.
+type Blocker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"` // that has no room
+	Limit         string                 `protobuf:"bytes,2,opt,name=limit,proto3" json:"limit,omitempty"` // max_length, max_bytes or signals
+	Quota         string                 `protobuf:"bytes,3,opt,name=quota,proto3" json:"quota,omitempty"` // the prefix, for max_bytes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Blocker) Reset() {
+	*x = Blocker{}
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Blocker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Blocker) ProtoMessage() {}
+
+func (x *Blocker) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Blocker.ProtoReflect.Descriptor instead.
+func (*Blocker) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *Blocker) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *Blocker) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *Blocker) GetQuota() string {
+	if x != nil {
+		return x.Quota
+	}
+	return ""
+}
+
 type Subscriber struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queue         string                 `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
@@ -5966,7 +6035,7 @@ type Subscriber struct {
 
 func (x *Subscriber) Reset() {
 	*x = Subscriber{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6047,7 @@ func (x *Subscriber) String() string {
 func (*Subscriber) ProtoMessage() {}
 
 func (x *Subscriber) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[79]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6060,7 @@ func (x *Subscriber) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscriber.ProtoReflect.Descriptor instead.
 func (*Subscriber) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{79}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Subscriber) GetQueue() string {
@@ -6029,7 +6098,7 @@ type QueueNeeds struct {
 
 func (x *QueueNeeds) Reset() {
 	*x = QueueNeeds{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6041,7 +6110,7 @@ func (x *QueueNeeds) String() string {
 func (*QueueNeeds) ProtoMessage() {}
 
 func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[80]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6054,7 +6123,7 @@ func (x *QueueNeeds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueNeeds.ProtoReflect.Descriptor instead.
 func (*QueueNeeds) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{80}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *QueueNeeds) GetQueues() uint32 {
@@ -6121,7 +6190,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6133,7 +6202,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[81]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6146,7 +6215,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{81}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Task) GetId() uint64 {
@@ -6301,7 +6370,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6313,7 +6382,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[82]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6326,7 +6395,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{82}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Cluster) GetId() string {
@@ -6363,7 +6432,7 @@ type JoinKey struct {
 
 func (x *JoinKey) Reset() {
 	*x = JoinKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6375,7 +6444,7 @@ func (x *JoinKey) String() string {
 func (*JoinKey) ProtoMessage() {}
 
 func (x *JoinKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[83]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6388,7 +6457,7 @@ func (x *JoinKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinKey.ProtoReflect.Descriptor instead.
 func (*JoinKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{83}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *JoinKey) GetId() string {
@@ -6429,7 +6498,7 @@ type SigningKey struct {
 
 func (x *SigningKey) Reset() {
 	*x = SigningKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6441,7 +6510,7 @@ func (x *SigningKey) String() string {
 func (*SigningKey) ProtoMessage() {}
 
 func (x *SigningKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[84]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6454,7 +6523,7 @@ func (x *SigningKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SigningKey.ProtoReflect.Descriptor instead.
 func (*SigningKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{84}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SigningKey) GetId() string {
@@ -6487,7 +6556,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6499,7 +6568,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[85]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6512,7 +6581,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{85}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Member) GetId() string {
@@ -6587,7 +6656,7 @@ type User struct {
 
 func (x *User) Reset() {
 	*x = User{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6599,7 +6668,7 @@ func (x *User) String() string {
 func (*User) ProtoMessage() {}
 
 func (x *User) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[86]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6612,7 +6681,7 @@ func (x *User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use User.ProtoReflect.Descriptor instead.
 func (*User) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{86}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *User) GetId() uint64 {
@@ -6695,7 +6764,7 @@ type APIKey struct {
 
 func (x *APIKey) Reset() {
 	*x = APIKey{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6707,7 +6776,7 @@ func (x *APIKey) String() string {
 func (*APIKey) ProtoMessage() {}
 
 func (x *APIKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[87]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6720,7 +6789,7 @@ func (x *APIKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use APIKey.ProtoReflect.Descriptor instead.
 func (*APIKey) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{87}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *APIKey) GetId() uint64 {
@@ -6827,7 +6896,7 @@ type Issuer struct {
 
 func (x *Issuer) Reset() {
 	*x = Issuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6839,7 +6908,7 @@ func (x *Issuer) String() string {
 func (*Issuer) ProtoMessage() {}
 
 func (x *Issuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[88]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6852,7 +6921,7 @@ func (x *Issuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Issuer.ProtoReflect.Descriptor instead.
 func (*Issuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{88}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Issuer) GetId() uint64 {
@@ -6944,7 +7013,7 @@ type IssuerRule struct {
 
 func (x *IssuerRule) Reset() {
 	*x = IssuerRule{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6956,7 +7025,7 @@ func (x *IssuerRule) String() string {
 func (*IssuerRule) ProtoMessage() {}
 
 func (x *IssuerRule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[89]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6969,7 +7038,7 @@ func (x *IssuerRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerRule.ProtoReflect.Descriptor instead.
 func (*IssuerRule) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{89}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *IssuerRule) GetId() uint64 {
@@ -7002,7 +7071,7 @@ type DeleteIssuer struct {
 
 func (x *DeleteIssuer) Reset() {
 	*x = DeleteIssuer{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7014,7 +7083,7 @@ func (x *DeleteIssuer) String() string {
 func (*DeleteIssuer) ProtoMessage() {}
 
 func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[90]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7027,7 +7096,7 @@ func (x *DeleteIssuer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteIssuer.ProtoReflect.Descriptor instead.
 func (*DeleteIssuer) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{90}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *DeleteIssuer) GetName() string {
@@ -7046,7 +7115,7 @@ type ListIssuers struct {
 
 func (x *ListIssuers) Reset() {
 	*x = ListIssuers{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7058,7 +7127,7 @@ func (x *ListIssuers) String() string {
 func (*ListIssuers) ProtoMessage() {}
 
 func (x *ListIssuers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[91]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7071,7 +7140,7 @@ func (x *ListIssuers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListIssuers.ProtoReflect.Descriptor instead.
 func (*ListIssuers) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{91}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
 }
 
 type IssuerList struct {
@@ -7083,7 +7152,7 @@ type IssuerList struct {
 
 func (x *IssuerList) Reset() {
 	*x = IssuerList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7095,7 +7164,7 @@ func (x *IssuerList) String() string {
 func (*IssuerList) ProtoMessage() {}
 
 func (x *IssuerList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[92]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7108,7 +7177,7 @@ func (x *IssuerList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssuerList.ProtoReflect.Descriptor instead.
 func (*IssuerList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{92}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *IssuerList) GetIssuers() []*Issuer {
@@ -7134,7 +7203,7 @@ type TokenFamily struct {
 
 func (x *TokenFamily) Reset() {
 	*x = TokenFamily{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7146,7 +7215,7 @@ func (x *TokenFamily) String() string {
 func (*TokenFamily) ProtoMessage() {}
 
 func (x *TokenFamily) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[93]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7159,7 +7228,7 @@ func (x *TokenFamily) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenFamily.ProtoReflect.Descriptor instead.
 func (*TokenFamily) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{93}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *TokenFamily) GetId() uint64 {
@@ -7222,7 +7291,7 @@ type Rotation struct {
 
 func (x *Rotation) Reset() {
 	*x = Rotation{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7234,7 +7303,7 @@ func (x *Rotation) String() string {
 func (*Rotation) ProtoMessage() {}
 
 func (x *Rotation) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[94]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7247,7 +7316,7 @@ func (x *Rotation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rotation.ProtoReflect.Descriptor instead.
 func (*Rotation) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{94}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Rotation) GetGeneration() uint64 {
@@ -7285,7 +7354,7 @@ type AuditRecord struct {
 
 func (x *AuditRecord) Reset() {
 	*x = AuditRecord{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7297,7 +7366,7 @@ func (x *AuditRecord) String() string {
 func (*AuditRecord) ProtoMessage() {}
 
 func (x *AuditRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[95]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7310,7 +7379,7 @@ func (x *AuditRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuditRecord.ProtoReflect.Descriptor instead.
 func (*AuditRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{95}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AuditRecord) GetId() uint64 {
@@ -7413,7 +7482,7 @@ type Quota struct {
 
 func (x *Quota) Reset() {
 	*x = Quota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7425,7 +7494,7 @@ func (x *Quota) String() string {
 func (*Quota) ProtoMessage() {}
 
 func (x *Quota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[96]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7438,7 +7507,7 @@ func (x *Quota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Quota.ProtoReflect.Descriptor instead.
 func (*Quota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{96}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Quota) GetId() uint64 {
@@ -7503,7 +7572,7 @@ type PutQuota struct {
 
 func (x *PutQuota) Reset() {
 	*x = PutQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +7584,7 @@ func (x *PutQuota) String() string {
 func (*PutQuota) ProtoMessage() {}
 
 func (x *PutQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[97]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +7597,7 @@ func (x *PutQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutQuota.ProtoReflect.Descriptor instead.
 func (*PutQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{97}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *PutQuota) GetPrefix() string {
@@ -7568,7 +7637,7 @@ type DeleteQuota struct {
 
 func (x *DeleteQuota) Reset() {
 	*x = DeleteQuota{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7580,7 +7649,7 @@ func (x *DeleteQuota) String() string {
 func (*DeleteQuota) ProtoMessage() {}
 
 func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[98]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7593,7 +7662,7 @@ func (x *DeleteQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteQuota.ProtoReflect.Descriptor instead.
 func (*DeleteQuota) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{98}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *DeleteQuota) GetPrefix() string {
@@ -7612,7 +7681,7 @@ type ListQuotas struct {
 
 func (x *ListQuotas) Reset() {
 	*x = ListQuotas{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7624,7 +7693,7 @@ func (x *ListQuotas) String() string {
 func (*ListQuotas) ProtoMessage() {}
 
 func (x *ListQuotas) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[99]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7637,7 +7706,7 @@ func (x *ListQuotas) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotas.ProtoReflect.Descriptor instead.
 func (*ListQuotas) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{99}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
 }
 
 type QuotaInfo struct {
@@ -7655,7 +7724,7 @@ type QuotaInfo struct {
 
 func (x *QuotaInfo) Reset() {
 	*x = QuotaInfo{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7667,7 +7736,7 @@ func (x *QuotaInfo) String() string {
 func (*QuotaInfo) ProtoMessage() {}
 
 func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[100]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7680,7 +7749,7 @@ func (x *QuotaInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaInfo.ProtoReflect.Descriptor instead.
 func (*QuotaInfo) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{100}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *QuotaInfo) GetPrefix() string {
@@ -7742,7 +7811,7 @@ type QuotaList struct {
 
 func (x *QuotaList) Reset() {
 	*x = QuotaList{}
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7754,7 +7823,7 @@ func (x *QuotaList) String() string {
 func (*QuotaList) ProtoMessage() {}
 
 func (x *QuotaList) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_admin_proto_msgTypes[101]
+	mi := &file_fsm_fsmpb_admin_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7767,7 +7836,7 @@ func (x *QuotaList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaList.ProtoReflect.Descriptor instead.
 func (*QuotaList) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{101}
+	return file_fsm_fsmpb_admin_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *QuotaList) GetQuotas() []*QuotaInfo {
@@ -8254,7 +8323,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x9d\a\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xe0\a\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8284,8 +8353,14 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0efinished_bytes\x18\x15 \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12\x1e\n" +
 	"\astalled\x18\x16 \x01(\bB\x04\x88\xb5\x18\x04R\astalled\x12!\n" +
 	"\theld_back\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x04R\bheldBack\x12 \n" +
-	"\bresuming\x18\x18 \x01(\x04B\x04\x88\xb5\x18\x04R\bresumingB\r\n" +
-	"\v_long_polls\"\\\n" +
+	"\bresuming\x18\x18 \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12A\n" +
+	"\n" +
+	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerB\x04\x88\xb5\x18\x05R\tblockedByB\r\n" +
+	"\v_long_polls\"K\n" +
+	"\aBlocker\x12\x14\n" +
+	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\tR\x05limit\x12\x14\n" +
+	"\x05quota\x18\x03 \x01(\tR\x05quota\"\\\n" +
 	"\n" +
 	"Subscriber\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x1a\n" +
@@ -8491,7 +8566,7 @@ func file_fsm_fsmpb_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 102)
+var file_fsm_fsmpb_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 103)
 var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(TaskStatus)(0),           // 0: fastqueue.fsm.admin.TaskStatus
 	(*RegisterSession)(nil),   // 1: fastqueue.fsm.admin.RegisterSession
@@ -8573,77 +8648,78 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*QueueList)(nil),         // 77: fastqueue.fsm.admin.QueueList
 	(*Keys)(nil),              // 78: fastqueue.fsm.admin.Keys
 	(*QueueInfo)(nil),         // 79: fastqueue.fsm.admin.QueueInfo
-	(*Subscriber)(nil),        // 80: fastqueue.fsm.admin.Subscriber
-	(*QueueNeeds)(nil),        // 81: fastqueue.fsm.admin.QueueNeeds
-	(*Task)(nil),              // 82: fastqueue.fsm.admin.Task
-	(*Cluster)(nil),           // 83: fastqueue.fsm.admin.Cluster
-	(*JoinKey)(nil),           // 84: fastqueue.fsm.admin.JoinKey
-	(*SigningKey)(nil),        // 85: fastqueue.fsm.admin.SigningKey
-	(*Member)(nil),            // 86: fastqueue.fsm.admin.Member
-	(*User)(nil),              // 87: fastqueue.fsm.admin.User
-	(*APIKey)(nil),            // 88: fastqueue.fsm.admin.APIKey
-	(*Issuer)(nil),            // 89: fastqueue.fsm.admin.Issuer
-	(*IssuerRule)(nil),        // 90: fastqueue.fsm.admin.IssuerRule
-	(*DeleteIssuer)(nil),      // 91: fastqueue.fsm.admin.DeleteIssuer
-	(*ListIssuers)(nil),       // 92: fastqueue.fsm.admin.ListIssuers
-	(*IssuerList)(nil),        // 93: fastqueue.fsm.admin.IssuerList
-	(*TokenFamily)(nil),       // 94: fastqueue.fsm.admin.TokenFamily
-	(*Rotation)(nil),          // 95: fastqueue.fsm.admin.Rotation
-	(*AuditRecord)(nil),       // 96: fastqueue.fsm.admin.AuditRecord
-	(*Quota)(nil),             // 97: fastqueue.fsm.admin.Quota
-	(*PutQuota)(nil),          // 98: fastqueue.fsm.admin.PutQuota
-	(*DeleteQuota)(nil),       // 99: fastqueue.fsm.admin.DeleteQuota
-	(*ListQuotas)(nil),        // 100: fastqueue.fsm.admin.ListQuotas
-	(*QuotaInfo)(nil),         // 101: fastqueue.fsm.admin.QuotaInfo
-	(*QuotaList)(nil),         // 102: fastqueue.fsm.admin.QuotaList
-	(*Right)(nil),             // 103: fastqueue.fsm.Right
-	(*Principal)(nil),         // 104: fastqueue.fsm.Principal
-	(*QueueSettings)(nil),     // 105: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),               // 106: fastqueue.fsm.Tag
-	(*MessageReturn)(nil),     // 107: fastqueue.fsm.MessageReturn
-	(*ListSets)(nil),          // 108: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 109: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 110: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 111: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 112: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 113: fastqueue.fsm.Error
-	(*SetList)(nil),           // 114: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 115: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 116: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 117: fastqueue.fsm.Message
-	(*Failure)(nil),           // 118: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 119: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 120: fastqueue.fsm.Step
-	(*Stop)(nil),              // 121: fastqueue.fsm.Stop
-	(*QueueTopics)(nil),       // 122: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 123: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 124: fastqueue.fsm.Warning
+	(*Blocker)(nil),           // 80: fastqueue.fsm.admin.Blocker
+	(*Subscriber)(nil),        // 81: fastqueue.fsm.admin.Subscriber
+	(*QueueNeeds)(nil),        // 82: fastqueue.fsm.admin.QueueNeeds
+	(*Task)(nil),              // 83: fastqueue.fsm.admin.Task
+	(*Cluster)(nil),           // 84: fastqueue.fsm.admin.Cluster
+	(*JoinKey)(nil),           // 85: fastqueue.fsm.admin.JoinKey
+	(*SigningKey)(nil),        // 86: fastqueue.fsm.admin.SigningKey
+	(*Member)(nil),            // 87: fastqueue.fsm.admin.Member
+	(*User)(nil),              // 88: fastqueue.fsm.admin.User
+	(*APIKey)(nil),            // 89: fastqueue.fsm.admin.APIKey
+	(*Issuer)(nil),            // 90: fastqueue.fsm.admin.Issuer
+	(*IssuerRule)(nil),        // 91: fastqueue.fsm.admin.IssuerRule
+	(*DeleteIssuer)(nil),      // 92: fastqueue.fsm.admin.DeleteIssuer
+	(*ListIssuers)(nil),       // 93: fastqueue.fsm.admin.ListIssuers
+	(*IssuerList)(nil),        // 94: fastqueue.fsm.admin.IssuerList
+	(*TokenFamily)(nil),       // 95: fastqueue.fsm.admin.TokenFamily
+	(*Rotation)(nil),          // 96: fastqueue.fsm.admin.Rotation
+	(*AuditRecord)(nil),       // 97: fastqueue.fsm.admin.AuditRecord
+	(*Quota)(nil),             // 98: fastqueue.fsm.admin.Quota
+	(*PutQuota)(nil),          // 99: fastqueue.fsm.admin.PutQuota
+	(*DeleteQuota)(nil),       // 100: fastqueue.fsm.admin.DeleteQuota
+	(*ListQuotas)(nil),        // 101: fastqueue.fsm.admin.ListQuotas
+	(*QuotaInfo)(nil),         // 102: fastqueue.fsm.admin.QuotaInfo
+	(*QuotaList)(nil),         // 103: fastqueue.fsm.admin.QuotaList
+	(*Right)(nil),             // 104: fastqueue.fsm.Right
+	(*Principal)(nil),         // 105: fastqueue.fsm.Principal
+	(*QueueSettings)(nil),     // 106: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),               // 107: fastqueue.fsm.Tag
+	(*MessageReturn)(nil),     // 108: fastqueue.fsm.MessageReturn
+	(*ListSets)(nil),          // 109: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 110: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 111: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 112: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 113: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 114: fastqueue.fsm.Error
+	(*SetList)(nil),           // 115: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 116: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 117: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 118: fastqueue.fsm.Message
+	(*Failure)(nil),           // 119: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 120: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 121: fastqueue.fsm.Step
+	(*Stop)(nil),              // 122: fastqueue.fsm.Stop
+	(*QueueTopics)(nil),       // 123: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 124: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 125: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
-	83,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
+	84,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
 	78,  // 1: fastqueue.fsm.admin.InitCluster.keys:type_name -> fastqueue.fsm.admin.Keys
-	86,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
-	86,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
-	103, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
-	84,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	85,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
-	84,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	103, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
-	104, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
-	104, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
-	104, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
-	103, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
-	103, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
-	103, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
-	105, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
-	106, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
-	106, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	87,  // 2: fastqueue.fsm.admin.InitCluster.member:type_name -> fastqueue.fsm.admin.Member
+	87,  // 3: fastqueue.fsm.admin.PutMember.member:type_name -> fastqueue.fsm.admin.Member
+	104, // 4: fastqueue.fsm.admin.Authorize.right:type_name -> fastqueue.fsm.Right
+	85,  // 5: fastqueue.fsm.admin.PutJoinKey.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	86,  // 6: fastqueue.fsm.admin.RotateKeys.signing_key:type_name -> fastqueue.fsm.admin.SigningKey
+	85,  // 7: fastqueue.fsm.admin.RotateKeys.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	104, // 8: fastqueue.fsm.admin.RegisterUser.can:type_name -> fastqueue.fsm.Right
+	105, // 9: fastqueue.fsm.admin.Login.user:type_name -> fastqueue.fsm.Principal
+	105, // 10: fastqueue.fsm.admin.ChangePassword.user:type_name -> fastqueue.fsm.Principal
+	105, // 11: fastqueue.fsm.admin.DeleteUser.user:type_name -> fastqueue.fsm.Principal
+	104, // 12: fastqueue.fsm.admin.SetRights.can:type_name -> fastqueue.fsm.Right
+	104, // 13: fastqueue.fsm.admin.CreateAPIKey.can:type_name -> fastqueue.fsm.Right
+	104, // 14: fastqueue.fsm.admin.UpdateAPIKey.can:type_name -> fastqueue.fsm.Right
+	106, // 15: fastqueue.fsm.admin.CreateQueue.settings:type_name -> fastqueue.fsm.QueueSettings
+	107, // 16: fastqueue.fsm.admin.UpdateQueue.tags:type_name -> fastqueue.fsm.Tag
+	107, // 17: fastqueue.fsm.admin.UpdateQueue.sqs_attributes:type_name -> fastqueue.fsm.Tag
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
 	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	107, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
+	108, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
 	73,  // 21: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
 	73,  // 22: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	104, // 23: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	105, // 23: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
 	42,  // 24: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
 	45,  // 25: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
 	50,  // 26: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
@@ -8660,24 +8736,24 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	47,  // 37: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
 	58,  // 38: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
 	43,  // 39: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	108, // 40: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	109, // 41: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	92,  // 42: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	109, // 40: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	110, // 41: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	93,  // 42: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
 	48,  // 43: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
 	61,  // 44: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	100, // 45: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	110, // 46: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	106, // 47: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	103, // 48: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	103, // 49: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	101, // 45: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	111, // 46: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	107, // 47: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	104, // 48: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	104, // 49: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
 	63,  // 50: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
 	64,  // 51: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
 	76,  // 52: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	111, // 53: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	112, // 54: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	111, // 55: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	113, // 56: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	87,  // 57: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	112, // 53: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	113, // 54: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	112, // 55: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	114, // 56: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	88,  // 57: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
 	77,  // 58: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
 	78,  // 59: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
 	79,  // 60: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
@@ -8690,56 +8766,57 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	74,  // 67: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
 	70,  // 68: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
 	72,  // 69: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	88,  // 70: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	89,  // 70: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
 	44,  // 71: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	114, // 72: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	115, // 73: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	93,  // 74: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	115, // 72: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	116, // 73: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	94,  // 74: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
 	62,  // 75: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	102, // 76: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	87,  // 77: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	88,  // 78: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	84,  // 79: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	82,  // 80: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	103, // 76: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	88,  // 77: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	89,  // 78: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	85,  // 79: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	83,  // 80: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
 	71,  // 81: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
 	73,  // 82: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	116, // 83: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	96,  // 84: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	117, // 83: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	97,  // 84: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
 	76,  // 85: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
 	64,  // 86: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	117, // 87: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	111, // 88: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	118, // 89: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	119, // 90: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	120, // 91: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	121, // 92: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	118, // 87: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	112, // 88: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	119, // 89: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	120, // 90: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	121, // 91: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	122, // 92: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
 	79,  // 93: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	85,  // 94: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	84,  // 95: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	105, // 96: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	81,  // 97: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	122, // 98: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	80,  // 99: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	0,   // 100: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 101: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	123, // 102: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	113, // 103: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	113, // 104: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	124, // 105: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	103, // 106: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	94,  // 107: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	103, // 108: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	90,  // 109: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	106, // 110: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	103, // 111: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	89,  // 112: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	95,  // 113: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	101, // 114: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	115, // [115:115] is the sub-list for method output_type
-	115, // [115:115] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	86,  // 94: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	85,  // 95: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	106, // 96: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	82,  // 97: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	123, // 98: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	81,  // 99: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	80,  // 100: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	0,   // 101: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	32,  // 102: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	124, // 103: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	114, // 104: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	114, // 105: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	125, // 106: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	104, // 107: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	95,  // 108: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	104, // 109: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 110: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	107, // 111: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	104, // 112: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	90,  // 113: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	96,  // 114: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	102, // 115: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	116, // [116:116] is the sub-list for method output_type
+	116, // [116:116] is the sub-list for method input_type
+	116, // [116:116] is the sub-list for extension type_name
+	116, // [116:116] is the sub-list for extension extendee
+	0,   // [0:116] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }
@@ -8803,15 +8880,15 @@ func file_fsm_fsmpb_admin_proto_init() {
 		(*QueryResult_Quotas)(nil),
 	}
 	file_fsm_fsmpb_admin_proto_msgTypes[78].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[88].OneofWrappers = []any{}
-	file_fsm_fsmpb_admin_proto_msgTypes[97].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[89].OneofWrappers = []any{}
+	file_fsm_fsmpb_admin_proto_msgTypes[98].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_admin_proto_rawDesc), len(file_fsm_fsmpb_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   102,
+			NumMessages:   103,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

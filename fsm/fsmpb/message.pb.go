@@ -3040,6 +3040,7 @@ type Queue struct {
 	FinishedBytes int64  `protobuf:"varint,37,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
 	StalledAbove  int64  `protobuf:"varint,38,opt,name=stalled_above,json=stalledAbove,proto3" json:"stalled_above,omitempty"` // open_bytes at which it delivers again; 0: it delivers
 	HoldsFrom     uint64 `protobuf:"varint,39,opt,name=holds_from,json=holdsFrom,proto3" json:"holds_from,omitempty"`          // new jobs are held back while so many wait; 0: no hold
+	Draining      uint64 `protobuf:"varint,40,opt,name=draining,proto3" json:"draining,omitempty"`                             // the job that a stalled queue takes to its end; 0: none yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3336,6 +3337,13 @@ func (x *Queue) GetStalledAbove() int64 {
 func (x *Queue) GetHoldsFrom() uint64 {
 	if x != nil {
 		return x.HoldsFrom
+	}
+	return 0
+}
+
+func (x *Queue) GetDraining() uint64 {
+	if x != nil {
+		return x.Draining
 	}
 	return 0
 }
@@ -4643,8 +4651,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aon_dead\x18\x1f \x01(\tB\x04\x88\xb5\x18\x04R\x06onDead\"/\n" +
 	"\x03Tag\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xf9\n" +
-	"\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9b\v\n" +
 	"\x05Queue\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x128\n" +
@@ -4694,7 +4701,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x0efinished_bytes\x18% \x01(\x03B\x04\x88\xb5\x18\x04R\rfinishedBytes\x12)\n" +
 	"\rstalled_above\x18& \x01(\x03B\x04\x88\xb5\x18\x04R\fstalledAbove\x12#\n" +
 	"\n" +
-	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\"z\n" +
+	"holds_from\x18' \x01(\x04B\x04\x88\xb5\x18\x04R\tholdsFrom\x12 \n" +
+	"\bdraining\x18( \x01(\x04B\x04\x88\xb5\x18\x05R\bdraining\"z\n" +
 	"\aNotices\x12\x14\n" +
 	"\x05first\x18\x01 \x01(\x04R\x05first\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x15\n" +

@@ -2703,6 +2703,13 @@ func (m *Queue) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Draining != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Draining))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.HoldsFrom != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.HoldsFrom))
 		i--
@@ -5123,6 +5130,9 @@ func (m *Queue) SizeVT() (n int) {
 	}
 	if m.HoldsFrom != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.HoldsFrom))
+	}
+	if m.Draining != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Draining))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -13598,6 +13608,25 @@ func (m *Queue) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.HoldsFrom |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 40:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Draining", wireType)
+			}
+			m.Draining = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Draining |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

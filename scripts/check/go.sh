@@ -22,7 +22,10 @@ step_links() {
   go test ./internal/version
 }
 
-step_model() { go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h; }
+step_model() {
+  go test -vet=off ./fsm -run 'MatchesModel$' -rapid.nofailfile -model-time "${MODEL_TIME:-1m}" -timeout 24h
+  go test -vet=off ./fsm -run 'AcceptedWork|WorkOutside' -workloads 1000 -timeout 1h
+}
 
 # Clusters need enough CPU time for their heartbeats, so as many tests run at once as there are CPUs.
 race() {
