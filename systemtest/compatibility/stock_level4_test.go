@@ -177,12 +177,12 @@ func (s *level4Stock) useQuotas() {
 	_, err := s.api.CreateQueue(ctx, s.n("closed.more"), client.QueueSettings{})
 	equal(t, "queue beyond max_objects", codeOf(err), client.CodeLimitReached)
 
-	// A higher level may let a stalled queue deliver, because that breaks no program.
+	// After the upgrade, the queue drains by itself. Before, it needs a higher quota.
+	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
 	if get(s.api.ClusterNow(ctx))(t).Level == fsm.QuotaLevel {
 		s.receiveNothing(stalledQueue, "the queue is stalled")
+		s.setQuota("team.", raised)
 	}
-	raised := client.QuotaUpdate{MaxBytes: new(int64(1 << 20))}
-	s.setQuota("team.", raised)
 	must(t, s.api.Delete(ctx, s.n(stalledQueue), s.receive(stalledQueue, "behind")[0].ReceiptHandle))
 	s.returnJob(stalledQueue, client.ByID(s.ids["grown"]), client.ReturnOptions{})
 	grown := s.receive(stalledQueue, "grown")[0]
