@@ -133,7 +133,7 @@ func TestDamagedFileStopsNodeWithInstructions(t *testing.T) {
 		"Pebble: no manifest":       {"bolt", "state/g-*/MANIFEST-*", nil, ExitStorage, "MANIFEST"},
 		"Pebble: the options":       {"bolt", "state/g-*/OPTIONS-*", invert, ExitStorage, "state"},
 		"Pebble: the engine's mark": {"bolt", "state/g-*/marker.manifest*", nil, ExitStorage, "state"},
-		"the whole log, of two":     {"bolt", "log", nil, ExitStorage, "the log and the state do not match"},
+		"the whole log, of two":     {"bolt", "log", nil, ExitStorage, "its files are missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := copyOf(t, sound[test.logStore])

@@ -21,8 +21,8 @@ import (
 // directoryFormat is the version of the data directory. Nodes reject other versions.
 const directoryFormat = 1
 
-// directory is the content of node.json, which identifies the node. It is written once, when the
-// node joins a cluster. The data directory holds:
+// directory is the content of node.json, which identifies the node. It is written when the node
+// joins a cluster, and again when its log gets a marker. The data directory holds:
 //
 //	node.json       this record
 //	log/            the Raft log, term and vote
@@ -40,6 +40,9 @@ type directory struct {
 	Checksum  uint32 `json:"checksum"` // of both IDs and the role
 	LogStore  string `json:"log_store"`
 	Standby   bool   `json:"standby,omitempty"`
+
+	// LogHasMarker reveals the loss of the whole log. Releases without a marker ignore the field.
+	LogHasMarker bool `json:"log_has_marker,omitempty"`
 }
 
 const (
@@ -146,6 +149,12 @@ func (d directory) write(dir string) error {
 		return fmt.Errorf("encode data directory: %w", err)
 	}
 	return WriteFile(filepath.Join(dir, directoryFile), append(b, '\n'))
+}
+
+func (n *Node) recordMarker() error {
+	d := n.directory
+	d.LogHasMarker = true
+	return d.write(n.config.DataDir)
 }
 
 // membersRecord is the content of members.json.

@@ -39,6 +39,7 @@ func readWho(dir, logStore string) (w who, err error) {
 	}
 	w.members = slices.Sorted(maps.Keys(n.addresses))
 	w.directory.Checksum = 0
+	w.directory.LogHasMarker = false // no part of the identity, and the next start records it again
 	return w, err
 }
 

@@ -209,6 +209,8 @@ func (n *Node) replicaConfig() replica.Config {
 		HasWorkers: n.workers.hasWorkers,
 		DisksFull:  func() bool { return n.diskStage() != pressure.Normal },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
+
+		LogHasMarker: n.directory.LogHasMarker, RecordMarker: n.recordMarker,
 	}
 }
 

@@ -81,6 +81,9 @@ func (s *StoppedNode) Backup(work, version string, log hclog.Logger) (backup io.
 	if s.Standby && r.FSM.Keys() == nil {
 		return nil, errors.Join(errEmptyStandby, r.Close())
 	}
+	if r.FSM.Keys() == nil {
+		return nil, errors.Join(fmt.Errorf("no data is left in %s: restore a backup or another node", s.Dir), r.Close())
+	}
 	s.NeverCaughtUp = s.Standby && !slices.ContainsFunc(r.FSM.Members(), func(m *fsmpb.Member) bool { return m.Id == s.id })
 	b, err := r.FSM.Backup(version, r.FSM.Now())
 	if err != nil {

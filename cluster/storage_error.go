@@ -71,7 +71,9 @@ func writeError(dataDir string, err error) error {
 
 // storageAdvice returns the error and what to do about it.
 func storageAdvice(dataDir string, err error) string {
-	return fmt.Sprintf("%v. If the disk is full or fails, fix that and restart the node. If a file is damaged and %s", err, rejoinAdvice(dataDir))
+	return fmt.Sprintf("%v. If the disk is full or fails, fix that and restart the node. If a file is damaged and %s "+
+		"A single node can continue with what is left, which can lack confirmed writes (fastqueue restore %s --data-dir NEW): "+
+		"see docs/operations.md#a-node-reports-a-damaged-file", err, rejoinAdvice(dataDir), filepath.Clean(dataDir))
 }
 
 // identityAdvice says what to do without a valid node.json.

@@ -93,6 +93,19 @@ func checkBolt(path string, buckets ...string) error {
 	return errors.Join(err, db.Close())
 }
 
+// lastTransaction returns the number of the last complete transaction in a file.
+func lastTransaction(path string) (last uint64, err error) {
+	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
+		return 0, fmt.Errorf("%s is empty", path)
+	}
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: boltLockWait})
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", filepath.Base(path), err)
+	}
+	err = db.View(func(tx *bbolt.Tx) error { last = uint64(tx.ID()); return nil })
+	return last, errors.Join(err, db.Close())
+}
+
 func walkBolt(tx *bbolt.Tx, path string, buckets []string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -240,7 +240,7 @@ func (g *guard) Close() error {
 		return nil
 	}
 	g.recent.forget(math.MaxUint64)
-	return errors.Join(g.backend.Close(), g.lock.Close())
+	return errors.Join(g.backend.Close(), g.o.marker.close(), g.lock.Close())
 }
 
 var _ Store = (*guard)(nil)

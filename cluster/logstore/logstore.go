@@ -65,6 +65,11 @@ type Options struct {
 	// Observe receives every call that writes: its name (store_logs, delete_range or set), its
 	// duration, and the number of entries and bytes. It may be nil.
 	Observe func(call string, d time.Duration, entries, bytes int)
+	// Member is set for a node that will run Raft. Open then rejects a log that has lost synced
+	// writes, and keeps the marker that reveals such a loss.
+	Member *Member
+
+	marker *marker // set by openBackend; nil without Member
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -103,14 +108,14 @@ func Open(dir string, kind Kind, o Options) (Store, error) {
 		if err := syncFiles(dir); err != nil {
 			return err
 		}
-		b, slice, err = openBackend(dir, kind, o)
+		b, slice, err = openBackend(dir, kind, &o)
 		return err
 	})
 	if err == nil {
 		err = errors.Join(SyncDir(dir), SyncDir(filepath.Dir(dir)))
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open log store in %s: %w", dir, err), lock.Close())
+		return nil, errors.Join(fmt.Errorf("open log store in %s: %w", dir, err), o.marker.close(), lock.Close())
 	}
 	g := newGuard(b, lock, slice, o)
 	if err := recoverPanics(func() error { return g.stable.load(b) }); err != nil {
@@ -120,7 +125,7 @@ func Open(dir string, kind Kind, o Options) (Store, error) {
 }
 
 // openBackend opens the backend and returns how to split deletions.
-func openBackend(dir string, kind Kind, o Options) (backend, chunker, error) {
+func openBackend(dir string, kind Kind, o *Options) (backend, chunker, error) {
 	present, err := detectKind(dir)
 	if err != nil {
 		return nil, nil, err
@@ -129,12 +134,23 @@ func openBackend(dir string, kind Kind, o Options) (backend, chunker, error) {
 		return nil, nil, usageError{fmt.Errorf("the directory contains a log of the %s backend: use --log-store %s, or an empty "+
 			"directory", present, present)}
 	}
+	if o.Member != nil {
+		if err := o.Member.admit(dir, present, *o); err != nil {
+			return nil, nil, err
+		}
+		if o.marker, err = openMarker(dir); err != nil {
+			return nil, nil, err
+		}
+	}
 	switch kind {
 	case Bolt:
 		b, err := openBolt(dir)
+		if o.marker != nil {
+			b = markedBolt{b, o.marker}
+		}
 		return b, entryChunks(boltChunkEntries), markDamaged(err)
 	case WAL:
-		b, err := openWAL(dir, o)
+		b, err := openWAL(dir, *o)
 		return b, segmentChunks(dir), markDamaged(err)
 	}
 	return nil, nil, usageError{fmt.Errorf("no backend %q: --log-store is %s or %s", kind, Bolt, WAL)}

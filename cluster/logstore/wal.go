@@ -7,12 +7,15 @@ import (
 
 	wal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
 )
 
 const (
 	walMetaFile = "wal-meta.db"
 	walSuffix   = ".wal"
+	segmentName = "%020d-%016x" + walSuffix // the first entry and the ID
 )
 
 func openWAL(dir string, o Options) (backend, error) {
@@ -23,8 +26,13 @@ func openWAL(dir string, o Options) (backend, error) {
 	if size == 0 {
 		size = wal.DefaultSegmentSize
 	}
-	files := segment.NewFiler(dir, newPrezeroingFS(sparseFS{fs.New()}, prezeroBytes))
-	return wal.Open(dir, wal.WithLogger(o.Logger), wal.WithSegmentSize(size), wal.WithSegmentFiler(files))
+	var files types.VFS = newPrezeroingFS(sparseFS{fs.New()}, prezeroBytes)
+	var meta types.MetaStore = &metadb.BoltMetaDB{}
+	if o.marker != nil {
+		files, meta = markedFS{files, o.marker}, markedMeta{meta, o.marker}
+	}
+	return wal.Open(dir, wal.WithLogger(o.Logger), wal.WithSegmentSize(size),
+		wal.WithSegmentFiler(segment.NewFiler(dir, files)), wal.WithMetaStore(meta))
 }
 
 // walChunkSegments limits one deletion, because raft-wal syncs the directory after each deleted
@@ -42,7 +50,7 @@ func segmentChunks(dir string) chunker {
 		behind := 0
 		for _, f := range files {
 			var first, id uint64
-			if _, err := fmt.Sscanf(f.Name(), "%020d-%016x"+walSuffix, &first, &id); err != nil || !strings.HasSuffix(f.Name(), walSuffix) || first <= from {
+			if _, err := fmt.Sscanf(f.Name(), segmentName, &first, &id); err != nil || !strings.HasSuffix(f.Name(), walSuffix) || first <= from {
 				continue
 			}
 			if behind++; behind == walChunkSegments {

@@ -58,12 +58,16 @@ func repairTail(dir string) (err error) {
 		return fmt.Errorf("%w: the list of segments in %s: %w", ErrDamaged, dir, err)
 	}
 	tail := list.Segments[len(list.Segments)-1]
-	found, err := zeroTornWrite(filepath.Join(dir, segment.FileName(tail)))
+	path := filepath.Join(dir, segment.FileName(tail))
+	found, err := zeroTornWrite(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return checkUnnamed(dir, tail)
 	}
-	if err != nil || found.index == 0 {
+	if err != nil {
 		return err
+	}
+	if found.index == 0 { // a crash can leave a new segment short, which would later look like a cut
+		return os.Truncate(path, max(int64(tail.SizeLimit), int64(found.end)))
 	}
 	sealTail(&list, found)
 	return meta.CommitState(list)

@@ -85,7 +85,13 @@ func (r *Replay) open(logDir, stateDir, logStore, work string, log hclog.Logger,
 		return err
 	}
 	if err := logstore.Reconcile(logs, applied(r.FSM)); err != nil {
-		return err
+		last, lastErr := logs.LastIndex()
+		stored := r.FSM.Position().Index
+		if lastErr != nil || last >= stored {
+			return err
+		}
+		text := fmt.Sprintf("the log ends at entry %d, so only the stored state at entry %d is left", last, stored)
+		r.ShortEnd = logstore.ShortEnd{Text: text, CutOff: true}
 	}
 	return r.apply(logs)
 }
@@ -93,7 +99,7 @@ func (r *Replay) open(logDir, stateDir, logStore, work string, log hclog.Logger,
 // copyLog copies the files of a log except its lock.
 func copyLog(from, to string) error {
 	files, err := os.ReadDir(from)
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	if err := os.MkdirAll(to, 0o700); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,10 @@ type Config struct {
 	HasWorkers func(ctx context.Context, queue string) (found, complete bool)
 	// DisksFull reports whether schedules and moves of messages must wait for disk space. It can be nil.
 	DisksFull func() bool
+	// LogHasMarker says that an earlier start has called RecordMarker, which makes that fact durable
+	// outside of LogDir. RecordMarker can be nil.
+	LogHasMarker bool
+	RecordMarker func() error
 
 	Tuning
 
@@ -94,11 +99,18 @@ func Open(c Config, bootstrap bool) (*Replica, error) {
 		notify: make(chan bool, 16), changed: newBroadcast(), done: make(chan struct{}), started: time.Now(),
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
+	state, _ := os.ReadDir(c.StateDir) // a state is created after its log
 	logs, err := logstore.Open(c.LogDir, logstore.Kind(c.LogStore), logstore.Options{
 		Logger: c.Logger.Named("log"), Fatal: c.Fatal, SegmentBytes: int(c.SegmentBytes), Observe: c.Metrics.wrote,
+		Member: &logstore.Member{HadLog: len(state) > 0, HadMarker: c.LogHasMarker},
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
+	}
+	if !c.LogHasMarker && c.RecordMarker != nil {
+		if err := c.RecordMarker(); err != nil {
+			return nil, closeAfter(err, logs)
+		}
 	}
 	r.logs = newLeaderLog(c.WrapLog(logs), r.Leads)
 	r.logs.wrote = r.diskIsFree
