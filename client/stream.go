@@ -50,6 +50,9 @@ type streams struct {
 	lowest    uint64 // lowest open or unused number
 	closed    []bool // whether lowest, lowest+1 and so on are closed
 
+	// repeats has the sends of broken links that are not queued again yet, each with a function that ends its pause.
+	repeats map[*request]context.CancelCauseFunc
+
 	step    time.Duration // a part of the shortest lease of any worker so far; 0: there was none
 	workers int
 	more    *streams // for the workers beyond maxStreamWorkers; nil: none

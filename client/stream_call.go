@@ -111,9 +111,11 @@ func (s *streams) retry(ctx context.Context, w *waitingCall) (ok bool, err error
 		if attempts++; attempts < len(s.c.bases) && e.Asked == 0 && !isOverloaded(err) {
 			continue
 		}
-		limited, cancel := context.WithDeadline(ctx, end)
-		again := pauseAfter(limited, err, pause)
-		if cancel(); !again {
+		again, early := s.pause(ctx, &w.request, err, pause, end)
+		if early { // attempts stays, or calls could end each other's pauses without end
+			continue
+		}
+		if !again {
 			return true, err
 		}
 		attempts, pause = 0, min(2*pause, longestPause)
@@ -139,6 +141,7 @@ func (s *streams) closeWrite(r *request) {
 	if r.number != 0 {
 		s.mu.Lock()
 		s.closeNumber(r.number)
+		s.stopAwaiting(r)
 		r.number = 0
 		s.mu.Unlock()
 	}
@@ -217,6 +220,7 @@ func (s *streams) submit(r *request) (l *link, full bool) {
 	}
 	r.as, r.orphan = s.link.as, r.orphan || r.changesCaller(s.link)
 	s.link.add(r)
+	s.stopAwaiting(r)
 	return s.link, false
 }
 

@@ -17,6 +17,9 @@ func (r *request) canUse(l *link) bool { return !r.changesCaller(l) || r.action 
 // repeatAsBefore queues a send on a connection with the credential of its earlier attempt. Such sends share that connection, which
 // closes when it is idle. It returns nil if the connection has ended at once.
 func (s *streams) repeatAsBefore(ctx context.Context, r *request) (*link, error) {
+	s.mu.Lock()
+	s.stopAwaiting(r)
+	s.mu.Unlock()
 	d := s.dialAs(r.as)
 	select {
 	case <-d.done:

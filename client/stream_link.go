@@ -63,6 +63,7 @@ type link struct {
 	watchdog      *time.Timer
 	retired       bool // it gets no new operations, and closes when it is idle
 	ended         bool
+	hasRepeats    bool // unsent must be sorted
 	vigil
 }
 
@@ -137,6 +138,7 @@ func (l *link) add(r *request) {
 		l.pending[r.number], l.idle = r, 0
 	}
 	l.unsent = append(l.unsent, r)
+	l.hasRepeats = l.hasRepeats || r.isRepeatedSend()
 	l.signal()
 }
 
@@ -288,6 +290,9 @@ func (l *link) end(cause error) {
 		r.err, r.doubt = new(*err), r.doubt || r.sent && err.Outcome == Unknown
 		if r.err.Outcome = NotApplied; r.doubt {
 			r.err.Outcome = Unknown
+		}
+		if r.isRepeatedSend() && !isOverloaded(err) {
+			l.s.await(r)
 		}
 	}
 	l.s.mu.Unlock()

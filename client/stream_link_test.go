@@ -111,7 +111,7 @@ func TestSendThatIsOvertakenOftenIsSentAgain(t *testing.T) {
 	}
 }
 
-// After a broken stream, concurrent calls repeat their sends in any order. So a call can be overtaken once for each stream.
+// A later send can have been stored before the stream broke. So a call can be overtaken once for each stream.
 func TestSendThatIsOvertakenAfterAnOutageIsSentAgain(t *testing.T) {
 	n := newStreamNode(t, func(stream int64, ws *websocket.Conn, f sendFrame) {
 		switch {

@@ -34,6 +34,9 @@ func (l *link) write() {
 
 // nextFrame appends a frame with the first unsent operations, or nothing if there are none. The caller holds the mutex.
 func (l *link) nextFrame(b []byte) []byte {
+	if !l.orderRepeats() {
+		return b
+	}
 	count, size := 0, 0
 	for ; count < min(len(l.unsent), maxFrameOperations) && (count == 0 || size+len(l.unsent[count].fields) < maxFrameBytes); count++ {
 		size += len(l.unsent[count].fields) + 50
