@@ -34,7 +34,7 @@ round() {
 # The first five rounds have all faults but distant-nodes. The last one repeats short ones that leave outcomes unknown.
 rounds() {
   round "$1" 101 "$times" "$(between kill-leader site-lost),$(between cut-streams half-open-streams),clock-jump,clock-skew"
-  round "$1" 201 "$times" "$(between write-error damage-entry)"
+  round "$1" 201 "$times" "$(between write-error cut-log)"
   round "$1" 301 "$times" cut-responses,forgotten-responses --node-flag=--snapshot-entries=10 --node-flag=--trailing-logs=5
   round "$1" 401 "$times" "$(between isolate-leader reset-clients)"
   round "$1" 701 $((2 * times)) upgrade,kill-leader --binary "$out/released" --next-binary "$out/fastqueue" # there and back

@@ -8,7 +8,7 @@ import (
 // RetryLevel is the cluster level of Redo, the setting workflow, revived children, and sagas.
 const RetryLevel = 4
 
-// Cases counts the situations in which the guarantees of levels 3 and 4 could have been violated.
+// Cases counts the situations in which the guarantees of level 3 and later could have been violated.
 // A check without any has proved nothing.
 type Cases struct {
 	Named    int // a key has named a job after its window
@@ -50,6 +50,8 @@ type Cases struct {
 	StoppedCalls    int // a stop has ended a call
 	StoppedRestarts int // a stop has ended a loop without waits
 	ReplayedStops   int // another run has got the same stop
+
+	AtQuota int // a follow-up job of the pipeline had no room
 }
 
 // Cases returns what the last call of Findings has counted.
@@ -87,7 +89,7 @@ func (c Cases) counts(level uint32) []caseCount {
 	if level < RetryLevel {
 		return all
 	}
-	return append(all, []caseCount{
+	all = append(all, []caseCount{
 		{"revived children in workflow queues (I35)", c.RevivedInWorkflow},
 		{"children revived after a move (I35)", c.RevivedElsewhere},
 		{"children revived by Redo (I35)", c.RevivedByRedo},
@@ -109,6 +111,10 @@ func (c Cases) counts(level uint32) []caseCount {
 		{"stopped restarts (I38)", c.StoppedRestarts},
 		{"replayed stops (I38)", c.ReplayedStops},
 	}...)
+	if level < DrainLevel {
+		return all
+	}
+	return append(all, caseCount{"follow-up jobs at twice their quota (I39)", c.AtQuota})
 }
 
 // Missing returns the names of the cases of a cluster level that have not occurred.
@@ -123,7 +129,7 @@ func (c Cases) Missing(level uint32) (names []string) {
 
 func (c Cases) String() string {
 	var parts []string
-	for _, n := range c.counts(RetryLevel) {
+	for _, n := range c.counts(DrainLevel) {
 		parts = append(parts, fmt.Sprint(n.count, " ", n.name))
 	}
 	return strings.Join(parts, ", ")

@@ -82,6 +82,8 @@ const (
 	StopTwice       Kind = "I38 stop ended two waits"
 	StopMoved       Kind = "I38 replays disagree on a stop"
 	StopLost        Kind = "I38 stop lost"
+	PipelineStuck   Kind = "I39 pipeline stuck at its quota"
+	PipelineLost    Kind = "I39 job of a pipeline lost"
 )
 
 // Finding is one violation of a guarantee.
@@ -135,6 +137,7 @@ func (h *History) Findings() (findings []Finding, undecided []string) {
 	c.checkInboxes()
 	c.checkTopic()
 	c.checkTemporaries()
+	c.checkPipeline()
 	c.checkOperations()
 	h.cases = c.cases
 	return append(c.findings, h.seen...), c.undecided

@@ -55,6 +55,7 @@ type History struct {
 
 	sendsOK, deletesOK, begins int
 	cases                      Cases // of the last call of Findings
+	pipeline                   *Pipeline
 }
 
 // New returns an empty history.

@@ -16,6 +16,7 @@
 //	died-*      let a job die, and die again in a dead-letter queue with fresh attempts
 //	full-*      send follow-up jobs into a full queue, with and without Overflow
 //	team-*      fill a quota, lower it, and drain the queue with a follow-up job
+//	pipeline.*  pass growing jobs through three stages, which fill twice their quota and must drain; needs level 5
 //	limited-*   send and receive while another worker pauses and limits the queue
 //	flooded-*   flood a queue with one group, and check that another group is served and that both keep their limit
 //	purged-*    fill a queue and purge it

@@ -28,6 +28,7 @@ func (l *Load) Finish(ctx context.Context) error {
 	others.Go(func() { l.finishFlows(ctx) })
 	others.Go(func() { l.sagaOwner.finish(ctx) })
 	others.Go(func() { l.finishTenants(ctx) })
+	others.Go(func() { l.pipeline.finish(ctx) })
 	err := l.emptyQueues(ctx)
 	if err != nil {
 		cancel()

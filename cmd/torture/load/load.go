@@ -86,6 +86,7 @@ type Load struct {
 	owners    []*owner
 	tenants   []*tenant
 
+	pipeline      *pipeline // nil without scenarios
 	sagaOwner     sagaOwner
 	shopOwners    []*shopOwner
 	repeatedCalls sync.Map // has the ID of each job that has run with a void call
@@ -234,7 +235,8 @@ func (l *Load) workers() (all []*worker, err error) {
 		{min(l.o.Topics, 2), func(w *worker) func(context.Context) { return w.withTopic(w.newLeaver().step) }},
 		{l.o.Scenarios, func(w *worker) func(context.Context) { return w.drainTeam }},
 	}
-	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles()) {
+	pipelines := []role{{min(l.o.Scenarios, 1), func(w *worker) func(context.Context) { return w.newPipeline().step }}}
+	for _, r := range slices.Concat(roles, l.shopRoles(false), l.shopRoles(true), l.sagaRoles(), pipelines) {
 		for range r.n {
 			w := &worker{Load: l, number: len(all), random: rand.New(rand.NewPCG(l.o.Seed, uint64(len(all)+1)))}
 			if err := w.connect(); err != nil {

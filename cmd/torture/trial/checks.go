@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/cmd/torture/history"
 	"github.com/fastqueue/fastqueue/cmd/torture/load"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
@@ -90,17 +91,20 @@ func (r *round) checkExitCodes() {
 	}
 }
 
-// checkCases makes a round inconclusive if a check of level 3 or 4 had nothing to look at.
+// checkCases makes a round inconclusive if a check of level 3 or later had nothing to look at.
 func (r *round) checkCases() {
 	if r.Load.Named+r.Load.Replacers+r.Load.Rates+r.Load.Steps+r.Load.Topics == 0 {
 		return
 	}
 	if level := r.load.Level(); level > 0 && level < load.JobsLevel {
-		r.logf("I25 to I33 and I35 to I38 were not checked, because the cluster has level %d", level)
+		r.logf("I25 to I33 and I35 to I39 were not checked, because the cluster has level %d", level)
 		return
 	}
 	if r.load.Level() == load.JobsLevel {
-		r.logf("I36 to I38 were not checked, because the cluster has level %d", load.JobsLevel)
+		r.logf("I36 to I39 were not checked, because the cluster has level %d", load.JobsLevel)
+	}
+	if r.load.Level() == history.RetryLevel {
+		r.logf("I39 was not checked, because the cluster has level %d", history.RetryLevel)
 	}
 	cases := r.load.History().Cases()
 	r.logf("checked %s", cases)
