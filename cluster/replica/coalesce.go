@@ -60,6 +60,7 @@ type coalescer struct {
 	mu           sync.Mutex
 	queue        []proposal
 	order        turns.Order
+	rotation     turns.Rotation
 	company      company
 	bytes        int
 	patient      int         // commands in the queue that start no entry yet
@@ -199,6 +200,7 @@ func (c *coalescer) take() (batch, expired []proposal) {
 	c.bytes -= size + n*commandOverhead
 	batch, expired = withoutExpired(batch, time.Now())
 	if len(batch) > 0 {
+		turns.Rotate(&c.rotation, batch)
 		c.inFlight++
 		c.writing = true
 		c.flying += len(batch)

@@ -127,3 +127,33 @@ func TestOverloadRejectsOnlySendsOfLargestCaller(t *testing.T) {
 		}
 	})
 }
+
+// Whoever comes first in a log entry can use up its budgets for copies and moves.
+func TestEachCallerComesFirstInTurn(t *testing.T) {
+	withSharedLog(t, func(t *testing.T, s *sharedLog) {
+		// The cluster itself, which runs schedules and tasks, is caller 0.
+		callers := []string{"the cluster", "tiny", "a much larger publish"}
+		led := map[string]int{}
+		for range 2 * len(callers) {
+			release := s.writes.hold()
+			for caller, name := range callers {
+				s.submit(turns.Class{Caller: uint64(caller)}, proposal{data: []byte(name)})
+				s.submit(turns.Class{Caller: uint64(caller)}, proposal{data: []byte(name + " again")})
+			}
+			release()
+			synctest.Wait()
+			entry := s.commit()
+			led[entry[0]]++
+			for _, name := range callers {
+				if slices.Index(entry, name) >= slices.Index(entry, name+" again") {
+					t.Errorf("%s has lost its order in %q", name, entry)
+				}
+			}
+		}
+		for _, name := range callers {
+			if led[name] != 2 {
+				t.Errorf("%s came first in %d entries, want 2", name, led[name])
+			}
+		}
+	})
+}
