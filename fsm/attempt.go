@@ -139,6 +139,7 @@ func (s *state) place(q, to *queue, m *message, died bool, next fsmpb.MessageSta
 func (s *state) placeElsewhere(q, to *queue, m *message, died bool) {
 	m.position, m.handled = 0, false
 	before := *m
+	s.trackFirstSource(m, to.rec.Name, died)
 	if m.source = ""; died {
 		m.source = q.rec.Name
 		s.startAge(m, s.now)

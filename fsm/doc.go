@@ -93,7 +93,7 @@
 //   - Steps: step_state.go counts records, step_delete.go deletes long lists, step_retry.go
 //     invalidates a failure, and step_successor.go passes signals to a follow-up job.
 //     step_redo.go reruns what an operator names, step_try.go counts the tries of a step, and
-//     step_move.go takes records to another queue.
+//     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
 //   - Children: step_link.go finds them, step_call_again.go revives them, and step_list.go tells
 //     parents and children of a purge.

@@ -123,7 +123,7 @@ func (s *state) checkFollowUps(by *caller, m *message, jobs []*fsmpb.QueuedMessa
 			return i, err
 		}
 		s.yieldToNewer(to, f.Message, m)
-		exists, err := s.followUpExists(to, f.Message, m, room)
+		exists, err := s.followUpExists(by, to, f.Message, m, room)
 		if err != nil {
 			return i, err
 		}
@@ -232,7 +232,7 @@ type keyInQueue struct {
 }
 
 // followUpExists reports whether a follow-up job is a duplicate or replaces a job, so that it needs no room.
-func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, room *followUpRoom) (exists bool, err *fsmpb.Error) {
+func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent *message, room *followUpRoom) (exists bool, err *fsmpb.Error) {
 	key := q.keyOf(n)
 	if key == "" {
 		return false, nil
@@ -241,6 +241,9 @@ func (s *state) followUpExists(q *queue, n *fsmpb.NewMessage, parent *message, r
 	switch {
 	case n.IfExists == fsmpb.IfExists_AS_SIGNAL:
 		if receiver := s.receiverOf(q, one.text, room.ending); receiver != nil || room.keys[one] {
+			if err := s.lacksSource(by, fsmpb.Verb_SEND, receiver); err != nil {
+				return true, err
+			}
 			if room.signals == nil {
 				room.signals = map[keyInQueue][]*fsmpb.Step{}
 			}

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -52,6 +53,9 @@ func (s *state) noRoomForSends(m *message, signals ...*fsmpb.Step) *fsmpb.Error 
 // sendAsSignal gives a message to an existing job. isChecked is true for a follow-up job.
 func (s *state) sendAsSignal(by *caller, q *queue, m *message, n *fsmpb.NewMessage, isChecked bool) *fsmpb.SendException {
 	e := signalOfSend(by.name, n)
+	if s.hasLevel(isolationLevel) {
+		e.Sender = new(by.id)
+	}
 	if err := s.noRoomForSends(m, e); err != nil && !isChecked {
 		return &fsmpb.SendException{Error: err}
 	}
@@ -102,12 +106,14 @@ const unreportedError = WarnSignalsUnreported + ": the job has got sends as sign
 func (s *state) passOnSends(q *queue, h handover, next *message) (others []*fsmpb.Step) {
 	others = slices.DeleteFunc(slices.Clone(h.signals), isSend)
 	sends := slices.DeleteFunc(h.signals, func(e *fsmpb.Step) bool { return !isSend(e) })
-	if len(sends) > 0 && (next == nil || s.noRoomForSends(next, sends...) != nil) {
+	isDeadLetter := s.lacksSource(&caller{}, fsmpb.Verb_SEND, next) != nil // their permissions are not stored
+	if len(sends) > 0 && (next == nil || isDeadLetter || s.noRoomForSends(next, sends...) != nil) {
 		n := &fsmpb.NewMessage{
 			Content: s.encode(&fsmpb.Content{Body: sends[0].Value}), DelayS: new(uint32),
 			Group: h.job.Group, Priority: h.job.Priority, KeepS: h.job.KeepS, IfExists: fsmpb.IfExists_AS_SIGNAL,
 		}
-		s.push(h.job.Sender, q, n, admission{key: h.job.Key})
+		sender := cmp.Or(sends[0].Sender, &h.job.Sender) // signals from below isolationLevel have none
+		s.push(*sender, q, n, admission{key: h.job.Key})
 		next, sends = new(s.listed(q, s.nextNumber-1)), sends[1:]
 	}
 	for _, e := range sends {

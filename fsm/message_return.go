@@ -82,7 +82,7 @@ func (s *state) mayReturn(by *caller, c *fsmpb.ReturnMessage) *fsmpb.Error {
 
 // returnMessage ends an attempt, or the wait for one. If a consumer has returned the message before, or
 // if it is in the other queue already, it only reports the state, so that clients can retry the request. by is nil for
-// nodes and tasks.
+// nodes, and for tasks without a redo.
 func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsmpb.ReturnedMessage {
 	id, err := s.withoutKey(q, r.Receipt)
 	if err != nil {
@@ -93,6 +93,9 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 	to, byID, first, searched := q, isID(r.Receipt), s.nextNumber, 0
 	if err == nil && s.searchesSteps(q, &m, r) {
 		searched = m.stepWeight()
+		if r.Restart != nil && s.hasLevel(isolationLevel) { // it rewrites the content
+			searched = m.weight()
+		}
 	}
 	switch {
 	case byID && r.Wait != nil, len(r.Redo) > 0 && (!byID || r.Dead), (r.Restart != nil || r.Stopped) && (byID || by == nil):
@@ -138,6 +141,12 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	}
 	if err := s.checkRedo(q, m, r.Redo); err != nil {
 		return nil, err
+	}
+	if err := s.mayRedo(by, q, m, r.Redo); err != nil {
+		return nil, err
+	}
+	if r.FailedStep != "" && !isID(r.Receipt) {
+		s.noteWorker(by, m)
 	}
 	to, err := s.destination(q, m, r)
 	if !isID(r.Receipt) {

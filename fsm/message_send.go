@@ -90,6 +90,9 @@ func (s *state) admitMessage(by *caller, q *queue, n *fsmpb.NewMessage, parent *
 			first = s.earlierRun(q, n, a.key, 0)
 		case fsmpb.IfExists_AS_SIGNAL:
 			if a.receiver = s.receiverOf(q, text, 0); a.receiver != nil {
+				if err := s.lacksSource(by, fsmpb.Verb_SEND, a.receiver); err != nil {
+					return a, &fsmpb.SendException{Error: err}
+				}
 				return a, nil
 			}
 		default:

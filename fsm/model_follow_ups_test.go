@@ -137,6 +137,9 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		key := to.keyOf(f.Message)
 		name := f.Queue + " " + key
 		if receiver := m.receiver(to, f.Message, ending); receiver != nil || asked == sendAsSignal && keys[name] {
+			if err := m.lacksSource(by, fsmpb.Verb_SEND, receiver); err != nil {
+				return i, err.Error
+			}
 			signals[name] = append(signals[name], sentSignal(by, f.Message))
 			err := m.cannotTake(receiver, signals[name]...)
 			if receiver == x {

@@ -156,13 +156,16 @@ func (m *model) bequeath(q *modelQueue, x *modelMessage, last uint64, unread []*
 		}
 	}
 	m.note("unread sends go to an older job", len(passed) > 0 && heir != nil && !getsAll)
+	if heir != nil && m.level >= 5 && heir.source+heir.firstSource != "" {
+		heir = nil
+	}
 	if len(passed) > 0 && (heir == nil || m.cannotTake(heir, passed...) != nil) {
 		m.note("an unread send starts a successor", true)
 		n := &fsmpb.NewMessage{
 			Content: encode(&fsmpb.Content{Body: passed[0].Value}), DelayS: new(uint32),
 			Key: x.key, IfExists: sendAsSignal, Group: x.group, Priority: x.priority, KeepS: x.sentKeepS,
 		}
-		heir, passed = m.pushWithKey(x.sender, q, n, nil, nil), passed[1:]
+		heir, passed = m.pushWithKey(*cmp.Or(passed[0].Sender, &x.sender), q, n, nil, nil), passed[1:]
 	}
 	for _, e := range passed {
 		m.addSignal(q, heir, e)

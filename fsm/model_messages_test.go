@@ -25,9 +25,15 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			if parent == nil && (isBraked || m.isAt(q, 2) && !x.wait.endsWith(sentSignal(by, n))) {
 				e.Error = &fsmpb.Error{Code: CodeQueueFull}
 			}
-			if e.Error == nil || parent != nil {
+			if err := m.lacksSource(by, fsmpb.Verb_SEND, x); err != nil {
+				e.Error = err.Error
+			} else if e.Error == nil || parent != nil {
 				e.Error, e.Duplicate = nil, x.number
-				m.addSignal(q, x, sentSignal(by, n))
+				signal := sentSignal(by, n)
+				if m.level >= 5 {
+					signal.Sender = new(by.id)
+				}
+				m.addSignal(q, x, signal)
 			}
 			result.Exceptions = append(result.Exceptions, e)
 			continue

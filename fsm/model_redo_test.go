@@ -129,15 +129,61 @@ func (m *model) nameDeadLetterQueue(by *modelCaller, q *modelQueue, name string)
 
 // moveRecords hides and shows the records of a job that is about to move.
 func (m *model) moveRecords(from *modelQueue, to string, x *modelMessage, died bool) {
+	switch first := cmp.Or(x.firstSource, x.source); {
+	case first == to, !died && to != x.source:
+		x.firstSource = ""
+	case died && m.level >= 5:
+		x.firstSource = first
+	}
 	for _, e := range x.entries {
 		e.SavedIn = cmp.Or(e.SavedIn, x.source, m.nameOf(from))
 		hides := died && (from.hidesSteps && e.SavedIn != to || e.ClosedTo == to)
 		shows := !died && (to == e.ShownIn || to != x.source)
 		m.note("a hidden record counts again", shows && e.HiddenMs != 0)
+		if slices.Contains(e.VoidIn, m.nameOf(from)) && e.ShownIn == "" {
+			e.HiddenMs = 0
+		}
 		if hides && e.HiddenMs == 0 {
 			e.HiddenMs, e.ShownIn = m.now, m.nameOf(from)
 		} else if shows {
 			e.HiddenMs, e.ShownIn = 0, ""
 		}
+		m.hideInSource(e, to)
 	}
+}
+
+func (m *model) hideInSource(e *fsmpb.Step, queue string) {
+	if slices.Contains(e.VoidIn, queue) {
+		e.HiddenMs = cmp.Or(e.HiddenMs, m.now)
+	}
+}
+
+// closedSources lists the sources of a job on which a caller lacks a permission. Both can be nil.
+func (m *model) closedSources(by *modelCaller, verb fsmpb.Verb, x *modelMessage) []string {
+	if m.level < 5 || by == nil || x == nil {
+		return nil
+	}
+	return slices.DeleteFunc([]string{x.firstSource, x.source}, func(name string) bool {
+		return name == "" || by.lacks(verb, name) == nil
+	})
+}
+
+func (m *model) lacksSource(by *modelCaller, verb fsmpb.Verb, x *modelMessage) *fsmpb.Result {
+	if closed := m.closedSources(by, verb, x); len(closed) > 0 {
+		return by.lacks(verb, closed[0])
+	}
+	return nil
+}
+
+func (m *model) isOfSource(q *modelQueue, x *modelMessage, e *fsmpb.Step) bool {
+	savedIn := cmp.Or(e.GetSavedIn(), x.source)
+	return savedIn != "" && savedIn != m.nameOf(q)
+}
+
+// redoesSource reports whether a valid redo names something that the handler of q has not saved.
+func (m *model) redoesSource(q *modelQueue, x *modelMessage, names []string) bool {
+	return x.cannotRedo(names) == "" && slices.ContainsFunc(names, func(name string) bool {
+		meansParent := x.parent != nil && x.parent.call == name
+		return meansParent || m.isOfSource(q, x, cmp.Or(x.lastNamed(name), x.lastTimeout(name)))
+	})
 }

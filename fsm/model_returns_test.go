@@ -51,6 +51,9 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 	first, read := m.sent, 0
 	if x != nil && m.mustRead(x, r, byID) {
 		read = x.weight() - len(x.content)
+		if r.Restart != nil && m.level >= 5 {
+			read = x.weight()
+		}
 	}
 	defer func() {
 		m.warnings = nil
@@ -81,9 +84,12 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 		}
 	case by != nil && m.bringsSteps(q, x, r.Queue) && by.lacks(fsmpb.Verb_RECEIVE, r.Queue) != nil:
 		return &fsmpb.ReturnedMessage{Error: by.lacks(fsmpb.Verb_RECEIVE, r.Queue).Error}
+	case m.redoesSource(q, x, r.Redo) && m.lacksSource(by, fsmpb.Verb_MANAGE, x) != nil:
+		return &fsmpb.ReturnedMessage{Error: m.lacksSource(by, fsmpb.Verb_MANAGE, x).Error}
 	case byID:
 		to, code = m.returnByID(q, x, r)
 	default:
+		x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 		to, code = m.endAttempt(q, x, r, true)
 	}
 	if code != "" {
@@ -169,7 +175,11 @@ func (m *model) applyReturn(q, to *modelQueue, x *modelMessage, r *fsmpb.Message
 	}
 	if died {
 		m.notify(q, x, r.Error)
+		earlier := x.cause
 		x.blame(r.FailedStep, r.FailedSignal)
+		if len(x.voidIn) > 0 && m.isOfSource(q, x, x.cause) {
+			x.cause = earlier
+		}
 		m.childEnds(q, x, "", strings.TrimSuffix("dead: "+r.Error, ": "))
 	}
 	m.move(q, to, x, died)

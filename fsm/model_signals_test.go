@@ -67,7 +67,13 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 		return err, false
 	}
 	e, result := m.newSignal(by, q, c), &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}
-	if known := x.signalWith(c.IdempotencyKey); known != nil && known.VoidMs == 0 && (counts(known) || !counts(e)) {
+	e.VoidIn = m.closedSources(by, fsmpb.Verb_SEND, x)
+	if c.Job.Key == "" && x.sender != by.id {
+		e.VoidIn = m.closedSources(by, fsmpb.Verb_MANAGE, x)
+	}
+	known := x.signalWith(c.IdempotencyKey)
+	reachesMore := slices.ContainsFunc(known.GetVoidIn(), func(in string) bool { return !slices.Contains(e.VoidIn, in) })
+	if known != nil && !reachesMore && known.VoidMs == 0 && (counts(known) || !counts(e)) {
 		if known.Name != c.Name || known.Value != c.Value {
 			return coded(CodeKeyReused), false
 		}

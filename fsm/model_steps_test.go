@@ -35,6 +35,9 @@ type modelFlow struct {
 	stop     *modelStop // nil: none
 	givenUp  bool       // by its parent, so it gets no retry
 	restarts uint32
+
+	firstSource string   // in a chain of dead-letter queues
+	voidIn      []string // the sources that are closed to its latest worker
 }
 
 type modelWait struct {
@@ -104,6 +107,10 @@ func (m *model) limitsOf(x *modelMessage) (entries, bytes int) {
 func (m *model) stamped(x *modelMessage, e *fsmpb.Step) *fsmpb.Step {
 	if q, _ := m.locate(x.number); x.source != "" && m.level >= 4 {
 		e.SavedIn = cmp.Or(e.SavedIn, m.nameOf(q))
+	}
+	if q, _ := m.locate(x.number); e.Kind != signalEntry && e.Kind != stopEntry {
+		e.VoidIn = x.voidIn
+		m.hideInSource(e, m.nameOf(q))
 	}
 	e.AtMs = m.now
 	return e
@@ -186,6 +193,7 @@ func (m *model) save(by *modelCaller, q *modelQueue, x *modelMessage, c *fsmpb.V
 		return err
 	}
 	result.Sent, result.Warnings = sent, m.takeWarnings()
+	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 	m.mayStall(q)
 	m.addEntry(x, &fsmpb.Step{Name: step.Name, Value: step.Value, Error: step.Error, By: x.worker, Sent: uint32(len(sent))})
 	x.dropTries(step.Name)
@@ -207,6 +215,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 		by == nil || r.Error != "" || r.Dead || r.Queue != "" {
 		return &fsmpb.Error{Code: CodeInvalid}
 	}
+	x.voidIn = m.closedSources(by, fsmpb.Verb_RECEIVE, x)
 	stops := w.stoppable && x.mustStop()
 	hasCome := slices.ContainsFunc(x.unseen(), func(e *fsmpb.Step) bool {
 		return w.endsWith(e) && !(stops && slices.Contains(x.held, e))

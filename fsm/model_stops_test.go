@@ -46,6 +46,13 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if code != "" {
 		return coded(code), false
 	}
+	verb := fsmpb.Verb_SEND
+	if c.Job.Key == "" && !isOwn {
+		verb = fsmpb.Verb_MANAGE
+	}
+	if err := m.lacksSource(by, verb, x); err != nil {
+		return err, false
+	}
 	m.stop(q, x, c.Value, by.name)
 	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: x.number}}, true
 }
@@ -220,6 +227,6 @@ func (m *model) forgetTurn(x *modelMessage) {
 		x.stop = nil
 	}
 	x.entries, x.failures, x.tries, x.cause = nil, nil, nil, nil
-	x.delivered, x.resumes = 0, false
+	x.delivered, x.resumes, x.firstSource = 0, false, ""
 	x.held, x.late, x.withheld = nil, 0, nil
 }

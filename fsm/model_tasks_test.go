@@ -51,6 +51,9 @@ func (m *model) createTask(by *modelCaller, q *modelQueue, c *fsmpb.CreateTask) 
 	if target := c.Return.GetQueue(); target != "" && m.level >= 4 {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target).GetError()
 	}
+	if len(c.Return.GetRedo()) > 0 && m.level >= 5 {
+		t.Can = by.can
+	}
 	m.tasks = append(m.tasks, t)
 	return showTask(t)
 }
@@ -181,7 +184,14 @@ func (m *model) handle(q *modelQueue, x *modelMessage, t *fsmpb.Task) (code stri
 	}
 	r := proto.CloneOf(c.Return)
 	r.Receipt = &fsmpb.Receipt{Number: x.number}
-	returned := m.returnOne(nil, q, r)
+	var by *modelCaller
+	if len(t.Can) > 0 {
+		by = &modelCaller{can: t.Can}
+	}
+	returned := m.returnOne(by, q, r)
+	if returned.Error.GetCode() == CodeForbidden {
+		return "skipped"
+	}
 	m.warnings = returned.Warnings
 	return returned.Error.GetCode()
 }

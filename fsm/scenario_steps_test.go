@@ -32,7 +32,11 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 		restart.Unreported = a.options["unread"] == "unknown"
 		c := returnJobs(queue, &fsmpb.MessageReturn{Receipt: job, Restart: restart})
 		c.Principal = s.caller
-		return s.returnedLine(s.apply(c).GetReturn().Messages[0])
+		r := s.apply(c)
+		if r.Error != nil {
+			return errorLine(r.Error)
+		}
+		return s.returnedLine(r.GetReturn().Messages[0])
 	case "signal":
 		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Name: name, Value: value}, a.options["key"])
 	}

@@ -211,6 +211,7 @@ func (s *state) saveStep(by *caller, q *queue, m *message, change *fsmpb.Visibil
 		return err
 	}
 	result.Sent, result.Warnings = sent, s.takeWarnings()
+	s.noteWorker(by, m)
 	s.jobMayGrow(q)
 	s.appendStep(q, m, e)
 	s.forgetTry(q, m, c.Name)

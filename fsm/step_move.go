@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 	"github.com/fastqueue/fastqueue/fsm/store"
@@ -18,6 +19,10 @@ func (s *state) stamp(q *queue, m *message, e *fsmpb.Step) {
 	e.AtMs = s.now
 	if m.source != "" && s.hasLevel(WorkflowLevel) {
 		e.SavedIn = cmp.Or(e.SavedIn, q.rec.Name)
+	}
+	if m.voidIn != "" && e.Kind != fsmpb.StepKind_SIGNAL && e.Kind != fsmpb.StepKind_STOP {
+		e.VoidIn = strings.Split(m.voidIn, nameSeparator)
+		s.hideIfVoidIn(e, q.rec.Name)
 	}
 }
 
@@ -45,6 +50,9 @@ func (s *state) moveSteps(m *message, c *change) {
 func (s *state) stepArrives(e *fsmpb.Step, source string, c *change) {
 	from, to := c.from.rec, c.to.rec.Name
 	e.SavedIn = cmp.Or(e.SavedIn, source, from.Name)
+	if e.ShownIn == "" { // hideIfVoidIn hides it only in one queue
+		e.HiddenMs = 0
+	}
 	isForeign := from.HidesSteps && e.SavedIn != to || e.ClosedTo == to
 	switch {
 	case c.dies() && isForeign && e.HiddenMs == 0:
@@ -52,6 +60,7 @@ func (s *state) stepArrives(e *fsmpb.Step, source string, c *change) {
 	case !c.dies() && (to == e.ShownIn || to != source):
 		e.HiddenMs, e.ShownIn = 0, ""
 	}
+	s.hideIfVoidIn(e, to)
 }
 
 // bringsSteps reports whether a move needs the permission to receive from its target. The source

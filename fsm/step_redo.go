@@ -55,12 +55,17 @@ func (s *state) retriesHandler(q *queue, m *message, r *fsmpb.MessageReturn) boo
 		return s.queues[m.source].isWorkflow()
 	}
 	return slices.ContainsFunc(r.Redo, func(name string) bool {
-		e := s.stepNamed(q, m, name)
-		if e == nil {
-			_, e = s.lastTimeout(q, m, name)
-		}
-		return e.GetSavedIn() == q.rec.Name
+		return s.entryToRedo(q, m, name).GetSavedIn() == q.rec.Name
 	})
+}
+
+// entryToRedo returns the step, call or timeout that a redo of a name voids, or nil.
+func (s *state) entryToRedo(q *queue, m *message, name string) *fsmpb.Step {
+	e := s.stepNamed(q, m, name)
+	if e == nil {
+		_, e = s.lastTimeout(q, m, name)
+	}
+	return e
 }
 
 // retry voids what a dead job or a dead letter repeats in the queue to. If that is nothing, it

@@ -103,15 +103,19 @@ func (s *state) signal(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if isID(c.Job) { // anyone can guess an ID
-		if err := by.lacks(fsmpb.Verb_MANAGE, named.rec.Name); err != nil && s.content(q, m.number).Sender != by.id {
-			return &fsmpb.Result{Error: err}
-		}
+	verb := fsmpb.Verb_SEND
+	if isID(c.Job) && s.lacksManage(by, named, &m) != nil && s.content(q, m.number).Sender != by.id {
+		verb = fsmpb.Verb_MANAGE // anyone can guess an ID
+	}
+	if err := by.lacks(verb, named.rec.Name); err != nil {
+		return &fsmpb.Result{Error: err}
 	}
 	e := s.newSignal(by, named, q, c)
+	e.VoidIn = s.closedSources(by, verb, &m)
 	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.number}}
 	switch known := s.stepNamed(q, &m, indexName(e)); {
 	case known == nil || known.VoidMs != 0 || known.HiddenMs != 0 && e.HiddenMs == 0:
+	case slices.ContainsFunc(known.VoidIn, func(in string) bool { return !slices.Contains(e.VoidIn, in) }):
 	case known.Name != e.Name || known.Value != e.Value:
 		return rejected(CodeKeyReused)
 	default:

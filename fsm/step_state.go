@@ -43,7 +43,7 @@ type workflow struct {
 	control
 }
 
-// control is the part of a workflow for choices, stops, deadlines and restarts.
+// control is the part of a workflow for choices, stops, deadlines, restarts and dead letters.
 type control struct {
 	otherNames string // of the signals that also end its wait, each after nameSeparator
 	stopText   string // the reason of its stop, nameSeparator, and who has stopped it
@@ -58,6 +58,10 @@ type control struct {
 	mustEnd   bool // its parent has given it up, so it gets no retry (see step_stop.go)
 	hasSends  bool // some of its signals were sends (see if_exists_signal.go)
 	once      bool // it was sent with IfExists_ONCE
+
+	// See source_right.go.
+	firstSource string // where it has died before it died in a dead-letter queue
+	voidIn      string // Step.void_in for its latest worker, joined by nameSeparator
 }
 
 // nameSeparator is no valid UTF-8, so no name contains it.
@@ -71,10 +75,14 @@ func (w *workflow) waitsForName(name string) bool {
 }
 
 func (c *control) appendControl(b []byte) []byte {
+	hasSources := c.firstSource != "" || c.voidIn != ""
 	flags := uint64(c.stop) | bitIf(c.stoppable, 1<<2) | bitIf(c.timedOut, 1<<3) | bitIf(c.mustEnd, 1<<4) |
-		bitIf(c.hasSends, 1<<5) | bitIf(c.once, 1<<6)
+		bitIf(c.hasSends, 1<<5) | bitIf(c.once, 1<<6) | bitIf(hasSources, 1<<7)
 	for _, v := range [...]uint64{flags, uint64(c.deadlineMS), uint64(c.restarts), uint64(c.held), uint64(c.late)} {
 		b = binary.AppendUvarint(b, v)
+	}
+	if hasSources {
+		b = appendText(appendText(b, c.firstSource), c.voidIn)
 	}
 	return appendText(appendText(b, c.otherNames), c.stopText)
 }
@@ -90,6 +98,14 @@ func (c *control) cutControl(b []byte) (rest []byte, ok bool) {
 		stop: stopState(v[0] & 3), deadlineMS: int64(v[1]), restarts: uint32(v[2]),
 		held: uint16(v[3]), late: uint16(v[4]),
 		stoppable: has(2), timedOut: has(3), mustEnd: has(4), hasSends: has(5), once: has(6),
+	}
+	if has(7) {
+		if c.firstSource, b, ok = cutText(b); !ok {
+			return nil, false
+		}
+		if c.voidIn, b, ok = cutText(b); !ok {
+			return nil, false
+		}
 	}
 	if c.otherNames, b, ok = cutText(b); !ok {
 		return nil, false

@@ -53,12 +53,12 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 		return rejected(CodeInvalid)
 	}
 	q, m, err := s.toSignal(named, c.Job)
-	if forbidden := by.lacks(fsmpb.Verb_MANAGE, named.rec.Name); forbidden != nil && isID(c.Job) {
+	if forbidden := s.lacksManage(by, named, &m); forbidden != nil && isID(c.Job) {
 		if err != nil || s.content(q, m.number).Sender != by.id || s.content(q, m.number).Key == "" {
 			return &fsmpb.Result{Error: forbidden}
 		}
 	}
-	if err != nil {
+	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	s.stopJob(q, &m, stopText(c.Value, by.name))

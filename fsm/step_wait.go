@@ -17,6 +17,7 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	if err := checkWait(by, m, r); err != nil {
 		return err
 	}
+	s.noteWorker(by, m)
 	var err *fsmpb.Error
 	isStopped, takesStop := false, w.Stoppable && m.hasPendingStop()
 	switch {

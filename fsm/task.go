@@ -75,6 +75,9 @@ func (s *state) startTask(by *caller, q *queue, c *fsmpb.CreateTask) *fsmpb.Task
 	if target := c.Return.GetQueue(); target != "" && s.hasLevel(WorkflowLevel) {
 		t.CannotMoveSteps = by.lacks(fsmpb.Verb_RECEIVE, target)
 	}
+	if len(c.Return.GetRedo()) > 0 && s.hasLevel(isolationLevel) {
+		t.Can = by.can
+	}
 	s.tasks = append(s.tasks, t)
 	s.needs.addTask(t, 1)
 	s.saveTask(t)
@@ -154,8 +157,8 @@ func (s *state) stops(t *fsmpb.Task, err *fsmpb.Error) bool {
 		return s.hasLevel(taskErrorLevel)
 	case CodeTargetFull, CodeNoSource:
 		return t.Create.MustMove
-	case CodeForbidden:
-		return true
+	case CodeForbidden: // a redo skips the dead letters of other teams
+		return err == t.CannotMoveSteps
 	}
 	return false
 }
@@ -182,7 +185,11 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 	}
 	r = proto.CloneOf(r)
 	r.Receipt = &fsmpb.Receipt{Number: m.number}
-	returned := s.returnMessage(nil, q, r)
+	var by *caller
+	if len(t.Can) > 0 {
+		by = &caller{can: t.Can}
+	}
+	returned := s.returnMessage(by, q, r)
 	s.warnings = returned.Warnings
 	return returned.Error
 }

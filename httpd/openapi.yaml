@@ -4136,7 +4136,7 @@ components:
       maxItems: 100
       description: |
         The steps that run again, and the calls whose failed children do, whatever has followed them. Only for dead jobs and dead
-        letters, and not with `ReceiptHandle` or `Dead`.
+        letters, and not with `ReceiptHandle` or `Dead`. A step from the source of a dead letter needs the right `manage` there.
       items: {$ref: '#/components/schemas/StepName'}
 
     JobWarnings:

@@ -6184,6 +6184,7 @@ type Task struct {
 	CannotMoveSteps *Error                 `protobuf:"bytes,18,opt,name=cannot_move_steps,json=cannotMoveSteps,proto3" json:"cannot_move_steps,omitempty"` // the permission that its creator lacks for that; absent: none
 	Warning         *Warning               `protobuf:"bytes,19,opt,name=warning,proto3" json:"warning,omitempty"`                                          // the first one
 	Warned          uint64                 `protobuf:"varint,20,opt,name=warned,proto3" json:"warned,omitempty"`                                           // messages with a warning
+	Can             []*Right               `protobuf:"bytes,21,rep,name=can,proto3" json:"can,omitempty"`                                                  // of its creator, if it has a redo
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6356,6 +6357,13 @@ func (x *Task) GetWarned() uint64 {
 		return x.Warned
 	}
 	return 0
+}
+
+func (x *Task) GetCan() []*Right {
+	if x != nil {
+		return x.Can
+	}
+	return nil
 }
 
 // Cluster is shared by all members.
@@ -8372,7 +8380,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\tschedules\x18\x02 \x01(\rR\tschedules\x12\x12\n" +
 	"\x04sets\x18\x03 \x01(\rR\x04sets\x12\x14\n" +
 	"\x05tasks\x18\x04 \x01(\rR\x05tasks\x12 \n" +
-	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\"\xba\x05\n" +
+	"\vsubscribers\x18\x05 \x01(\rR\vsubscribers\"\xe8\x05\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x127\n" +
 	"\x06status\x18\x02 \x01(\x0e2\x1f.fastqueue.fsm.admin.TaskStatusR\x06status\x127\n" +
@@ -8396,7 +8404,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x03set\x18\x11 \x01(\x04B\x04\x88\xb5\x18\x03R\x03set\x12F\n" +
 	"\x11cannot_move_steps\x18\x12 \x01(\v2\x14.fastqueue.fsm.ErrorB\x04\x88\xb5\x18\x04R\x0fcannotMoveSteps\x126\n" +
 	"\awarning\x18\x13 \x01(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x04R\awarning\x12\x1c\n" +
-	"\x06warned\x18\x14 \x01(\x04B\x04\x88\xb5\x18\x04R\x06warned\"M\n" +
+	"\x06warned\x18\x14 \x01(\x04B\x04\x88\xb5\x18\x04R\x06warned\x12,\n" +
+	"\x03can\x18\x15 \x03(\v2\x14.fastqueue.fsm.RightB\x04\x88\xb5\x18\x05R\x03can\"M\n" +
 	"\aCluster\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1c\n" +
@@ -8803,20 +8812,21 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	114, // 104: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
 	114, // 105: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
 	125, // 106: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	104, // 107: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	95,  // 108: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	104, // 109: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	91,  // 110: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	107, // 111: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	104, // 112: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	90,  // 113: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	96,  // 114: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	102, // 115: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	116, // [116:116] is the sub-list for method output_type
-	116, // [116:116] is the sub-list for method input_type
-	116, // [116:116] is the sub-list for extension type_name
-	116, // [116:116] is the sub-list for extension extendee
-	0,   // [0:116] is the sub-list for field type_name
+	104, // 107: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	104, // 108: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	95,  // 109: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	104, // 110: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 111: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	107, // 112: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	104, // 113: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	90,  // 114: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	96,  // 115: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	102, // 116: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	117, // [117:117] is the sub-list for method output_type
+	117, // [117:117] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }

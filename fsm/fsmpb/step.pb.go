@@ -114,6 +114,8 @@ type Step struct {
 	ClosedTo      string   `protobuf:"bytes,20,opt,name=closed_to,json=closedTo,proto3" json:"closed_to,omitempty"`      // of a signal: a dead-letter queue to which its sender could not send
 	Sent          uint32   `protobuf:"varint,22,opt,name=sent,proto3" json:"sent,omitempty"`                             // of a step: its jobs. Of a signal: 1 if it was a send
 	Ends          StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"` // of a stop: SLEEP, SIGNAL, CALL or RESTART
+	VoidIn        []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`            // sources on which its author had no permission. See fsm/source_right.go
+	Sender        *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                   // of a signal that was a send: as in Message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -307,6 +309,20 @@ func (x *Step) GetEnds() StepKind {
 		return x.Ends
 	}
 	return StepKind_STEP
+}
+
+func (x *Step) GetVoidIn() []string {
+	if x != nil {
+		return x.VoidIn
+	}
+	return nil
+}
+
+func (x *Step) GetSender() uint64 {
+	if x != nil && x.Sender != nil {
+		return *x.Sender
+	}
+	return 0
 }
 
 // Parent is the job that waits for a child.
@@ -925,7 +941,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xfd\x05\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xca\x06\n" +
 	"\x04Step\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x03R\x04kind\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x03R\x04name\x12\x1a\n" +
@@ -951,8 +967,11 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\bshown_in\x18\x13 \x01(\tB\x04\x88\xb5\x18\x04R\ashownIn\x12!\n" +
 	"\tclosed_to\x18\x14 \x01(\tB\x04\x88\xb5\x18\x04R\bclosedTo\x12\x18\n" +
 	"\x04sent\x18\x16 \x01(\rB\x04\x88\xb5\x18\x04R\x04sent\x121\n" +
-	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x04R\x04endsB\r\n" +
-	"\v_late_value\"x\n" +
+	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x04R\x04ends\x12\x1d\n" +
+	"\avoid_in\x18\x18 \x03(\tB\x04\x88\xb5\x18\x05R\x06voidIn\x12!\n" +
+	"\x06sender\x18\x19 \x01(\x04B\x04\x88\xb5\x18\x05H\x01R\x06sender\x88\x01\x01B\r\n" +
+	"\v_late_valueB\t\n" +
+	"\a_sender\"x\n" +
 	"\x06Parent\x12\x1a\n" +
 	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x03R\x05queue\x12\x1c\n" +
 	"\x06number\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x06number\x12\x1a\n" +

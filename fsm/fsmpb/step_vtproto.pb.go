@@ -48,6 +48,24 @@ func (m *Step) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Sender != nil {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.Sender))
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
+	if len(m.VoidIn) > 0 {
+		for iNdEx := len(m.VoidIn) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.VoidIn[iNdEx])
+			copy(dAtA[i:], m.VoidIn[iNdEx])
+			i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.VoidIn[iNdEx])))
+			i--
+			dAtA[i] = 0x1
+			i--
+			dAtA[i] = 0xc2
+		}
+	}
 	if m.Ends != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Ends))
 		i--
@@ -833,6 +851,15 @@ func (m *Step) SizeVT() (n int) {
 	}
 	if m.Ends != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Ends))
+	}
+	if len(m.VoidIn) > 0 {
+		for _, s := range m.VoidIn {
+			l = len(s)
+			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
+		}
+	}
+	if m.Sender != nil {
+		n += 2 + protohelpers.SizeOfVarint(uint64(*m.Sender))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1723,6 +1750,58 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
+		case 24:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field VoidIn", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return protohelpers.ErrInvalidLength
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.VoidIn = append(m.VoidIn, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Sender", wireType)
+			}
+			var v uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Sender = &v
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

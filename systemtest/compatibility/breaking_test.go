@@ -18,6 +18,8 @@ import (
 // admittedBreaks has the test for each line that the upgrade guide marks as "Breaking:" in the
 // upgrades from version 0.4 and later. The key is a part of that line.
 var admittedBreaks = map[string]string{
+	"on its source queue":     "TestSystemBreakOfWritesToDeadLetters",
+	"sender of its payload":   "TestSystemBreakOfReadingASuccessor",
 	"disk reserve":            "TestSystemBreakOnAFullDisk",
 	"plain `Lifecycle` beans": "TestSystemBreakOfJavaLifecycleBeans",
 	"with `max_attempts` 1":   "TestSystemBreakOfWebhooksWithOneAttempt",

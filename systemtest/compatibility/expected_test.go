@@ -81,6 +81,12 @@ var expectedFailures = []expectedFailure{
 		irreparable, "JobStatus has one more required member, which a user's fake lacks."},
 
 	// The lines of the upgrade guide in admittedBreaks
+	{"TestSystemBreakOfWritesToDeadLetters", release.Level4,
+		"the stop needs send pay",
+		intended, "Security: a shared dead-letter queue gave access to the queues of other teams."},
+	{"TestSystemBreakOfReadingASuccessor", release.Level4,
+		"the peek needs receive carts",
+		intended, "Security: a producer could read the payload of another one."},
 	{"TestSystemBreakOnAFullDisk", release.Level3,
 		"1/5 of the reserve rejects [follow-up child]",
 		irreparable, diskStages},

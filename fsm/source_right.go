@@ -1,0 +1,88 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// Teams can share a dead-letter queue, and its jobs return to their sources without a permission
+// there. So a write to a dead letter takes effect in a source only if its author could have made
+// it there. Otherwise signals, steps and waits are void in that source, and still serve the
+// dead-letter handler. A stop, a redo and a send as a signal are rejected, because ignoring them
+// would lose a confirmed request. step_move.go guards the opposite direction.
+
+// isolationLevel is the level of these rules, of Step.sender and Set.of_producer, and from which the
+// content of a restart counts for maxMovedBytes.
+const isolationLevel = 5
+
+// closedSources returns the sources of a job on which a caller lacks a permission. In a chain of
+// dead-letter queues, the sources are the first and the last queue in which the job has died.
+// A nil caller is the cluster itself.
+func (s *state) closedSources(by *caller, verb fsmpb.Verb, m *message) (closed []string) {
+	for _, name := range [...]string{m.firstSource, m.source} {
+		if name != "" && by != nil && s.hasLevel(isolationLevel) && !Allows(by.can, verb, name) {
+			closed = append(closed, name)
+		}
+	}
+	return closed
+}
+
+// lacksSource returns an error if a caller lacks a permission on a source of a job, which can be nil.
+func (s *state) lacksSource(by *caller, verb fsmpb.Verb, m *message) *fsmpb.Error {
+	if m == nil {
+		return nil
+	}
+	if closed := s.closedSources(by, verb, m); len(closed) > 0 {
+		return by.lacks(verb, closed[0])
+	}
+	return nil
+}
+
+// lacksManage returns an error unless a caller manages a queue and the sources of a job.
+func (s *state) lacksManage(by *caller, q *queue, m *message) *fsmpb.Error {
+	return cmp.Or(by.lacks(fsmpb.Verb_MANAGE, q.rec.Name), s.lacksSource(by, fsmpb.Verb_MANAGE, m))
+}
+
+// trackFirstSource runs before a move changes m.source. Whoever moves a dead letter to a third queue
+// needs permissions there, and makes it an ordinary job of that queue.
+func (s *state) trackFirstSource(m *message, to string, died bool) {
+	if died && s.hasLevel(isolationLevel) {
+		m.firstSource = cmp.Or(m.firstSource, m.source)
+	}
+	if to == m.firstSource || !died && to != m.source {
+		m.firstSource = ""
+	}
+}
+
+// noteWorker remembers where the entries of a worker are void, because a wait gets its entry later.
+func (s *state) noteWorker(by *caller, m *message) {
+	m.voidIn = strings.Join(s.closedSources(by, fsmpb.Verb_RECEIVE, m), nameSeparator)
+}
+
+// hideIfVoidIn hides an entry that is in a queue which was closed to its author.
+func (s *state) hideIfVoidIn(e *fsmpb.Step, queue string) {
+	if e.HiddenMs == 0 && slices.Contains(e.VoidIn, queue) {
+		e.HiddenMs = s.now
+	}
+}
+
+// isSavedIn reports whether an entry was saved in q, the present queue of its job.
+func isSavedIn(q *queue, m *message, e *fsmpb.Step) bool {
+	return cmp.Or(e.GetSavedIn(), m.source, q.rec.Name) == q.rec.Name
+}
+
+// mayRedo returns an error if a caller cannot manage a source that would repeat one of these names.
+func (s *state) mayRedo(by *caller, q *queue, m *message, names []string) *fsmpb.Error {
+	for _, name := range names {
+		if !isSavedIn(q, m, s.entryToRedo(q, m, name)) {
+			return s.lacksSource(by, fsmpb.Verb_MANAGE, m)
+		}
+	}
+	if len(names) > 0 && slices.Contains(names, s.callOfParent(q, m)) {
+		return s.lacksSource(by, fsmpb.Verb_MANAGE, m)
+	}
+	return nil
+}
