@@ -88,9 +88,15 @@ func (m *model) isAt(q *modelQueue, times int64) bool {
 	return t.GetMaxBytes() > 0 && m.usageOf(t).OpenBytes >= times*t.MaxBytes
 }
 
-func (m *model) hasAllObjects(name string) bool {
+func (m *model) hasAllObjects(name string, forProducer bool) bool {
 	t := m.quotaFor(name)
-	hasAll := t.GetMaxObjects() > 0 && m.usageOf(t).Objects >= t.MaxObjects
+	var exempt int64
+	for _, set := range m.sets {
+		if set.OfProducer && !forProducer && set.EndedMs == 0 && m.quotaFor(set.Queue) == t {
+			exempt++
+		}
+	}
+	hasAll := t.GetMaxObjects() > 0 && m.usageOf(t).Objects-exempt >= t.MaxObjects
 	m.note("a quota rejects an object", hasAll)
 	return hasAll
 }

@@ -25,7 +25,7 @@ func (m *model) scheduleCommand(by *modelCaller, c *fsmpb.Command) *fsmpb.Result
 		if m.schedules[r.Name] != nil {
 			return coded(CodeScheduleExists)
 		}
-		if m.hasAllObjects(r.Queue) {
+		if m.hasAllObjects(r.Queue, false) {
 			return coded(CodeLimitReached)
 		}
 		if code := m.queues[r.Queue].invalid(r.Message); code != "" && !r.Paused {
@@ -92,7 +92,7 @@ func (m *model) updateSchedule(by *modelCaller, to *fsmpb.Schedule) *fsmpb.Resul
 	if code := m.queues[to.Queue].invalid(to.Message); code != "" && !to.Paused {
 		return coded(code)
 	}
-	if m.quotaFor(to.Queue) != m.quotaFor(r.Queue) && m.hasAllObjects(to.Queue) {
+	if m.quotaFor(to.Queue) != m.quotaFor(r.Queue) && m.hasAllObjects(to.Queue, false) {
 		return coded(CodeLimitReached)
 	}
 	next := proto.CloneOf(to)

@@ -137,6 +137,7 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 	}
 	q, t := m.queues[c.Queue], &modelSet{message: c.Message, Set: &fsmpb.Set{
 		Name: c.Name, Queue: c.Queue, HasMessage: c.Message != nil, Creator: by.id, CreatedBy: by.name, CreatedMs: m.now,
+		OfProducer: m.level >= 5 && by.lacks(fsmpb.Verb_MANAGE, c.Queue) != nil,
 	}}
 	switch {
 	case q == nil:
@@ -147,7 +148,7 @@ func (m *model) createSet(by *modelCaller, c *fsmpb.CreateSet) *fsmpb.Result {
 		return coded(CodeSetExists)
 	case t.HasMessage && q.invalid(t.withCounts()) != "":
 		return coded(q.invalid(t.withCounts()))
-	case m.hasAllObjects(c.Queue), !m.makeRoomForSet(by):
+	case m.hasAllObjects(c.Queue, t.OfProducer), !m.makeRoomForSet(by):
 		return coded(CodeLimitReached)
 	}
 	t.Id, m.sets[c.Name] = m.newID(), t

@@ -300,7 +300,7 @@ func (m *model) createQueue(by *modelCaller, name string, settings *fsmpb.QueueS
 	if err := m.cannotNotify(by, name, settings.OnDead, settings.Fifo); err != nil {
 		return err
 	}
-	if m.hasAllObjects(name) {
+	if m.hasAllObjects(name, false) {
 		return coded(CodeLimitReached)
 	}
 	if settings.Fifo == 0 && settings.DeduplicateContent+settings.DeduplicatePerGroup > 0 {

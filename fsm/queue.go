@@ -182,7 +182,7 @@ func (s *state) applyCreateQueue(by *caller, c *fsmpb.CreateQueue) *fsmpb.Result
 	if len(s.queues) >= MaxQueues {
 		return limitReached(CodeTooManyQueues, len(s.queues), MaxQueues)
 	}
-	if err := s.rejectsObject(c.Name); err != nil {
+	if err := s.rejectsObject(by, c.Name); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	settings := updated(c.Settings, &fsmpb.UpdateQueue{}) // sorts the tags

@@ -13,12 +13,13 @@ const NeedsLevel = 3
 type need int
 
 const (
-	needOfQueue      need = iota // another queue has it as its dead_letter_queue or on_dead
-	needOfSchedule               // also of a paused one
-	needOfSet                    // until the set ends
-	needOfTask                   // until the task that moves messages to it ends
-	needOfSources                // a task in this queue returns messages to the queues that they came from
-	needOfSubscriber             // a permanent queue subscribes to this topic
+	needOfQueue       need = iota // another queue has it as its dead_letter_queue or on_dead
+	needOfSchedule                // also of a paused one
+	needOfSet                     // until the set ends
+	needOfTask                    // until the task that moves messages to it ends
+	needOfSources                 // a task in this queue returns messages to the queues that they came from
+	needOfSubscriber              // a permanent queue subscribes to this topic
+	needOfProducerSet             // the part of needOfSet with Set.of_producer
 	needKinds
 )
 
@@ -35,9 +36,7 @@ func (all *queueNeeds) add(queue string, kind need, n int32) {
 	if queue == "" {
 		return
 	}
-	if kind == needOfSchedule || kind == needOfSet {
-		all.quotas.countObjects(queue, n)
-	}
+	all.quotas.countObjects(queue, kind, n)
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	counts := all.counts[queue]
@@ -60,6 +59,9 @@ func (all *queueNeeds) move(from, to string, kind need) {
 func (all *queueNeeds) addSet(t *fsmpb.Set, n int32) {
 	if t.EndedMs == 0 {
 		all.add(t.Queue, needOfSet, n)
+		if t.OfProducer {
+			all.add(t.Queue, needOfProducerSet, n)
+		}
 	}
 }
 

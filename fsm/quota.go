@@ -25,6 +25,7 @@ const (
 type quota struct {
 	rec                     atomic.Pointer[fsmpb.Quota] // never changed, only replaced
 	open, finished, objects atomic.Int64
+	producerSets            int64 // the objects with Set.of_producer
 
 	queues     map[*queue]bool
 	restricted []*queue // those that are stalled or hold back new jobs
@@ -56,10 +57,14 @@ func (all *quotas) change(t *quota) {
 	}
 }
 
-// countObjects counts queues, schedules or open sets under the name of their queue.
-func (all *quotas) countObjects(name string, n int32) {
-	if t := all.of(name); t != nil {
+// countObjects counts schedules or open sets under the name of their queue.
+func (all *quotas) countObjects(name string, kind need, n int32) {
+	switch t := all.of(name); {
+	case t == nil:
+	case kind == needOfSchedule, kind == needOfSet:
 		t.objects.Add(int64(n))
+	case kind == needOfProducerSet:
+		t.producerSets += int64(n)
 	}
 }
 
@@ -122,7 +127,9 @@ func (s *state) reassign(prefix string, edit func()) {
 	countNeeds := func(sign int32) {
 		for name, n := range s.needs.counts {
 			if strings.HasPrefix(name, prefix) {
-				s.quotas.countObjects(name, sign*(n[needOfSchedule]+n[needOfSet]))
+				for kind := range needKinds {
+					s.quotas.countObjects(name, kind, sign*n[kind])
+				}
 			}
 		}
 	}

@@ -102,12 +102,16 @@ func waitsForSend(m *message) bool {
 }
 
 // rejectsObject returns an error if the quota for a queue's name has no room for another object.
-func (s *state) rejectsObject(name string) *fsmpb.Error {
+// The sets of producers, who can belong to another team, take no room from the queue's managers.
+func (s *state) rejectsObject(by *caller, name string) *fsmpb.Error {
 	t := s.quotas.of(name)
 	if t == nil {
 		return nil
 	}
 	rec, n := t.rec.Load(), t.objects.Load()
+	if Allows(by.can, fsmpb.Verb_MANAGE, name) {
+		n -= t.producerSets
+	}
 	if rec.MaxObjects == 0 || n < rec.MaxObjects {
 		return nil
 	}

@@ -27,7 +27,7 @@ func (s *state) applyCreateSchedule(by *caller, c *fsmpb.CreateSchedule) *fsmpb.
 	if len(s.schedules) >= MaxSchedules {
 		return limitReached(CodeTooManySchedules, len(s.schedules), MaxSchedules)
 	}
-	if err := cmp.Or(s.rejectsObject(r.Queue), s.invalidScheduled(r)); err != nil {
+	if err := cmp.Or(s.rejectsObject(by, r.Queue), s.invalidScheduled(r)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
 	r.CreatedMs, r.CreatedBy = s.now, by.name
@@ -67,7 +67,7 @@ func (s *state) applyUpdateSchedule(by *caller, c *fsmpb.UpdateSchedule) *fsmpb.
 	if err := s.invalidScheduled(next); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
-	if err := s.rejectsObject(next.Queue); err != nil && s.quotas.of(next.Queue) != s.quotas.of(r.Queue) {
+	if err := s.rejectsObject(by, next.Queue); err != nil && s.quotas.of(next.Queue) != s.quotas.of(r.Queue) {
 		return &fsmpb.Result{Error: err}
 	}
 	if r.Paused || r.Cron != next.Cron || r.TimeZone != next.TimeZone {

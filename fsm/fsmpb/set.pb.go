@@ -345,6 +345,7 @@ type Set struct {
 	HasMessage bool                   `protobuf:"varint,4,opt,name=has_message,json=hasMessage,proto3" json:"has_message,omitempty"`
 	Creator    uint64                 `protobuf:"varint,5,opt,name=creator,proto3" json:"creator,omitempty"` // User.id or APIKey.id
 	CreatedBy  string                 `protobuf:"bytes,6,opt,name=created_by,json=createdBy,proto3" json:"created_by,omitempty"`
+	OfProducer bool                   `protobuf:"varint,22,opt,name=of_producer,json=ofProducer,proto3" json:"of_producer,omitempty"` // its creator could not manage its queue
 	// The members that have not ended are open.
 	Total         uint64         `protobuf:"varint,7,opt,name=total,proto3" json:"total,omitempty"`
 	Done          uint64         `protobuf:"varint,8,opt,name=done,proto3" json:"done,omitempty"`
@@ -435,6 +436,13 @@ func (x *Set) GetCreatedBy() string {
 		return x.CreatedBy
 	}
 	return ""
+}
+
+func (x *Set) GetOfProducer() bool {
+	if x != nil {
+		return x.OfProducer
+	}
+	return false
 }
 
 func (x *Set) GetTotal() uint64 {
@@ -617,7 +625,7 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x02id\"K\n" +
 	"\aSetList\x12,\n" +
 	"\x04sets\x18\x01 \x03(\v2\x18.fastqueue.fsm.admin.SetR\x04sets\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xc9\x05\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xf0\x05\n" +
 	"\x03Set\x12\x14\n" +
 	"\x02id\x18\x01 \x01(\x04B\x04\x88\xb5\x18\x02R\x02id\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x02R\x04name\x12\x1a\n" +
@@ -626,7 +634,9 @@ const file_fsm_fsmpb_set_proto_rawDesc = "" +
 	"hasMessage\x12\x1e\n" +
 	"\acreator\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x02R\acreator\x12#\n" +
 	"\n" +
-	"created_by\x18\x06 \x01(\tB\x04\x88\xb5\x18\x02R\tcreatedBy\x12\x1a\n" +
+	"created_by\x18\x06 \x01(\tB\x04\x88\xb5\x18\x02R\tcreatedBy\x12%\n" +
+	"\vof_producer\x18\x16 \x01(\bB\x04\x88\xb5\x18\x05R\n" +
+	"ofProducer\x12\x1a\n" +
 	"\x05total\x18\a \x01(\x04B\x04\x88\xb5\x18\x02R\x05total\x12\x18\n" +
 	"\x04done\x18\b \x01(\x04B\x04\x88\xb5\x18\x02R\x04done\x12\x18\n" +
 	"\x04dead\x18\t \x01(\x04B\x04\x88\xb5\x18\x02R\x04dead\x12\"\n" +
