@@ -40,6 +40,11 @@ type diskSpace struct {
 // freeShare returns the share of the reserve that is free.
 func (d diskSpace) freeShare() float64 { return float64(d.free+1) / float64(d.reserve+1) }
 
+// lastShare is freeShare for the last reserve.
+func (d diskSpace) lastShare() float64 {
+	return diskSpace{free: d.free, reserve: pressure.LastReserve(d.reserve)}.freeShare()
+}
+
 // DiskSpace returns the free and total bytes of the disk for a path, which may not exist yet.
 func DiskSpace(path string) (free, total uint64, err error) {
 	var s syscall.Statfs_t

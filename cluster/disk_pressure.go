@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -26,17 +25,21 @@ func (n *Node) diskStage() pressure.Stage {
 	if err != nil { // sampleDisk logs it
 		own = *n.disk.Load()
 	}
-	reported := n.freeShare(n.replica.Load())
-	lost := max(0, n.earlierDisk.Load().freeShare()-own.freeShare())
-	share := max(reported-lost, min(reported, own.freeShare()))
-	n.growth.Observe(share, own.reserve)
+	reported := n.medianShare(n.replica.Load(), diskSpace.lastShare)
+	lost := max(0, n.earlierDisk.Load().lastShare()-own.lastShare())
+	share := max(reported-lost, min(reported, own.lastShare()))
+	n.growth.Observe(share, pressure.LastReserve(own.reserve))
+	if n.sendsRejected.Load() {
+		return max(pressure.NoSends, pressure.StageOf(share))
+	}
 	return pressure.StageOf(share)
 }
 
 // logDiskStage reports a change of the stage. Only watchDisk calls it.
 func (n *Node) logDiskStage(before pressure.Stage) pressure.Stage {
 	stage := n.diskStage()
-	if stage == pressure.Normal {
+	if stage < pressure.NoNewJobs {
+		stage = pressure.Normal // sampleDisk reports low disks
 		n.growth.Observe(1, 0)
 	}
 	switch stage {
@@ -44,9 +47,9 @@ func (n *Node) logDiskStage(before pressure.Stage) pressure.Stage {
 	case pressure.Normal:
 		n.log.Warn("the disks have room for the writes of workers again")
 	case pressure.NoNewJobs:
-		n.log.Error("less than a quarter of the disk reserve is free; rejecting follow-up jobs and child jobs")
+		n.log.Error("less than a quarter of the disk reserve is free; rejecting follow-up jobs and child jobs, except small ones")
 	default:
-		n.log.Error("less than an eighth of the disk reserve is free; also rejecting steps and results")
+		n.log.Error("less than an eighth of the disk reserve is free; also rejecting steps and results, and small jobs")
 	}
 	return stage
 }
@@ -68,11 +71,7 @@ func (n *Node) proposeUnderPressure(ctx context.Context, stage pressure.Stage, c
 // partUnderPressure returns the operations that the stage allows, and a function that adds the
 // errors of the others to their results. If it allows none, it returns nil and calls done.
 func (n *Node) partUnderPressure(stage pressure.Stage, by *fsmpb.Principal, p *fsmpb.Part, done fsm.PartDone) (*fsmpb.Part, fsm.PartDone) {
-	writes := make([]pressure.Write, len(p.Operations))
-	for i, o := range p.Operations {
-		writes[i] = pressure.OfOperation(cmp.Or(o.Queue, p.Queue), o)
-	}
-	rejected := n.judgeWrites(stage, by, writes)
+	rejected := n.judgeWrites(stage, by, pressure.OfPart(p))
 	if rejected.All() {
 		go done(nil, false, errDiskLow())
 		return nil, nil
@@ -88,7 +87,13 @@ func (n *Node) partUnderPressure(stage pressure.Stage, by *fsmpb.Principal, p *f
 // judgeWrites returns which writes the stage rejects, and counts what the workers of each queue store.
 func (n *Node) judgeWrites(stage pressure.Stage, by *fsmpb.Principal, writes []pressure.Write) pressure.Rejections {
 	rejected := stage.Reject(writes)
+	if stage < pressure.NoNewJobs {
+		return rejected
+	}
 	for i, w := range writes {
+		if w.JobBytes > 0 && !rejected[i] {
+			rejected[i] = !n.isConsumer(by, w.Queue) || !n.growth.Admit(w)
+		}
 		if w.OutputBytes > 0 && n.isConsumer(by, w.Queue) && n.growth.Add(w, rejected[i]) {
 			n.log.Warn("stopping the deliveries of a queue whose workers fill the disks", "queue", w.Queue)
 		}

@@ -11,16 +11,18 @@ import (
 
 var largeText = strings.Repeat("x", 1_000)
 
-// fullCluster has a reserve of 1 MB, and leased and ready jobs in the queue q.
+// fullCluster has leased and ready jobs in the queue q.
 type fullCluster struct {
 	*virtualCluster
 	disks    *testDisks
 	receipts []*fsmpb.Receipt
 }
 
-func withFillingDisks(t *testing.T, test func(*fullCluster)) {
+func withFillingDisks(t *testing.T, test func(*fullCluster)) { withReserve(t, 1_000_000, test) }
+
+func withReserve(t *testing.T, bytes uint64, test func(*fullCluster)) {
 	disks := newTestDisks()
-	virtual(t, "wal", 3, func(c *Config) { disks.use(c); c.DiskReserve.Bytes = 1_000_000 }, func(v *virtualCluster) {
+	virtual(t, "wal", 3, func(c *Config) { disks.use(c); c.DiskReserve.Bytes = bytes }, func(v *virtualCluster) {
 		c := &fullCluster{virtualCluster: v, disks: disks}
 		c.lead(0)
 		for _, queue := range []string{"q", "other"} {
@@ -56,12 +58,97 @@ func changeCommand(by *fsmpb.Principal, changes ...*fsmpb.VisibilityChange) *fsm
 	return &fsmpb.Command{Principal: by, Op: &fsmpb.Command_ChangeVisibility{ChangeVisibility: &fsmpb.ChangeVisibility{Queue: "q", Changes: changes}}}
 }
 
+func messageOfSize(bytes int) *fsmpb.NewMessage {
+	return sendCommand("q", strings.Repeat("x", bytes)).GetSendMessage().Messages[0]
+}
+
+var diskMarks = map[string]string{"": ".", CodeDiskLow: "x"}
+
+// mergeMarks applies operations through a follower, and returns one of diskMarks for each.
+func (c *fullCluster) mergeMarks(part *fsmpb.Part) string {
+	done := make(chan string, 1)
+	c.nodes[1].Merge(admin, part, false, time.Now().Add(time.Second), func(results []*fsmpb.OperationResult, _ bool, _ *fsm.Error) {
+		got := ""
+		for _, result := range results {
+			got += diskMarks[result.Error.GetCode()]
+		}
+		done <- got
+	})
+	return <-done
+}
+
+func TestStopsPassOnLowDisks(t *testing.T) {
+	t.Parallel()
+	withFillingDisks(t, func(c *fullCluster) {
+		for i, free := range []uint64{400_000, 200_000, 100_000} {
+			c.leave(roomy)
+			send := sendCommand("q", "job")
+			key := &fsmpb.Receipt{Key: name(i)}
+			send.GetSendMessage().Messages[0].Key = key.Key
+			c.propose(0, send)
+			c.leave(free)
+			part := &fsmpb.Part{Queue: "q", Operations: []*fsmpb.Operation{
+				{Send: messageOfSize(1)},
+				{Signal: &fsmpb.SignalMessage{Job: key, Name: "a"}},
+				{Signal: &fsmpb.SignalMessage{Job: key, Stop: true}},
+			}}
+			if got := c.mergeMarks(part); got != "xx." {
+				c.t.Errorf("with %d bytes, a send, a signal and a stop get %q", free, got)
+			}
+			stop := &fsmpb.SignalMessage{Queue: "q", Job: &fsmpb.Receipt{Number: c.receipts[i].Number}, Stop: true}
+			c.propose(1, &fsmpb.Command{Op: &fsmpb.Command_SignalMessage{SignalMessage: stop}})
+			// An older node forwards its sends without a check.
+			if _, err := c.nodes[1].proposeAlone(c.t.Context(), sendCommand("q", "job")); !fsm.HasCode(err, CodeDiskLow) {
+				c.t.Errorf("with %d bytes, the leader responds to a send with %v", free, err)
+			}
+		}
+	})
+}
+
+func TestFullDisksStopARunawayOfSmallJobs(t *testing.T) {
+	t.Parallel()
+	withFillingDisks(t, func(c *fullCluster) {
+		finish := func(receipts []*fsmpb.Receipt) string {
+			part := &fsmpb.Part{Queue: "q"}
+			next := &fsmpb.QueuedMessage{Queue: "q", Message: messageOfSize(1_500)}
+			for _, r := range receipts {
+				part.Operations = append(part.Operations, &fsmpb.Operation{Delete: r, FollowUps: []*fsmpb.QueuedMessage{next, next}})
+			}
+			return c.mergeMarks(part)
+		}
+		c.leave(200_000) // each queue can send 7,812 bytes
+		if got := finish(c.receipts[:4]); got != "..xx" {
+			c.t.Errorf("the deletes get %q", got)
+		}
+		if len(c.receive(1, "q", 1, time.Second)) != 1 {
+			c.t.Error("the queue has stopped delivering")
+		}
+		c.leave(210_000)
+		if got := finish(c.receipts[2:4]); got != ".." {
+			c.t.Errorf("when space returns, the deletes get %q", got)
+		}
+	})
+}
+
 func TestFullDisksRejectSingleOperations(t *testing.T) {
 	t.Parallel()
-	for free, want := range map[uint64]string{300_000: ".......", 200_000: "x.x....", 100_000: "x.x.x.x"} {
-		withFillingDisks(t, func(c *fullCluster) {
+	for _, test := range []struct {
+		reserve, free uint64
+		jobBytes      int
+		want          string
+	}{
+		{1_000_000, 300_000, 5_000, "......."},
+		{1_000_000, 200_000, 5_000, "x.x...."},
+		{1_000_000, 200_000, 1_000, "......."},
+		{1_000_000, 100_000, 1, "x.x.x.x"},
+		{50 << 30, 257 << 20, 5_000, "......."},
+		{50 << 30, 255 << 20, 5_000, "x.x...."},
+		{50 << 30, 127 << 20, 5_000, "x.x.x.x"},
+	} {
+		free, want := test.free, test.want
+		withReserve(t, test.reserve, func(c *fullCluster) {
 			c.leave(free)
-			message, r := sendOperation(0).Send, c.receipts
+			message, r := messageOfSize(test.jobBytes), c.receipts
 			call := &fsmpb.Wait{Kind: fsmpb.StepKind_CALL, Name: "call", Queue: "q", Children: []*fsmpb.NewMessage{message}}
 			part := &fsmpb.Part{Queue: "q", Operations: []*fsmpb.Operation{
 				{Delete: r[0], FollowUps: []*fsmpb.QueuedMessage{{Queue: "q", Message: message}}},
@@ -72,21 +159,13 @@ func TestFullDisksRejectSingleOperations(t *testing.T) {
 				{Change: &fsmpb.VisibilityChange{Receipt: r[5], VisibilityTimeoutS: 60}},
 				{Delete: r[6], Result: largeText},
 			}}
-			marks, done := map[string]string{"": ".", CodeDiskLow: "x"}, make(chan string, 1)
-			c.nodes[1].Merge(admin, part, false, time.Now().Add(time.Second), func(results []*fsmpb.OperationResult, _ bool, _ *fsm.Error) {
-				got := ""
-				for _, result := range results {
-					got += marks[result.Error.GetCode()]
-				}
-				done <- got
-			})
-			if got := <-done; got != want {
+			if got := c.mergeMarks(part); got != want {
 				c.t.Errorf("with %d bytes, the operations get %q, want %q", free, got, want)
 			}
 			batch := &fsmpb.DeleteMessage{Queue: "q", Receipts: r[7:], Results: []string{largeText, "small", largeText}}
 			got := ""
 			for _, err := range c.propose(1, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{DeleteMessage: batch}}).GetDelete().Errors {
-				got += marks[err.Code]
+				got += diskMarks[err.Code]
 			}
 			if got != want[4:] {
 				c.t.Errorf("with %d bytes, the batch gets %q, want %q", free, got, want[4:])

@@ -7,6 +7,7 @@ import (
 	"github.com/fastqueue/fastqueue/cluster/replica"
 
 	"github.com/fastqueue/fastqueue/cluster/clusterpb"
+	"github.com/fastqueue/fastqueue/cluster/internal/pressure"
 	"github.com/fastqueue/fastqueue/cluster/transport"
 	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
@@ -63,7 +64,7 @@ func (n *Node) Handle(ctx context.Context, sender string, req *clusterpb.Request
 			respond(failed(&fsm.Error{Code: fsm.CodeUpgradeUnfinished}))
 			return
 		}
-		if n.sendsRejected.Load() && fsm.Arrivals(op.Propose) != nil {
+		if n.sendsRejected.Load() && pressure.IsSend(op.Propose) {
 			err := errDiskLow()
 			n.logRequest("propose", sender, req, err)
 			respond(failed(err))

@@ -207,7 +207,7 @@ func (n *Node) replicaConfig() replica.Config {
 		},
 		Fatal:      n.exitAfter,
 		HasWorkers: n.workers.hasWorkers,
-		DisksFull:  func() bool { return n.diskStage() != pressure.Normal },
+		DisksFull:  func() bool { return n.diskStage() >= pressure.NoNewJobs },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 
 		LogHasMarker: n.directory.LogHasMarker, RecordMarker: n.recordMarker,

@@ -67,7 +67,7 @@ func proposeRequest(command []byte) *clusterpb.Request {
 // The field Tries is ignored until the cluster has its level. Only a late last attempt (see
 // lastAttempts) can still come without it after that.
 func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
-	if n.diskStage() != pressure.Normal && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
+	if n.diskStage() >= pressure.NoNewJobs && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
 		return n.receiveNothing(ctx, c, wait)
 	}
 	if wait <= 0 || len(c.GetReceiveMessage().GetDelete()) == 0 {

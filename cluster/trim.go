@@ -42,7 +42,7 @@ func (n *Node) trimFinished(ctx context.Context) {
 			continue
 		}
 		voters, low := n.countLowDisks(r)
-		if low <= voters/2 || time.Since(trimmed) < trimPause && n.freeShare(r) >= trimFastShare {
+		if low <= voters/2 || time.Since(trimmed) < trimPause && n.medianShare(r, diskSpace.freeShare) >= trimFastShare {
 			continue
 		}
 		n.log.Warn("removing the oldest finished jobs because disks are low", "percent", trimPercent, "finished_jobs", jobs)
@@ -67,12 +67,12 @@ func (n *Node) trimmingHelps(r *replica.Replica) bool {
 		n.hadFinished.Store(new(time.Now()))
 	}
 	had := n.hadFinished.Load()
-	return had != nil && time.Since(*had) < trimGrace && n.freeShare(r) >= trimLowestShare
+	return had != nil && time.Since(*had) < trimGrace && n.medianShare(r, diskSpace.freeShare) >= trimLowestShare
 }
 
-// freeShare returns the share of their reserves that half of the voters have free, at least. Voters that have never responded count as
+// medianShare returns the share of their reserves that half of the voters have free, at least. Voters that have never responded count as
 // having all of it.
-func (n *Node) freeShare(r *replica.Replica) float64 {
+func (n *Node) medianShare(r *replica.Replica, shareOf func(diskSpace) float64) float64 {
 	ids := r.Voters()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -82,7 +82,7 @@ func (n *Node) freeShare(r *replica.Replica) float64 {
 		if d := n.disk.Load(); id == n.directory.ID {
 			free, reserve = d.free, d.reserve
 		}
-		shares = append(shares, diskSpace{free: free, reserve: reserve}.freeShare())
+		shares = append(shares, shareOf(diskSpace{free: free, reserve: reserve}))
 	}
 	if slices.Sort(shares); len(shares) == 0 {
 		return 1

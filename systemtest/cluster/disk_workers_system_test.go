@@ -35,6 +35,13 @@ var greedyJobs = map[string]greedyJob{
 		next := client.FollowUp{Queue: "big", Message: client.Message{Body: noise(500_000), Delay: time.Hour}}
 		return api.Delete(ctx, "big", d.ReceiptHandle, next)
 	},
+	"small follow-up jobs": func(ctx context.Context, api *client.Client, d client.Delivery) error {
+		next := make([]client.FollowUp, 100)
+		for i := range next {
+			next[i] = client.FollowUp{Queue: "big", Message: client.Message{Body: noise(3_900), Delay: time.Hour}}
+		}
+		return api.Delete(ctx, "big", d.ReceiptHandle, next...)
+	},
 	"children": func(ctx context.Context, api *client.Client, d client.Delivery) error {
 		child := client.Message{Body: noise(500_000), Delay: time.Hour}
 		call := &client.JobWait{Kind: client.KindCall, Name: "call", Queue: "big", Children: []client.Message{child}}
@@ -65,7 +72,7 @@ func TestSystemWorkersCannotFillTheDisks(t *testing.T) {
 			}
 			must(t, c.Open(t.Context()))
 			api := c.Client(0)
-			must(t, c.CreateQueue(t.Context(), "big", client.QueueSettings{KeepFinished: 3600, VisibilityTimeout: 3600}))
+			must(t, c.CreateQueue(t.Context(), "big", client.QueueSettings{MaxLength: 1_000_000, KeepFinished: 3600, VisibilityTimeout: 3600}))
 			c.MustCreateQueue("other", time.Minute)
 			for _, queue := range []string{"other", "big", "big", "big"} {
 				_, err := api.SendBatch(t.Context(), queue, slices.Repeat([]client.Message{{Body: "job"}}, 1_000))

@@ -38,7 +38,7 @@ func writeOnLowDisk(t *testing.T, binary string, part int64) (rejected []string)
 	defer c.kill(c.Nodes...)
 	s := &stock{t: t, c: c, api: c.admin()}
 	s.create("jobs", client.QueueSettings{VisibilityTimeout: hour, KeepFinished: hour})
-	kinds, receipts := []string{"follow-up", "child", "step", "result"}, map[string]string{}
+	kinds, receipts := []string{"small-follow-up", "small-child", "follow-up", "child", "step", "result"}, map[string]string{}
 	for _, kind := range kinds {
 		s.send("jobs", client.Message{Body: kind})
 		receipts[kind] = s.receive("jobs", kind)[0].ReceiptHandle
@@ -56,14 +56,19 @@ func writeOnLowDisk(t *testing.T, binary string, part int64) (rejected []string)
 	}))
 
 	large := client.Message{Body: strings.Repeat("x", 10_000)}
-	call := client.JobWait{Kind: client.KindCall, Name: "a", Queue: "jobs", Children: []client.Message{large}}
 	step := client.StepOutcome{Name: "a", Value: large.Body}
 	for _, kind := range kinds {
 		var err error
-		switch receipt := receipts[kind]; kind {
+		job := large
+		action, isSmall := strings.CutPrefix(kind, "small-")
+		if isSmall {
+			job.Body = "done"
+		}
+		switch receipt := receipts[kind]; action {
 		case "follow-up":
-			err = api.Delete(ctx, "jobs", receipt, client.FollowUp{Queue: "jobs", Message: large})
+			err = api.Delete(ctx, "jobs", receipt, client.FollowUp{Queue: "jobs", Message: job})
 		case "child":
+			call := client.JobWait{Kind: client.KindCall, Name: "a", Queue: "jobs", Children: []client.Message{job}}
 			_, err = api.Return(ctx, "jobs", client.ByReceipt(receipt), client.ReturnOptions{Wait: &call})
 		case "step":
 			err = api.SaveStep(ctx, "jobs", receipt, time.Hour, step)

@@ -91,7 +91,7 @@ var expectedFailures = []expectedFailure{
 		"1/5 of the reserve rejects [follow-up child]",
 		irreparable, diskStages},
 	{"TestSystemBreakOnAFullDisk", release.Level3,
-		"1/10 of the reserve rejects [follow-up child step result]",
+		"1/10 of the reserve rejects [small-follow-up small-child follow-up child step result]",
 		irreparable, diskStages},
 	{"TestSystemBreakOfJavaLifecycleBeans", release.Level3,
 		"PlainBean has not started",

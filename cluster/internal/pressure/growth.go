@@ -3,7 +3,7 @@ package pressure
 import "sync"
 
 const (
-	// growthShare is the part of the reserve that the workers of a queue may store through one node.
+	// growthShare is the part of the last reserve that the workers of a queue may store through one node.
 	growthShare = 128
 	// recordBytes is the space that a step, result or error takes besides its text.
 	recordBytes = 64
@@ -22,18 +22,20 @@ type Growth struct {
 	mu        sync.Mutex
 	freeShare float64           // when counting began
 	limit     uint64            // bytes
-	stored    map[string]uint64 // bytes by queue; nil at the stage Normal
+	stored    map[string]uint64 // bytes by queue; nil before the stage NoNewJobs
+	sent      map[string]uint64 // likewise for small new jobs
 }
 
-// Observe records the share of the reserve that is free now.
+// Observe records the share of the last reserve that is free now.
 func (g *Growth) Observe(freeShare float64, reserveBytes uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
 	case StageOf(freeShare) == Normal:
-		g.stored = nil
+		g.stored, g.sent = nil, nil
 	case g.stored == nil || freeShare > g.freeShare:
 		g.stored, g.freeShare, g.limit = map[string]uint64{}, freeShare, reserveBytes/growthShare
+		g.sent = map[string]uint64{}
 	}
 }
 
@@ -49,6 +51,21 @@ func (g *Growth) Add(w Write, rejected bool) (stops bool) {
 		g.stored[w.Queue] += g.limit
 	}
 	return g.stored[w.Queue] > g.limit
+}
+
+// Admit counts the small new jobs of a write, unless its queue has sent too many. They have a counter
+// of their own, so a runaway waits, and the other jobs of its queue are still delivered.
+func (g *Growth) Admit(w Write) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.sent == nil {
+		return true
+	}
+	total := g.sent[w.Queue] + uint64(w.JobBytes)
+	if total <= g.limit {
+		g.sent[w.Queue] = total
+	}
+	return total <= g.limit
 }
 
 // Stopped reports whether a queue should deliver nothing.

@@ -4,8 +4,10 @@
 package pressure
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/fastqueue/fastqueue/fsm"
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
@@ -15,12 +17,17 @@ type Stage int
 // The stages, from the most free space to the least.
 const (
 	Normal    Stage = iota
-	NoNewJobs       // less than a quarter
+	NoSends         // less than the reserve, and trimming does not help
+	NoNewJobs       // less than a quarter of the last reserve
 	NoOutput        // less than an eighth: workers cannot store steps and results either
 	never           // for writes that free space or need almost none
 )
 
-// StageOf returns the stage at which a share of the reserve is free.
+// LastReserve returns the part of a reserve from which the two lowest stages are computed. They stop
+// the workers that would empty the disk, so they do not grow with the disk.
+func LastReserve(reserveBytes uint64) uint64 { return min(reserveBytes, 1<<30) }
+
+// StageOf returns one of the two lowest stages, or Normal, for the free share of the last reserve.
 func StageOf(freeShare float64) Stage {
 	switch {
 	case freeShare < 1.0/8:
@@ -35,32 +42,56 @@ func StageOf(freeShare float64) Stage {
 // more than it keeps, and workers create their queues when they start. Both help to empty the disk.
 const smallBytes = 256
 
+// smallJobBytes is the average size up to which the new jobs of a worker count as small.
+const smallJobBytes = 4 << 10
+
 // Write is a command, an item of a batch or an operation, as far as the disk is concerned.
 type Write struct {
 	Queue        string
 	RejectedFrom Stage
 	OutputBytes  int // the size of the step, result or error that a worker stores
+	JobBytes     int // the size of a write with small new jobs, which Growth must admit
 }
 
-func ofDelete(queue, result string, followUps int) Write {
-	switch {
-	case followUps > 0:
+// ofNewJobs describes a write with which a worker of a queue adds follow-up jobs or child jobs. Small
+// ones pass for longer, because the job that sends them cannot free its space otherwise.
+func ofNewJobs(queue string, jobs, bytes int) Write {
+	if bytes > jobs*smallJobBytes {
 		return Write{Queue: queue, RejectedFrom: NoNewJobs}
+	}
+	return Write{Queue: queue, RejectedFrom: NoOutput, JobBytes: bytes + jobs*fsm.JobOverhead}
+}
+
+func ofOutput(queue string, bytes int) Write {
+	return Write{Queue: queue, RejectedFrom: NoOutput, OutputBytes: bytes}
+}
+
+func ofSignal(s *fsmpb.SignalMessage) Write {
+	if s.Stop {
+		return Write{RejectedFrom: never}
+	}
+	return Write{RejectedFrom: NoSends}
+}
+
+func ofDelete(queue, result string, followUps []*fsmpb.QueuedMessage) Write {
+	switch {
+	case len(followUps) > 0:
+		return ofNewJobs(queue, len(followUps), len(result)+(&fsmpb.DeleteMessage{Send: followUps}).SizeVT())
 	case len(result) > smallBytes:
-		return Write{queue, NoOutput, len(result)}
+		return ofOutput(queue, len(result))
 	}
 	return Write{Queue: queue, RejectedFrom: never}
 }
 
 func ofChange(queue string, c *fsmpb.VisibilityChange) Write {
 	if len(c.GetSend()) > 0 {
-		return Write{Queue: queue, RejectedFrom: NoNewJobs}
+		return ofNewJobs(queue, len(c.Send), c.SizeVT())
 	}
 	if step := c.GetStep(); step != nil {
-		return Write{queue, NoOutput, step.SizeVT()}
+		return ofOutput(queue, step.SizeVT())
 	}
 	if try := c.GetTry(); try != nil {
-		return Write{queue, NoOutput, try.SizeVT()}
+		return ofOutput(queue, try.SizeVT())
 	}
 	return Write{Queue: queue, RejectedFrom: never}
 }
@@ -69,30 +100,42 @@ func ofChange(queue string, c *fsmpb.VisibilityChange) Write {
 // move of an operator stores a copy before the original is freed.
 func ofReturn(queue string, r *fsmpb.MessageReturn) Write {
 	movedByOperator := r.GetQueue() != "" && r.GetReceipt().GetDelivery() == 0
-	if movedByOperator || len(r.GetWait().GetChildren()) > 0 || len(r.GetRestart().GetSend()) > 0 {
+	if movedByOperator {
 		return Write{Queue: queue, RejectedFrom: NoNewJobs}
+	}
+	if jobs := len(r.GetWait().GetChildren()) + len(r.GetRestart().GetSend()); jobs > 0 {
+		return ofNewJobs(queue, jobs, r.SizeVT())
 	}
 	if size := len(r.GetRestart().GetBody()); size > smallBytes {
-		return Write{queue, NoOutput, size}
+		return ofOutput(queue, size)
 	}
-	return Write{queue, never, len(r.GetError()) + r.GetWait().SizeVT()}
+	return Write{Queue: queue, RejectedFrom: never, OutputBytes: len(r.GetError()) + r.GetWait().SizeVT()}
 }
 
-// OfOperation describes an operation on a queue.
-func OfOperation(queue string, o *fsmpb.Operation) Write {
+func ofOperation(queue string, o *fsmpb.Operation) Write {
 	switch {
-	case o.Send != nil, o.Signal != nil && !o.Signal.Stop:
-		return Write{Queue: queue, RejectedFrom: NoNewJobs}
+	case o.Send != nil:
+		return Write{RejectedFrom: NoSends}
+	case o.Signal != nil:
+		return ofSignal(o.Signal)
 	case o.Change != nil:
 		return ofChange(queue, o.Change)
 	case o.Return != nil:
 		return ofReturn(queue, o.Return)
 	}
-	return ofDelete(queue, o.Result, len(o.FollowUps))
+	return ofDelete(queue, o.Result, o.FollowUps)
 }
 
-// OfCommand returns a write for each item of a batch of deletes, changes or returns, and at most
-// one write for another command.
+// OfPart returns a write for each operation.
+func OfPart(p *fsmpb.Part) (writes []Write) {
+	for _, o := range p.Operations {
+		writes = append(writes, ofOperation(cmp.Or(o.Queue, p.Queue), o))
+	}
+	return writes
+}
+
+// OfCommand returns a write for each item of a batch of deletes, changes, returns or merged sends,
+// and at most one write for another command.
 func OfCommand(c *fsmpb.Command) (writes []Write) {
 	newJobs := []Write{{RejectedFrom: NoNewJobs}}
 	switch op := c.Op.(type) {
@@ -101,7 +144,7 @@ func OfCommand(c *fsmpb.Command) (writes []Write) {
 		results := make([]string, len(d.Receipts))
 		copy(results, d.Results)
 		for _, result := range results {
-			writes = append(writes, ofDelete(d.Queue, result, len(d.Send)))
+			writes = append(writes, ofDelete(d.Queue, result, d.Send))
 		}
 	case *fsmpb.Command_ChangeVisibility:
 		for _, change := range op.ChangeVisibility.Changes {
@@ -112,11 +155,14 @@ func OfCommand(c *fsmpb.Command) (writes []Write) {
 			writes = append(writes, ofReturn(op.ReturnMessage.Queue, r))
 		}
 	case *fsmpb.Command_SignalMessage:
-		if !op.SignalMessage.Stop {
-			return newJobs
+		return []Write{ofSignal(op.SignalMessage)}
+	case *fsmpb.Command_SendMessage:
+		return []Write{{RejectedFrom: NoSends}}
+	case *fsmpb.Command_MergedSends:
+		for _, p := range op.MergedSends.Parts {
+			writes = append(writes, OfPart(p)...)
 		}
-	case *fsmpb.Command_SendMessage,
-		*fsmpb.Command_CreateSet, *fsmpb.Command_CreateSchedule, *fsmpb.Command_FireSchedule:
+	case *fsmpb.Command_CreateSet, *fsmpb.Command_CreateSchedule, *fsmpb.Command_FireSchedule:
 		return newJobs
 	case *fsmpb.Command_UpdateSchedule:
 		if !op.UpdateSchedule.GetSchedule().GetPaused() {
@@ -148,6 +194,13 @@ func (s Stage) Reject(writes []Write) Rejections {
 		rejected[i] = s >= w.RejectedFrom
 	}
 	return rejected
+}
+
+// IsSend reports whether an encoded command has a write that the stage NoSends rejects. The leader
+// asks, because nodes before version 0.6 leave that stage to the leader.
+func IsSend(command []byte) bool {
+	c := &fsmpb.Command{}
+	return c.UnmarshalVT(command) == nil && NoSends.Reject(OfCommand(c)).Any()
 }
 
 // Any reports whether a write is rejected.
