@@ -27,6 +27,13 @@ type Queue struct {
 	DroppedNotices int64 `json:"dropped_notices,omitzero"`
 }
 
+// Blocker is the limit that keeps a job from sending its follow-up jobs or child jobs.
+type Blocker struct {
+	Queue string `json:"queue"` // the queue that has no room
+	Limit string `json:"limit"` // "max_length", "max_bytes" or "signals"
+	Quota string `json:"quota"` // the prefix of the quota, for "max_bytes"
+}
+
 // QueueNeeds counts what needs a queue, including what the caller cannot see. Nodes before
 // version 0.4 report nothing.
 type QueueNeeds struct {

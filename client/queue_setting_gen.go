@@ -59,9 +59,12 @@ type QueueDetails struct {
 	// Clusters before version 0.5 report none of the following.
 	Bytes         int64 `json:"bytes"`          // of all jobs, as a Quota counts them
 	FinishedBytes int64 `json:"finished_bytes"` // the part of Bytes that finished jobs take
-	Stalled       bool  `json:"stalled"`        // its quota stops its deliveries
+	Stalled       bool  `json:"stalled"`        // its quota allows only one job at a time
 	HeldBack      int64 `json:"held_back"`      // ready jobs that its quota does not let begin yet
 	Demand        int64 `json:"demand"`         // leased jobs, and ready ones that could start now
+
+	// BlockedBy is nil unless a job waits for room. Nodes before version 0.6 do not report it.
+	BlockedBy *Blocker `json:"blocked_by,omitzero"`
 }
 
 // QueueSettings are the settings of a new queue. Zero values mean the defaults of the cluster, and

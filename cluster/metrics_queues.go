@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -48,9 +49,12 @@ var (
 
 	descQueueBytes   = queueDescs.add("queue_bytes", "Uncompressed bytes of the queue's jobs by state: open or finished.", "queue", "state")
 	descQueueDemand  = queueDescs.add("queue_demand", "Jobs that workers could run now: leased ones, and ready ones within the limits.", "queue")
-	descQueueStalled = queueDescs.add("queue_stalled", "1 if a quota stops the deliveries of the queue, otherwise 0.", "queue")
+	descQueueStalled = queueDescs.add("queue_stalled", "1 if a quota lets the queue run only one job at a time, otherwise 0.", "queue")
 
 	descQueueHeldBack = queueDescs.add("queue_held_back_jobs", "Ready jobs that a quota does not let begin yet.", "queue")
+	descQueueBlocked  = queueDescs.add("queue_blocked",
+		"1 if a job waits because full_queue is at a limit, otherwise missing. _other shows one of its queues.",
+		"queue", "full_queue", "limit", "prefix")
 )
 
 // QueueMetrics returns the metrics of the queues whose names match. The limit on series applies to
@@ -72,6 +76,7 @@ type queueSum struct {
 	openBytes, finishedBytes int64
 	demand, heldBack         uint64
 	hasBytes, isStalled      bool
+	blockedBy                *fsmpb.Blocker
 }
 
 func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
@@ -79,6 +84,7 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.finishedBytes += q.GetFinishedBytes()
 	s.demand += fsm.Demand(q, clusterPaused)
 	s.isStalled = s.isStalled || q.GetStalled()
+	s.blockedBy = cmp.Or(s.blockedBy, q.GetBlockedBy())
 	s.heldBack += q.GetHeldBack()
 	s.ready += q.GetReady()
 	s.leased += q.GetLeased()
@@ -156,6 +162,9 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueDemand, float64(s.demand), queue)
 	gauge(out, descQueueStalled, boolValue(s.isStalled), queue)
 	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)
+	if b := s.blockedBy; b != nil {
+		gauge(out, descQueueBlocked, 1, queue, b.Queue, b.Limit, b.Quota)
+	}
 	if s.hasBytes {
 		gauge(out, descQueueBytes, float64(s.openBytes), queue, "open")
 		gauge(out, descQueueBytes, float64(s.finishedBytes), queue, "finished")

@@ -38,6 +38,31 @@ func TestQuotaMetrics(t *testing.T) {
 	})
 }
 
+func TestBlockedQueuesHaveAMetric(t *testing.T) {
+	t.Parallel()
+	virtual(t, "wal", 1, measured, func(c *virtualCluster) {
+		c.createQueue(0, "ads.full")
+		c.send(0, "ads.full", "job")
+		put := &fsmpb.PutQuota{Prefix: "ads.", MaxBytes: new(int64(1))}
+		c.propose(0, &fsmpb.Command{Op: &fsmpb.Command_PutQuota{PutQuota: put}})
+		for _, queue := range []string{"jobs", otherQueues} {
+			c.createQueue(0, queue)
+			c.send(0, queue, "job")
+			got := c.propose(0, receiveCommand(queue, 1)).GetReceive()
+			end := &fsmpb.DeleteMessage{
+				Queue:    queue,
+				Receipts: []*fsmpb.Receipt{{Queue: got.Queue, Number: got.Deliveries[0].Number, Delivery: 1}},
+				Send:     []*fsmpb.QueuedMessage{{Queue: "ads.full", Message: messageOfSize(1)}},
+			}
+			command := &fsmpb.Command{Principal: admin, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: end}}
+			if _, err := c.proposeWithin(0, command, time.Second); err == nil {
+				c.t.Fatal("the follow-up job has room")
+			}
+			c.nodes[0].must(c.t, "queue_blocked", "queue="+queue, "full_queue=ads.full", "limit=max_bytes", "prefix=ads.")
+		}
+	})
+}
+
 func TestOldQueuesKeepTheirSeries(t *testing.T) {
 	t.Parallel()
 	virtual(t, "wal", 1, measured, func(c *virtualCluster) {

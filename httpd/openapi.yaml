@@ -3345,9 +3345,17 @@ components:
         modified: {type: string, format: date-time, description: When the settings were last updated.}
         bytes: {type: integer, format: int64, description: 'The size of all jobs, as a quota counts it. It is missing below level 4.'}
         finished_bytes: {type: integer, format: int64, description: The part of `bytes` that finished jobs take.}
-        stalled: {type: boolean, description: 'The queue delivers nothing, because its jobs keep growing at three times its quota.'}
+        stalled: {type: boolean, description: 'The queue runs one job at a time to its end (none below level 5), because its jobs keep growing at three times its quota.'}
         held_back: {type: integer, format: int64, description: 'Ready jobs that cannot begin yet, because other jobs wait at 1.5 times the quota.'}
         demand: {type: integer, description: 'The leased jobs, and the ready ones that pauses and limits allow to start. Autoscale workers on it.'}
+        blocked_by:
+          type: object
+          description: The limit for which a job of this queue waits. It is missing if no job waits for room, and below level 5.
+          required: [queue, limit, quota]
+          properties:
+            queue: {type: string, description: The queue that has no room.}
+            limit: {type: string, description: '`max_length`, `max_bytes` of a quota, or `signals` if a job there has too many signals.'}
+            quota: {type: string, description: 'The prefix of the quota for `max_bytes`, and otherwise empty.'}
         pending_notices: {type: integer, format: int64, description: 'The notices that wait for the queue `on_dead`, if any wait or were dropped.'}
         dropped_notices: {type: integer, format: int64, description: The notices that were dropped because too many were waiting.}
         needed_by:

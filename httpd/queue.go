@@ -68,6 +68,9 @@ func (d queueDetails) object() object {
 		o = append(o, member{"bytes", bytes}, member{"finished_bytes", q.GetFinishedBytes()})
 	}
 	o = append(o, member{"stalled", q.GetStalled()}, member{"held_back", q.GetHeldBack()}, member{"demand", d.demand})
+	if b := q.GetBlockedBy(); b != nil {
+		o = append(o, member{"blocked_by", object{{"queue", b.Queue}, {"limit", b.Limit}, {"quota", b.Quota}}})
+	}
 	if n := q.GetNeededBy(); n != nil {
 		o = append(o, member{"needed_by", object{{"queues", n.Queues}, {"schedules", n.Schedules}, {"sets", n.Sets}, {"tasks", n.Tasks}, {"subscribers", n.Subscribers}}})
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
 )
 
@@ -18,6 +19,7 @@ func TestQuotas(t *testing.T) {
 	t.Run("lifted", func(t *testing.T) { fieldTest{t, n, "lifted"}.liftedLimits() })
 	t.Run("merged", func(t *testing.T) { fieldTest{t, n, "merged"}.deletedInnerQuota() })
 	t.Run("room", func(t *testing.T) { fieldTest{t, n, "room"}.fileAboveMaxObjects() })
+	t.Run("stuck", func(t *testing.T) { fieldTest{t, n, "stuck"}.blockedQueue() })
 	t.Run("unit", func(t *testing.T) { fieldTest{t, n, "unit"}.forgottenUnit() })
 }
 
@@ -124,4 +126,24 @@ func (f fieldTest) forgottenUnit() {
 	f.wantFailure(cli.ExitUsage, "add a unit", f.applying("quotas: [{prefix: $, max_bytes: 500}]")...)
 	f.wantOutput("5 B", "quota", "set", f.name, "--max-bytes", "5B")
 	f.wantOutput("1.0 MiB", "quota", "set", f.name, "--max-bytes", "1048576")
+}
+
+func (f fieldTest) blockedQueue() {
+	f.out("send", f.name, "x", "--create")
+	f.out("send", "stuck.next", "x", "--create")
+	f.out("quota", "set", "stuck.", "--max-bytes", "1B")
+	got, err := f.api.Receive(f.Context(), f.name, client.ReceiveOptions{})
+	must(f.T, err)
+	next := client.FollowUp{Queue: "stuck.next", Message: client.Message{Body: "x"}}
+	if f.api.Delete(f.Context(), f.name, got[0].ReceiptHandle, next) == nil {
+		f.Fatal("the follow-up job has room")
+	}
+	const says = `blocked by stuck.next (max_bytes of the quota "stuck.")`
+	f.wantOutput(says, "queue", "list")
+	f.wantOutput(says, "queue", "show", f.name)
+	f.out("quota", "delete", "stuck.")
+	must(f.T, f.api.Delete(f.Context(), f.name, got[0].ReceiptHandle, next))
+	if got := f.out("queue", "show", f.name, "-o", "json"); strings.Contains(got, "blocked_by") {
+		f.Errorf("the queue is still blocked: %s", got)
+	}
 }

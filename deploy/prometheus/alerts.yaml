@@ -330,13 +330,13 @@ groups:
           description: At max_bytes, sends to its queues fail. At max_objects, nobody can create a queue, schedule or set there.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequotanearlimit
 
-      # A queue that delivers for a moment whenever it has shrunk a little is still stalled.
+      # A stall ends for a moment whenever the queue has shrunk a little, so short gaps do not count.
       - alert: FastQueueQueueStalled
         expr: max by (job, queue) (avg_over_time(fastqueue_queue_stalled[5m])) > 0.5
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: Queue {{ $labels.queue }} delivers nothing because of its quota
+          summary: Queue {{ $labels.queue }} runs at most one job at a time because of its quota
           description: Its jobs kept growing at three times max_bytes. Raise the quota, or cancel jobs.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeuestalled
 
@@ -349,6 +349,16 @@ groups:
           summary: Queue {{ $labels.queue }} holds back new jobs because of its quota
           description: Jobs wait in it at 1.5 times max_bytes. Let them finish, or raise the quota.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueheldback
+
+      # The series disappears whenever a job finds room, so short gaps do not count.
+      - alert: FastQueueQueueBlocked
+        expr: max by (job, queue, full_queue, limit, prefix) (max_over_time(fastqueue_queue_blocked[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Jobs of {{ $labels.queue }} wait for room in {{ $labels.full_queue }}
+          description: The limit is {{ $labels.limit }}{{ with $labels.prefix }} of the quota "{{ . }}"{{ end }}. No job is lost.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueblocked
 
       - alert: FastQueueQueuesWithoutMetrics
         expr: count by (job) (fastqueue_queue_max_length{queue="_other"}) > 0

@@ -486,6 +486,21 @@ tests:
           - {labels: '{alertname="FastQueueQueueHeldBack",queue="orders"}', value: 1}
           - {labels: '{alertname="FastQueueQueuesWithoutMetrics"}', value: 1}
 
+  - name: blocked queues
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_queue_blocked{job="a",queue="fetch",full_queue="ads.parse",limit="max_bytes",prefix="ads."}', values: '1x10 stale 1x10'}
+      - {series: 'fastqueue_queue_blocked{job="a",queue="brief",full_queue="mail",limit="max_length"}', values: '_x12 1x3 stale'}
+    alert_rule_test:
+      - alertname: FastQueueQueueBlocked
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: a, queue: fetch, full_queue: ads.parse, limit: max_bytes, prefix: ads., severity: warning}
+            exp_annotations:
+              summary: Jobs of fetch wait for room in ads.parse
+              description: The limit is max_bytes of the quota "ads.". No job is lost.
+              runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueblocked
+
   - name: a relay with short interruptions causes no alerts
     interval: 1m
     input_series:

@@ -50,8 +50,15 @@ type note struct {
 func (q *queue) note() (n note, err error) {
 	n = note{q, plural(q.Ready, "message is ready.", "messages are ready."), "Show the queue", q.Link(""), q.Spark()}
 	switch {
+	case q.BlockedBy.GetQuota() != "":
+		n.Text = fmt.Sprintf("Jobs wait for room in %s, whose quota %s is beyond max_bytes.", q.BlockedBy.Queue, q.BlockedBy.Quota)
+		n.Button, n.Link = "Show quotas", link("/usage")+"#quotas"
+	case q.BlockedBy != nil:
+		n.Text = fmt.Sprintf("Jobs wait for room in %s, which is at its limit (%s).", q.BlockedBy.Queue, q.BlockedBy.Limit)
+		n.Button, n.Link = "Show the full queue", link("/queue", "name", q.BlockedBy.Queue)
 	case q.Flag == isStalled:
-		n.Text = "Workers receive nothing, because the jobs kept growing far beyond their quota. Have the quota raised, or delete jobs."
+		n.Text = "Only one job runs at a time, because the jobs kept growing far beyond their quota. " +
+			"While that job waits or is dead, no other begins. Have the quota raised, or delete jobs."
 		n.Button, n.Link = "Show quotas", link("/usage")+"#quotas"
 	case q.Flag == isHeldBack:
 		n.Text = count(q.HeldBack, "ready job") + " cannot begin, because the quota is exceeded. Let the waiting jobs finish, or have the quota raised."

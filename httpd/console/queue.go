@@ -101,6 +101,8 @@ func (p *page) newQueue(info *fsmpb.QueueInfo) *queue {
 	switch {
 	case q.IsTopic():
 		q.Flag = isTopic
+	case q.BlockedBy != nil: // first, because this can be why the queue stays stalled or full
+		q.Flag = isBlocked
 	case q.Stalled:
 		q.Flag = isStalled
 	case q.Length() >= q.Settings.GetMaxLength():

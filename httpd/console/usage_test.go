@@ -32,6 +32,11 @@ func (crowdedCluster) Processes(context.Context, []*fsmpb.Right, string, uint32)
 	return cluster.ProcessList{}
 }
 
+var blockers = map[string]*fsmpb.Blocker{
+	"fetch": {Queue: "parse", Limit: "max_length"},
+	"parse": {Queue: "ads.store", Limit: "max_bytes", Quota: "ads."},
+}
+
 func (crowdedCluster) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResult, error) {
 	settings, out := &fsmpb.QueueSettings{MaxLength: 9}, &fsmpb.QueryResult{}
 	large := &fsmpb.QueueInfo{Name: "crawl", Settings: settings, OpenBytes: 2 << 30, FinishedBytes: 1 << 30, Stalled: true}
@@ -43,6 +48,9 @@ func (crowdedCluster) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResul
 		out.Value = &fsmpb.QueryResult_Queue{Queue: large}
 		if op.GetQueue.Name == held.Name {
 			out.Value = &fsmpb.QueryResult_Queue{Queue: held}
+		}
+		if by := blockers[op.GetQueue.Name]; by != nil {
+			out.Value = &fsmpb.QueryResult_Queue{Queue: &fsmpb.QueueInfo{Name: op.GetQueue.Name, Settings: settings, BlockedBy: by}}
 		}
 	case *fsmpb.Query_ListQuotas:
 		out.Value = &fsmpb.QueryResult_Quotas{Quotas: &fsmpb.QuotaList{Counting: true}}
@@ -67,7 +75,9 @@ func TestPagesShowSizes(t *testing.T) {
 		{fsm.QuotaLevel, "", "The largest queue is crawl . It holds 3.0 GiB of the 4.0 GiB"},
 		{fsm.QuotaLevel, "/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills Held back 2 1.0 GiB 0 B 1.0 GiB Busiest"},
 		{fsm.QuotaLevel, "/usage", "still counting"},
-		{fsm.QuotaLevel, "/queue?name=crawl", "crawl Stalled Workers receive nothing"},
+		{fsm.QuotaLevel, "/queue?name=crawl", "crawl Stalled Only one job runs at a time"},
+		{fsm.MaxLevel, "/queue?name=fetch", "fetch Blocked Jobs wait for room in parse, which is at its limit (max_length)"},
+		{fsm.MaxLevel, "/queue?name=parse", "parse Blocked Jobs wait for room in ads.store, whose quota ads. is beyond max_bytes"},
 		{fsm.QuotaLevel, "/queue?name=bills", "bills Held back 2 ready jobs cannot begin"},
 		{fsm.QuotaLevel, "/queue?name=crawl", "holds 3.0 GiB , of which finished jobs take 1.0 GiB."},
 		{fsm.QuotaLevel - 1, "/usage", "appear when all nodes are upgraded"},

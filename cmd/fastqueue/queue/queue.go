@@ -148,7 +148,17 @@ func stateOf(q *client.QueueDetails) string {
 	if q.DeleteWhenIdle > 0 {
 		state += ", temporary"
 	}
+	if q.BlockedBy != nil {
+		state += ", blocked by " + shownBlocker(q.BlockedBy)
+	}
 	return state
+}
+
+func shownBlocker(b *client.Blocker) string {
+	if b.Quota != "" {
+		return fmt.Sprintf("%s (%s of the quota %q)", b.Queue, b.Limit, b.Quota)
+	}
+	return fmt.Sprintf("%s (%s)", b.Queue, b.Limit)
 }
 
 // queueTable prints a queue after a change.

@@ -54,7 +54,10 @@ func DetailTable(q *client.QueueDetails) func(*tabwriter.Writer) {
 			fmt.Fprintln(t, "paused\tyes, so consumers receive no messages")
 		}
 		if q.Stalled {
-			fmt.Fprintln(t, "stalled\tyes, its quota stops deliveries; see \"fastqueue quota list\"")
+			fmt.Fprintln(t, "stalled\tyes, its quota allows one job at a time, and a waiting or dead job holds up the others; see \"fastqueue quota list\"")
+		}
+		if q.BlockedBy != nil {
+			fmt.Fprintf(t, "blocked by\t%s, so jobs wait for room there\n", shownBlocker(q.BlockedBy))
 		}
 		if q.HeldBack > 0 {
 			fmt.Fprintf(t, "held back\t%d of the ready jobs, by its quota; see \"fastqueue quota list\"\n", q.HeldBack)

@@ -26,12 +26,14 @@ export interface QueueDetails extends Required<Omit<QueueSettings, NewerSetting>
   bytes?: number;
   /** The part of bytes that finished jobs take. */
   finishedBytes?: number;
-  /** The quota of the queue stops its deliveries. */
+  /** The quota of the queue allows only one job at a time. */
   stalled?: boolean;
   /** The ready jobs that the quota does not let begin yet. */
   heldBack?: number;
   /** The leased jobs, and the ready ones that could start now. */
   demand?: number;
+  /** A job waits for room in that queue. The limit is "max_length", "signals", or "max_bytes" of the quota. Since version 0.6. */
+  blockedBy?: { queue: string; limit: string; quota: string };
   /** The jobs that a topic has accepted. */
   published?: number;
   /** The jobs of a topic that found no subscriber. */
