@@ -20,6 +20,7 @@ func TestQuotas(t *testing.T) {
 	t.Run("merged", func(t *testing.T) { fieldTest{t, n, "merged"}.deletedInnerQuota() })
 	t.Run("room", func(t *testing.T) { fieldTest{t, n, "room"}.fileAboveMaxObjects() })
 	t.Run("stuck", func(t *testing.T) { fieldTest{t, n, "stuck"}.blockedQueue() })
+	t.Run("team", func(t *testing.T) { fieldTest{t, n, "team"}.quotaOutsideOfTheFile() })
 	t.Run("unit", func(t *testing.T) { fieldTest{t, n, "unit"}.forgottenUnit() })
 }
 
@@ -146,4 +147,16 @@ func (f fieldTest) blockedQueue() {
 	if got := f.out("queue", "show", f.name, "-o", "json"); strings.Contains(got, "blocked_by") {
 		f.Errorf("the queue is still blocked: %s", got)
 	}
+}
+
+func (f fieldTest) quotaOutsideOfTheFile() {
+	f.out("quota", "set", "team.", "--max-objects", "2")
+	f.useRights("manage team.*")
+	tooMany := "queues: [{name: $.a}, {name: $.b}, {name: $.c}]"
+	for _, flag := range []string{"--dry-run", "--dry-run=false", "--prune"} {
+		f.wantFailure(cli.ExitUsage, "at least 3 queues and schedules", f.applying(tooMany, flag)...)
+	}
+	f.wantSaid(f.applying("queues: [{name: $.a}]"), "create queue team.a")
+	f.out("queue", "create", "team.temporary", "--delete-when-idle", "1h")
+	f.wantSaid(f.applying("queues: [{name: $.b}]", "--dry-run"), "take 1 of its 2 objects")
 }

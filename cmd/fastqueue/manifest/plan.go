@@ -109,7 +109,7 @@ type planner struct {
 	sources     map[string]int64 // how many of the visible queues have a queue as their deathTarget
 	subscribers map[string]int64 // how many of them subscribe to a topic
 
-	forecast *quotaForecast // nil until the first quota is compared
+	forecast *quotaForecast
 
 	secrets map[string]string // names of API keys by their fingerprints
 	needed  map[string]string // queues that something sends to after the run, and why
@@ -154,6 +154,11 @@ func (f *File) Plan(ctx context.Context, api *client.Client, options Options) (*
 	if err := p.checkScheduleNames(ctx); err != nil {
 		return nil, err
 	}
+	if f.byName[quotas] == nil && p.level >= fsm.QuotaLevel {
+		_ = c.load(ctx, quotas) // without them, the cluster still rejects what does not fit
+	}
+	p.forecast = forecastQuotas(p)
+	p.checkQuotas(p.forecast)
 	for _, k := range kinds {
 		if f.byName[k] != nil && c.mayRead(k) {
 			p.compare(k)

@@ -1,8 +1,11 @@
 package manifest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
@@ -39,17 +42,7 @@ func listQuotas(ctx context.Context, api *client.Client) ([]object, error) {
 func planQuota(p *planner, e *entry) {
 	have := p.find(quotas, e.name)
 	_, lines := differences(quotas.fields, have, e.object)
-	if p.forecast == nil {
-		p.forecast = forecastQuotas(p)
-		inFile := func(prefix string) bool { return p.byName[quotas][prefix] != nil }
-		p.plan.Notes = append(p.plan.Notes, p.forecast.after.LiftedLimits(inFile)...)
-	}
 	after := p.forecast.after[e.name]
-	needed := p.forecast.needed[e.name]
-	if p.forecast.grows[e.name] && after.MaxObjects > 0 && needed > after.MaxObjects {
-		p.problems.add(e.start, "the quota %s needs room for at least %d queues and schedules, "+
-			"but max_objects is %d: raise it, or delete some first", e.name, needed, after.MaxObjects)
-	}
 	change := client.QuotaUpdate{MaxBytes: &after.MaxBytes, MaxObjects: &after.MaxObjects}
 	if full, given := e.object["full"].(bool); given && full != after.Full {
 		lines = append(lines, fmt.Sprintf("full: %t -> %t", after.Full, full))
@@ -70,6 +63,25 @@ func planQuota(p *planner, e *entry) {
 		_, err := p.api.SetQuota(ctx, e.name, change)
 		return err
 	})
+}
+
+// checkQuotas reports lifted limits, and any quota that has no room for what the run creates.
+func (p *planner) checkQuotas(f *quotaForecast) {
+	inFile := func(prefix string) bool { return p.byName[quotas][prefix] != nil }
+	p.plan.Notes = append(p.plan.Notes, f.after.LiftedLimits(inFile)...)
+	for _, prefix := range slices.Sorted(maps.Keys(f.grows)) {
+		needed, limit := f.needed[prefix], f.unpruned[prefix].MaxObjects
+		switch {
+		case limit == 0:
+		case needed > limit:
+			at := cmp.Or(p.byName[quotas][prefix], f.grows[prefix]).start
+			p.problems.add(at, "the quota %s needs room for at least %d queues and schedules, "+
+				"but max_objects is %d: raise it, or delete some first", prefix, needed, limit)
+		case needed+f.unlisted[prefix] > limit: // no error, because these can end at any moment
+			p.noteOnce(fmt.Sprintf("The quota %q may reject a part of this run: open sets, temporary queues "+
+				"or queues that you cannot see take %d of its %d objects.", prefix, f.unlisted[prefix], limit))
+		}
+	}
 }
 
 func pruneQuota(p *planner, quota object) {

@@ -10,15 +10,18 @@ import (
 // quotaForecast says what each quota will cover. Adding or pruning a quota moves queues between
 // quotas. The forecast does not move temporary queues and sets, which the planner does not list.
 type quotaForecast struct {
-	after  cli.QuotaTree    // the limits after the run, with the usage of today's queues
-	needed map[string]int64 // queues and schedules by prefix, before anything is pruned
-	grows  map[string]bool  // prefixes under which the run creates a queue or a schedule
+	after    cli.QuotaTree     // the limits after the run, with the usage of today's queues
+	needed   map[string]int64  // queues and schedules by prefix, before anything is pruned
+	grows    map[string]*entry // by prefix, a queue or a schedule that the run creates
+	unpruned cli.QuotaTree     // the limits while the run creates them
+	unlisted map[string]int64  // objects by prefix that the planner does not list
 }
 
 func forecastQuotas(p *planner) *quotaForecast {
-	before := cli.QuotaTree{}
+	before, unlisted := cli.QuotaTree{}, map[string]int64{}
 	for _, o := range p.lists[quotas] {
 		prefix := o.text("prefix")
+		unlisted[prefix] = o.number("objects")
 		before[prefix] = withLimits(client.Quota{
 			Full: o.on("full"), Objects: o.number("objects"), Bytes: o.number("bytes"),
 			OpenBytes: o.number("open_bytes"), FinishedBytes: o.number("finished_bytes"),
@@ -28,13 +31,14 @@ func forecastQuotas(p *planner) *quotaForecast {
 	for _, e := range p.sections[quotas] {
 		unpruned[e.name] = withLimits(before[e.name], e.object)
 	}
-	f := &quotaForecast{maps.Clone(unpruned), map[string]int64{}, map[string]bool{}}
+	f := &quotaForecast{maps.Clone(unpruned), map[string]int64{}, map[string]*entry{}, unpruned, unlisted}
 	maps.DeleteFunc(f.after, func(prefix string, q client.Quota) bool {
 		return p.Prune && !q.Full && p.byName[quotas][prefix] == nil
 	})
 	for k, queueField := range map[*kind]string{queues: "name", schedules: "queue"} {
 		for _, o := range p.lists[k] {
 			queue := o.text(queueField)
+			unlisted[before.Covering(queue).Prefix]--
 			f.count(before.Covering(queue).Prefix, o, -1)
 			f.count(f.after.Covering(queue).Prefix, o, 1)
 			if p.byName[k][k.nameOf(o)] == nil {
@@ -44,7 +48,9 @@ func forecastQuotas(p *planner) *quotaForecast {
 		for _, e := range p.sections[k] {
 			prefix := unpruned.Covering(e.text(queueField)).Prefix
 			f.needed[prefix]++
-			f.grows[prefix] = f.grows[prefix] || p.find(k, e.name) == nil
+			if p.find(k, e.name) == nil {
+				f.grows[prefix] = e
+			}
 		}
 	}
 	return f
