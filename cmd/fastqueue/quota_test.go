@@ -102,6 +102,10 @@ func (f fieldTest) liftedLimits() {
 	f.wantSaid(strings.Fields("quota set lifted.a --full=false"), says, "quota delete lifted.a")
 	f.wantSaid(strings.Fields("quota set lifted. --max-objects 9"), "no max_bytes or max_objects")
 	f.wantSaid(f.applying("quotas: [{prefix: $., max_bytes: 2MiB}]"), says)
+	f.wantOutput("2.0 MiB 0 - ok", "quota", "set", "lifted.a", "--keep-limits")
+	f.wantOutput("2.0 MiB 0 - marked as full", "quota", "set", "lifted.b", "--full", "--keep-limits")
+	f.wantOutput("5.0 MiB", "quota", "set", "lifted.b", "--max-bytes", "5MiB", "--keep-limits")
+	f.wantOutput("5.0 MiB", "quota", "set", "lifted.b", "--keep-limits")
 }
 
 func (f fieldTest) deletedInnerQuota() {

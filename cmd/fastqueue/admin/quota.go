@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -53,6 +54,7 @@ func ifGiven[T any](c *cobra.Command, flag string, value T) *T {
 func newQuotaSetCommand() *cobra.Command {
 	var out cli.Output
 	var given client.Quota
+	var keepLimits bool
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "set PREFIX",
 		Short: "Create or change a quota (admins only)",
@@ -62,13 +64,24 @@ Above --max-bytes, the cluster deletes the oldest finished jobs of the prefix at
 jobs alone reach the limit, sends fail and workers continue. No unfinished job is ever deleted.`,
 		Example: `  fastqueue quota set ads. --max-bytes 5GiB --max-objects 1000
   fastqueue quota set ads. --full
-  fastqueue quota set ads. --full=false`,
+  fastqueue quota set ads. --full=false
+  fastqueue quota set ads.clicks --full --keep-limits`,
 		Args: cobra.ExactArgs(1),
 	}, &out, func(c *cobra.Command, api *client.Client, args []string) error {
 		change := client.QuotaUpdate{
 			MaxBytes:   ifGiven(c, "max-bytes", given.MaxBytes),
 			MaxObjects: ifGiven(c, "max-objects", given.MaxObjects),
 			Full:       ifGiven(c, "full", given.Full),
+		}
+		if keepLimits && args[0] != "" {
+			list, err := api.Quotas(c.Context())
+			if err != nil {
+				return fmt.Errorf("list quotas: %w", err)
+			}
+			tree, prefix := cli.NewQuotaTree(list), args[0]
+			own, outer := tree[prefix], tree.Covering(prefix[:len(prefix)-1])
+			change.MaxBytes = cmp.Or(change.MaxBytes, new(cmp.Or(own.MaxBytes, outer.MaxBytes)))
+			change.MaxObjects = cmp.Or(change.MaxObjects, new(cmp.Or(own.MaxObjects, outer.MaxObjects)))
 		}
 		if change == (client.QuotaUpdate{}) {
 			return cli.Usage(errors.New("nothing to set: give --max-bytes, --max-objects or --full"))
@@ -93,7 +106,8 @@ jobs alone reach the limit, sends fail and workers continue. No unfinished job i
 	f.Var((*sizeLimit)(&given.MaxBytes), "max-bytes", "size of all jobs, such as 5GiB; 0 means no limit")
 	f.Int64Var(&given.MaxObjects, "max-objects", 0, "number of queues, schedules and open sets; 0 means no limit")
 	f.BoolVar(&given.Full, "full", false, "reject all sends of producers, until --full=false")
-	for _, name := range []string{"max-bytes", "max-objects", "full"} {
+	f.BoolVar(&keepLimits, "keep-limits", false, "copy missing limits from the quota with the next shorter prefix")
+	for _, name := range []string{"max-bytes", "max-objects", "full", "keep-limits"} {
 		cli.IgnoreSetting(f, name) // a forgotten variable must not delete results or stop a team
 	}
 	return c

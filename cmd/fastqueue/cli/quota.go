@@ -90,7 +90,7 @@ func (t QuotaTree) LiftedLimits(relevant func(prefix string) bool) (sentences []
 		if lifted != nil && (relevant(prefix) || relevant(outer.Prefix)) {
 			sentences = append(sentences, fmt.Sprintf(
 				"The quota %q has no %s, and the limit of %q does not apply to its queues. "+
-					"Set a limit, or run: fastqueue quota delete %[1]s",
+					"Set a limit, copy it with \"fastqueue quota set %[1]s --keep-limits\", or run: fastqueue quota delete %[1]s",
 				prefix, strings.Join(lifted, " or "), outer.Prefix))
 		}
 	}
