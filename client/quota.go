@@ -19,6 +19,9 @@ type Quota struct {
 	OpenBytes     int64 `json:"open_bytes"`     // unfinished jobs; at MaxBytes, sends fail
 	FinishedBytes int64 `json:"finished_bytes"` // trimmed while Bytes exceeds MaxBytes
 	Objects       int64 `json:"objects"`        // queues, schedules and sets that have not ended
+
+	// Trimming is true if the quota has deleted finished jobs in the last 15 minutes. Only Quotas sets it.
+	Trimming bool `json:"trimming,omitzero"`
 }
 
 // QuotaList has quotas in the order of their prefixes.

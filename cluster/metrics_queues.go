@@ -37,7 +37,7 @@ var (
 	descQueueExpired   = queueDescs.add("queue_expired_messages_total", "Messages deleted at the end of their retention.", "queue")
 	descQueueFinished  = queueDescs.add("queue_finished_jobs", "Finished jobs that the queue keeps.", "queue")
 	descQueueWaiting   = queueDescs.add("queue_waiting_jobs", "Delayed jobs that wait for a time, a signal or their children.", "queue")
-	descQueueTrimmed   = queueDescs.add("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished or low disks.", "queue")
+	descQueueTrimmed   = queueDescs.add("queue_trimmed_jobs_total", "Finished jobs removed before their time, because of max_finished, a quota or low disks.", "queue")
 	descQueueTaskIdle  = queueDescs.add("queue_task_idle_seconds", "Time since the running task of the queue made progress. Leader only.", "queue")
 	descQueueSchedules = queueDescs.add("queue_schedules_failing", "Schedules of the queue that could not send their last message. Missing if there are none.", "queue")
 	descQueuePublished = queueDescs.add("queue_published_messages_total", "Messages that the topic has accepted. Topics only.", "queue")

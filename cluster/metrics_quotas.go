@@ -17,6 +17,8 @@ var (
 		"Limit of the quota for objects, or 0 if there is none.", "prefix")
 	descQuotaFull = queueDescs.add("quota_full",
 		"1 if an admin has marked the quota as full, otherwise 0.", "prefix")
+	descQuotaTrimming = queueDescs.add("quota_trimming",
+		"1 if the quota has deleted finished jobs in the last 15 minutes, otherwise 0.", "prefix")
 )
 
 // showQuotas needs no limit on series, because only admins create quotas.
@@ -28,5 +30,6 @@ func showQuotas(out chan<- prometheus.Metric, all *fsmpb.QuotaList) {
 		gauge(out, descQuotaObjects, float64(q.Objects), q.Prefix)
 		gauge(out, descQuotaMaxObjects, float64(q.MaxObjects), q.Prefix)
 		gauge(out, descQuotaFull, boolValue(q.Full), q.Prefix)
+		gauge(out, descQuotaTrimming, boolValue(q.Trimming), q.Prefix)
 	}
 }

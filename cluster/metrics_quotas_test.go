@@ -28,7 +28,7 @@ func TestQuotaMetrics(t *testing.T) {
 			"queue_bytes queue=ads.jobs state=open": open, "queue_bytes state=finished": 0,
 			"quota_bytes prefix=ads. state=open": open, "quota_bytes state=finished": 0,
 			"queue_demand": 3, "queue_stalled": 0, "queue_held_back_jobs": 0,
-			"quota_max_bytes": 9_000, "quota_objects": 1, "quota_max_objects": 7, "quota_full": 1,
+			"quota_max_bytes": 9_000, "quota_objects": 1, "quota_max_objects": 7, "quota_full": 1, "quota_trimming": 0,
 		} {
 			words := strings.Fields(series)
 			if got := n.must(c.t, words[0], words[1:]...); got != want {

@@ -298,7 +298,11 @@ func (m *model) wantQuotas(t *rapid.T, f *FSM) {
 	for _, prefix := range sortedKeys(m.quotas) {
 		want.Quotas = append(want.Quotas, m.usageOf(m.quotas[prefix]))
 	}
-	if got := f.Quotas(); !proto.Equal(got, want) {
+	got := f.Quotas()
+	for _, q := range got.Quotas {
+		q.Trimming = false // a replica forgets it when it restarts
+	}
+	if !proto.Equal(got, want) {
 		t.Fatalf("the quotas are {%v}, in the model {%v}", got, want)
 	}
 	var finished int64

@@ -25,7 +25,8 @@ const (
 type quota struct {
 	rec                     atomic.Pointer[fsmpb.Quota] // never changed, only replaced
 	open, finished, objects atomic.Int64
-	producerSets            int64 // the objects with Set.of_producer
+	producerSets            int64        // the objects with Set.of_producer
+	trimmingUntilMS         atomic.Int64 // not stored, so no result may depend on it
 
 	queues     map[*queue]bool
 	restricted []*queue // those that are stalled or hold back new jobs

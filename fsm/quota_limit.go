@@ -180,6 +180,7 @@ func (s *state) quotaDue(t *quota) (handled int) {
 	}
 	for ; handled < s.budget.duePerTurn && t.mustTrim() && largest.rec.FinishedBytes > 0; handled++ {
 		s.trimOldest(largest)
+		t.trimmingUntilMS.Store(s.now + trimmingShownMS)
 	}
 	if t.mustTrim() {
 		s.scheduleTrim(t, s.now)

@@ -7,6 +7,9 @@ import (
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
+// trimmingShownMS is how long a quota shows that it has deleted a finished job.
+const trimmingShownMS = 15 * 60_000
+
 // usage is what any goroutine may read of the quotas and counts after a batch.
 type usage struct {
 	quotas   []*quota
@@ -48,7 +51,9 @@ func (f *FSM) quotasFor(can []*fsmpb.Right) *fsmpb.QuotaList {
 	list := &fsmpb.QuotaList{Counting: u.counting}
 	for i, t := range u.quotas {
 		if Allows(can, fsmpb.Verb_LOOK, t.rec.Load().Prefix) || slices.Contains(covering, i) {
-			list.Quotas = append(list.Quotas, t.info())
+			info := t.info()
+			info.Trimming = f.Level() > QuotaLevel && f.Now() < t.trimmingUntilMS.Load()
+			list.Quotas = append(list.Quotas, info)
 		}
 	}
 	return list

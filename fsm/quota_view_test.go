@@ -46,3 +46,21 @@ func TestNothingIsSparedUntilAllJobsAreCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotaShowsThatItTrims(t *testing.T) {
+	s := newScenario(t)
+	for _, step := range []struct {
+		commands string
+		trimming bool
+	}{
+		{"create-queue q keep_finished=3600\nquota q bytes=150\nsend q a\ndelete q m1\ntick 1s", false},
+		{"send q b\ntick 1s", true},
+		{"tick 14m", true},
+		{"tick 1m", false},
+	} {
+		s.run(step.commands + "\n----")
+		if got := s.fsm.Quotas().Quotas[0].Trimming; got != step.trimming {
+			t.Errorf("after %q, Trimming is %t", step.commands, got)
+		}
+	}
+}

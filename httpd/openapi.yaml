@@ -2561,6 +2561,7 @@ components:
         open_bytes: {type: integer, format: int64, description: 'Unfinished jobs, also dead ones. At `max_bytes`, sends get `queue_full`.'}
         finished_bytes: {type: integer, format: int64, description: Finished jobs. They are trimmed while `bytes` exceeds `max_bytes`.}
         objects: {type: integer, format: int64, description: 'Queues, schedules, and sets that have not ended.'}
+        trimming: {type: boolean, description: 'Only in the list, if the quota has deleted finished jobs in the last 15 minutes.'}
     Quotas:
       type: object
       required: [quotas, counting]

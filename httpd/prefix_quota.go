@@ -23,6 +23,7 @@ type quotaView struct {
 	OpenBytes     int64  `json:"open_bytes"`
 	FinishedBytes int64  `json:"finished_bytes"`
 	Objects       int64  `json:"objects"`
+	Trimming      bool   `json:"trimming,omitzero"`
 }
 
 func viewOfQuota(q *fsmpb.QuotaInfo) quotaView {
@@ -30,6 +31,7 @@ func viewOfQuota(q *fsmpb.QuotaInfo) quotaView {
 	return quotaView{
 		Prefix: q.GetPrefix(), MaxBytes: q.GetMaxBytes(), MaxObjects: q.GetMaxObjects(), Full: q.GetFull(),
 		Bytes: open + finished, OpenBytes: open, FinishedBytes: finished, Objects: q.GetObjects(),
+		Trimming: q.GetTrimming(),
 	}
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
@@ -21,6 +22,7 @@ func TestQuotas(t *testing.T) {
 	t.Run("room", func(t *testing.T) { fieldTest{t, n, "room"}.fileAboveMaxObjects() })
 	t.Run("stuck", func(t *testing.T) { fieldTest{t, n, "stuck"}.blockedQueue() })
 	t.Run("team", func(t *testing.T) { fieldTest{t, n, "team"}.quotaOutsideOfTheFile() })
+	t.Run("trim", func(t *testing.T) { fieldTest{t, n, "trim"}.trimmedResults() })
 	t.Run("unit", func(t *testing.T) { fieldTest{t, n, "unit"}.forgottenUnit() })
 }
 
@@ -163,4 +165,21 @@ func (f fieldTest) quotaOutsideOfTheFile() {
 	f.wantSaid(f.applying("queues: [{name: $.a}]"), "create queue team.a")
 	f.out("queue", "create", "team.temporary", "--delete-when-idle", "1h")
 	f.wantSaid(f.applying("queues: [{name: $.b}]", "--dry-run"), "take 1 of its 2 objects")
+}
+
+func (f fieldTest) trimmedResults() {
+	f.out("delete", f.name, f.sendKept("x", "--create"))
+	f.out("quota", "set", f.name, "--max-bytes", "77B")
+	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		got := strings.Join(strings.Fields(f.out("quota", "list")), " ")
+		if strings.Contains(got, "77 B 1 - deleting results") {
+			break
+		}
+		if time.Since(began) > time.Minute {
+			f.Fatalf("the list is %s", got)
+		}
+	}
+	if got := f.out("export"); strings.Contains(got, "trimming") {
+		f.Errorf("the export has a state:\n%s", got)
+	}
 }

@@ -360,6 +360,55 @@ groups:
           description: The limit is {{ $labels.limit }}{{ with $labels.prefix }} of the quota "{{ . }}"{{ end }}. No job is lost.
           runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueblocked
 
+      # The second condition selects the quotas, and the first one gives the alert its value.
+      - alert: FastQueueQuotaDeletesResults
+        expr: |
+          max by (job, prefix) (fastqueue_quota_bytes{state="finished"})
+            and max by (job, prefix) (fastqueue_quota_trimming) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: Quota {{ $labels.prefix }} deletes results before their time
+          description: It now keeps {{ $value | humanize1024 }}B of finished jobs. A deleted job is not found, although it has run.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequotadeletesresults
+
+      # Trimming can free the space so quickly that no other alert about disks fires.
+      - alert: FastQueueDiskDeletesResults
+        expr: |
+          max by (job, queue) (increase(fastqueue_queue_trimmed_jobs_total[15m])) > 0
+            and on (job) avg by (job) (max_over_time(fastqueue_disk_low[15m]) unless on (job, instance) fastqueue_node_standby == 1) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} lost {{ $value | humanize }} finished jobs while disks were low
+          description: The cluster deletes the oldest results to make room for new jobs.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuediskdeletesresults
+
+      - alert: FastQueueQuotaMarkedFull
+        expr: max by (job, prefix) (fastqueue_quota_full) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Quota {{ $labels.prefix }} has been marked as full for an hour
+          description: All sends of producers fail. Perhaps someone forgot to lift the mark.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequotamarkedfull
+
+      # Follow-up jobs and steps stay within about five times the quota.
+      - alert: FastQueueQuotaOverrun
+        expr: max by (job, prefix) (fastqueue_quota_bytes{state="open"}) / max by (job, prefix) (fastqueue_quota_max_bytes > 0) > 6
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Quota {{ $labels.prefix }} holds {{ $value | humanize }} times its max_bytes
+          description: No quota limits the results of child jobs or the notices of on_dead, so they can fill the disks.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequotaoverrun
+
+      - alert: FastQueueNoticesDropped
+        expr: max by (job, queue) (increase(fastqueue_queue_dropped_notices_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Queue {{ $labels.queue }} dropped {{ $value | humanize }} notices within 15 minutes
+          description: The queue in on_dead is full or missing, so its workers never learn of these dead jobs.
+          runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuenoticesdropped
+
       - alert: FastQueueQueuesWithoutMetrics
         expr: count by (job) (fastqueue_queue_max_length{queue="_other"}) > 0
         for: 15m

@@ -501,6 +501,47 @@ tests:
               description: The limit is max_bytes of the quota "ads.". No job is lost.
               runbook_url: https://github.com/fastqueue/fastqueue/blob/main/docs/operations.md#fastqueuequeueblocked
 
+  - name: lost results and notices, and quotas that are forgotten or overrun
+    interval: 1m
+    input_series:
+      - {series: 'fastqueue_quota_trimming{job="a",prefix="trims."}', values: '0x60 1x10'}
+      - {series: 'fastqueue_quota_full{job="a",prefix="trims."}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="trims.",state="finished"}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="trims.",state="open"}', values: '1x70'}
+      - {series: 'fastqueue_quota_max_bytes{job="a",prefix="trims."}', values: '100x70'}
+      - {series: 'fastqueue_quota_trimming{job="a",prefix="forgotten."}', values: '0x70'}
+      - {series: 'fastqueue_quota_full{job="a",prefix="forgotten."}', values: '1x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="forgotten.",state="finished"}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="forgotten.",state="open"}', values: '1x70'}
+      - {series: 'fastqueue_quota_max_bytes{job="a",prefix="forgotten."}', values: '0x70'}
+      - {series: 'fastqueue_quota_trimming{job="a",prefix="recent."}', values: '1x20 0x50'}
+      - {series: 'fastqueue_quota_full{job="a",prefix="recent."}', values: '0x20 1x50'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="recent.",state="finished"}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="recent.",state="open"}', values: '500x70'}
+      - {series: 'fastqueue_quota_max_bytes{job="a",prefix="recent."}', values: '100x70'}
+      - {series: 'fastqueue_quota_trimming{job="a",prefix="overrun."}', values: '0x70'}
+      - {series: 'fastqueue_quota_full{job="a",prefix="overrun."}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="overrun.",state="finished"}', values: '0x70'}
+      - {series: 'fastqueue_quota_bytes{job="a",prefix="overrun.",state="open"}', values: '700x70'}
+      - {series: 'fastqueue_quota_max_bytes{job="a",prefix="overrun."}', values: '100x70'}
+      - {series: 'fastqueue_queue_dropped_notices_total{job="a",queue="drops"}', values: '0x65 3x5'}
+      - {series: 'fastqueue_queue_dropped_notices_total{job="a",queue="earlier"}', values: '0 3x70'}
+      - {series: 'fastqueue_queue_trimmed_jobs_total{job="a",queue="low"}', values: '0+1x70'}
+      - {series: 'fastqueue_disk_low{job="a",instance="n1"}', values: '0x60 1 0x10'}
+      - {series: 'fastqueue_disk_low{job="a",instance="s1"}', values: '0x70'}
+      - {series: 'fastqueue_node_standby{job="a",instance="s1"}', values: '1x70'}
+      - {series: 'fastqueue_queue_trimmed_jobs_total{job="b",queue="at-max-finished"}', values: '0+1x70'}
+      - {series: 'fastqueue_disk_low{job="b",instance="n1"}', values: '0x70'}
+    promql_expr_test:
+      - expr: sum by (alertname, prefix, queue) (ALERTS{alertstate="firing",alertname!="FastQueueQuotaNearLimit"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="FastQueueQuotaDeletesResults",prefix="trims."}', value: 1}
+          - {labels: '{alertname="FastQueueQuotaMarkedFull",prefix="forgotten."}', value: 1}
+          - {labels: '{alertname="FastQueueQuotaOverrun",prefix="overrun."}', value: 1}
+          - {labels: '{alertname="FastQueueNoticesDropped",queue="drops"}', value: 1}
+          - {labels: '{alertname="FastQueueDiskDeletesResults",queue="low"}', value: 1}
+
   - name: a relay with short interruptions causes no alerts
     interval: 1m
     input_series:

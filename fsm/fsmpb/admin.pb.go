@@ -7726,6 +7726,7 @@ type QuotaInfo struct {
 	OpenBytes     int64                  `protobuf:"varint,5,opt,name=open_bytes,json=openBytes,proto3" json:"open_bytes,omitempty"`
 	FinishedBytes int64                  `protobuf:"varint,6,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
 	Objects       int64                  `protobuf:"varint,7,opt,name=objects,proto3" json:"objects,omitempty"`
+	Trimming      bool                   `protobuf:"varint,8,opt,name=trimming,proto3" json:"trimming,omitempty"` // it has recently deleted finished jobs. Only queries set it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7807,6 +7808,13 @@ func (x *QuotaInfo) GetObjects() int64 {
 		return x.Objects
 	}
 	return 0
+}
+
+func (x *QuotaInfo) GetTrimming() bool {
+	if x != nil {
+		return x.Trimming
+	}
+	return false
 }
 
 type QuotaList struct {
@@ -8540,7 +8548,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\vDeleteQuota\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\"\f\n" +
 	"\n" +
-	"ListQuotas\"\xd5\x01\n" +
+	"ListQuotas\"\xf7\x01\n" +
 	"\tQuotaInfo\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x1b\n" +
 	"\tmax_bytes\x18\x02 \x01(\x03R\bmaxBytes\x12\x1f\n" +
@@ -8550,7 +8558,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"open_bytes\x18\x05 \x01(\x03R\topenBytes\x12%\n" +
 	"\x0efinished_bytes\x18\x06 \x01(\x03R\rfinishedBytes\x12\x18\n" +
-	"\aobjects\x18\a \x01(\x03R\aobjects\"_\n" +
+	"\aobjects\x18\a \x01(\x03R\aobjects\x12 \n" +
+	"\btrimming\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\btrimming\"_\n" +
 	"\tQuotaList\x126\n" +
 	"\x06quotas\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QuotaInfoR\x06quotas\x12\x1a\n" +
 	"\bcounting\x18\x02 \x01(\bR\bcounting*>\n" +

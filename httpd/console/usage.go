@@ -54,6 +54,9 @@ func (p *page) storage() (all storage, err error) {
 // quota is a row of the table of quotas.
 type quota struct{ *fsmpb.QuotaInfo }
 
+// Bytes returns the size of the open and finished jobs.
+func (q quota) Bytes() int64 { return q.OpenBytes + q.FinishedBytes }
+
 // Used returns the share of the nearer limit. Finished jobs do not count, because they give way.
 func (q quota) Used() (used float64) {
 	if q.MaxBytes > 0 {
@@ -65,13 +68,15 @@ func (q quota) Used() (used float64) {
 	return used
 }
 
-// Flag says whether the quota rejects something, or soon will.
+// Flag says whether the quota rejects or deletes something, or soon will.
 func (q quota) Flag() flag {
 	switch {
 	case q.Full:
 		return flag{"Marked full", "bad", 3}
 	case q.Used() >= 1:
 		return flag{"At its limit", "bad", 2}
+	case q.Trimming:
+		return flag{"Deleting results", "warn", 1}
 	case q.Used() >= nearLimit:
 		return flag{"Near its limit", "warn", 1}
 	}

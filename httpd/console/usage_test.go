@@ -53,7 +53,8 @@ func (crowdedCluster) Read(_ context.Context, q *fsmpb.Query) (*fsmpb.QueryResul
 			out.Value = &fsmpb.QueryResult_Queue{Queue: &fsmpb.QueueInfo{Name: op.GetQueue.Name, Settings: settings, BlockedBy: by}}
 		}
 	case *fsmpb.Query_ListQuotas:
-		out.Value = &fsmpb.QueryResult_Quotas{Quotas: &fsmpb.QuotaList{Counting: true}}
+		quotas := []*fsmpb.QuotaInfo{{Prefix: "ads.", MaxBytes: 100, FinishedBytes: 95, Trimming: true}}
+		out.Value = &fsmpb.QueryResult_Quotas{Quotas: &fsmpb.QuotaList{Quotas: quotas, Counting: true}}
 	case *fsmpb.Query_ListQueues:
 		list := &fsmpb.QueueList{Queues: []*fsmpb.QueueInfo{held, large}}
 		if op.ListQueues.After == "" {
@@ -75,6 +76,7 @@ func TestPagesShowSizes(t *testing.T) {
 		{fsm.QuotaLevel, "", "The largest queue is crawl . It holds 3.0 GiB of the 4.0 GiB"},
 		{fsm.QuotaLevel, "/usage", "Size crawl Stalled 0 2.0 GiB 1.0 GiB 3.0 GiB bills Held back 2 1.0 GiB 0 B 1.0 GiB Busiest"},
 		{fsm.QuotaLevel, "/usage", "still counting"},
+		{fsm.MaxLevel, "/usage", "ads. Deleting results"},
 		{fsm.QuotaLevel, "/queue?name=crawl", "crawl Stalled Only one job runs at a time"},
 		{fsm.MaxLevel, "/queue?name=fetch", "fetch Blocked Jobs wait for room in parse, which is at its limit (max_length)"},
 		{fsm.MaxLevel, "/queue?name=parse", "parse Blocked Jobs wait for room in ads.store, whose quota ads. is beyond max_bytes"},

@@ -171,6 +171,8 @@ func quotaState(q client.Quota) string {
 		return "at max bytes"
 	case q.MaxObjects > 0 && q.Objects >= q.MaxObjects:
 		return "at max objects"
+	case q.Trimming:
+		return "deleting results"
 	}
 	return "ok"
 }
