@@ -164,7 +164,11 @@ func (f fieldTest) quotaOutsideOfTheFile() {
 	}
 	f.wantSaid(f.applying("queues: [{name: $.a}]"), "create queue team.a")
 	f.out("queue", "create", "team.temporary", "--delete-when-idle", "1h")
-	f.wantSaid(f.applying("queues: [{name: $.b}]", "--dry-run"), "take 1 of its 2 objects")
+	stdout, stderr, err := typed(f.T, "", f.applying("queues: [{name: $.b}]", "--dry-run")...)
+	wantError(f.T, err, cli.ExitDiffers, "changes to make: 1")
+	if !strings.Contains(stdout+stderr, "take 1 of its 2 objects") {
+		f.Errorf("the dry run does not warn: %s%s", stdout, stderr)
+	}
 }
 
 func (f fieldTest) trimmedResults() {
