@@ -25,8 +25,8 @@ func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages 
 		return s.publish(by, q, messages, parent)
 	}
 	sent.Queue, sent.First = q.rec.Id, s.nextNumber
-	hasRoom := parent != nil && s.hasLevel(JobsLevel)                        // checkFollowUps has decided
-	anyOrder := len(messages) > 1 && slices.ContainsFunc(messages, replaces) // a later one may be stored in a full queue
+	hasRoom := parent != nil && s.hasLevel(JobsLevel) // checkFollowUps has decided
+	anyOrder := len(messages) > 1 && slices.ContainsFunc(messages, mayPassFullQueue)
 	for i, m := range messages {
 		isProbe := m.GetOmitted() != nil && parent == nil
 		if isProbe && s.mayBeTooLong(q, m) {
@@ -38,13 +38,17 @@ func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages 
 				e = &fsmpb.SendException{Error: err}
 			}
 		}
-		fits := a.older != nil || hasRoom || !q.isFull()
+		fits := a.older != nil || hasRoom || q.takes(1, lengthFactor(m))
 		if isProbe && e == nil && (fits || a.receiver != nil) {
 			return needsContent()
 		}
 		if a.receiver != nil && e == nil {
 			e = s.sendAsSignal(by, q, a.receiver, m, parent != nil)
 		}
+		if e == nil && !fits && continuesJob(m) {
+			e = &fsmpb.SendException{Error: queueFull(q)}
+		}
+		s.noteContinued(q, m, e)
 		switch {
 		case e != nil:
 			e.Index = uint32(i)
@@ -60,6 +64,9 @@ func (s *state) sendInto(sent *fsmpb.SendResult, by *caller, q *queue, messages 
 	}
 	return sent
 }
+
+// mayPassFullQueue reports whether a message can be stored after an earlier one of its batch had no room.
+func mayPassFullQueue(n *fsmpb.NewMessage) bool { return replaces(n) || continuesJob(n) }
 
 // admission is what the checks of a new message have found.
 type admission struct {

@@ -165,7 +165,7 @@ func (s *speaker) queueCommand(t *rapid.T) *fsmpb.Command {
 	case n < 13:
 		c.Op = &fsmpb.Command_PurgeQueue{PurgeQueue: &fsmpb.PurgeQueue{Name: queue}}
 	case n < 42:
-		c.Op = &fsmpb.Command_SendMessage{SendMessage: s.send(t, queue)}
+		c.Op = &fsmpb.Command_SendMessage{SendMessage: s.continuing(t, s.send(t, queue))}
 	case n < 72:
 		c.Op = &fsmpb.Command_ReceiveMessage{ReceiveMessage: s.receive(t, queue)}
 	case n < 84:

@@ -21,9 +21,12 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 		}
 		if x := m.receiver(q, n, nil); x != nil {
 			e := &fsmpb.SendException{Index: uint32(i), Error: m.cannotTake(x, sentSignal(by, n))}
-			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule
-			if parent == nil && (isBraked || m.isAt(q, 2) && !x.wait.endsWith(sentSignal(by, n))) {
+			isBraked := m.quotaOf(q).GetFull() && !by.isSchedule && n.Continues == ""
+			if parent == nil && (isBraked || m.isAtWorkersLimit(q, n) && !x.wait.endsWith(sentSignal(by, n))) {
 				e.Error = &fsmpb.Error{Code: CodeQueueFull}
+			}
+			if err := by.mayNotContinue(n); err != nil {
+				e.Error = err
 			}
 			if err := m.lacksSource(by, fsmpb.Verb_SEND, x); err != nil {
 				e.Error = err.Error
@@ -47,6 +50,9 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 		if older != nil && older.hasSteps() && !q.isWorkflow() {
 			err = &fsmpb.Error{Code: CodeKeyTaken}
 		}
+		if err == nil {
+			err = by.mayNotContinue(n)
+		}
 		if err == nil && parent == nil && m.quotaRejects(by, q, n, older) {
 			err = &fsmpb.Error{Code: CodeQueueFull}
 		}
@@ -54,9 +60,9 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
 			continue
 		}
-		if older == nil && parent == nil && uint64(len(q.messages)) >= q.settings.GetMaxLength() {
+		if older == nil && parent == nil && q.isTooLongFor(n) {
 			full := &fsmpb.Error{Code: CodeQueueFull}
-			if len(messages) > 1 && slices.ContainsFunc(messages, isReplacement) { // then the stored ones need not be the first
+			if slices.ContainsFunc(messages, continuesJob) || len(messages) > 1 && slices.ContainsFunc(messages, isReplacement) { // then the stored ones need not be the first
 				result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: full})
 			} else {
 				result.Error = full

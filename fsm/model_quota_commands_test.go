@@ -81,6 +81,7 @@ func (s *speaker) quotaCommand(t *rapid.T, queue string) *fsmpb.Command {
 
 // meetQuota does something that a quota can reject.
 func (c *comparison) meetQuota(t *rapid.T, queue string) {
+	c.continueAtQuota(t, queue)
 	s, jobs := c.speaker, c.model.queues[queue].all()
 	if c.model.queues[queue].isTopic() {
 		c.say(t, sendAll(queue, s.published(t, queue), s.published(t, queue)))

@@ -111,11 +111,13 @@ func (m *model) quotaRejects(by *modelCaller, q *modelQueue, n *fsmpb.NewMessage
 	case newBytes(n) <= older.replacedBytes():
 		m.note("a replacement passes a quota", m.isAt(q, 1))
 		return false
-	case t.Full && !by.isSchedule:
+	case t.Full && !by.isSchedule && n.Continues == "":
 		m.note("the brake rejects a send", true)
 		return true
 	case q.isTopic() && !slices.ContainsFunc(m.subscribers(q), isOwn):
 		return false
+	case n.Continues != "":
+		return m.isAtWorkersLimit(q, n)
 	case by.isSchedule:
 		return m.isAt(q, 2)
 	}

@@ -106,10 +106,10 @@ func (m *model) unsubscribe(topic *modelQueue, names []string) {
 func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.NewMessage, isFollowUp bool) *fsmpb.Result {
 	result, subscribers := &fsmpb.SendResult{Queue: topic.id, First: m.sent + 1}, m.subscribers(topic)
 	m.sent += uint64(len(messages))
-	isFull := func(q *modelQueue) bool {
-		return m.blocks(q, topic) && (uint64(len(q.messages)) >= q.settings.MaxLength || m.isAt(q, 2))
-	}
 	for i, n := range messages {
+		isFull := func(q *modelQueue) bool {
+			return m.blocks(q, topic) && (q.isTooLongFor(n) || m.isAtWorkersLimit(q, n))
+		}
 		if !isFollowUp && len(subscribers) > 0 && m.copied >= m.budget.copiesBytes {
 			result.Error = &fsmpb.Error{Code: "busy"}
 			break
@@ -121,6 +121,10 @@ func (m *model) publish(by *modelCaller, topic *modelQueue, messages []*fsmpb.Ne
 				continue
 			}
 			code = m.cannotCopy(topic, n)
+		}
+		if err := by.mayNotContinue(n); code == "" && err != nil {
+			result.Exceptions = append(result.Exceptions, &fsmpb.SendException{Index: uint32(i), Error: err})
+			continue
 		}
 		if code == "" && !isFollowUp && (m.quotaRejects(by, topic, n, nil) || slices.ContainsFunc(subscribers, isFull)) {
 			code = CodeQueueFull
@@ -190,7 +194,7 @@ func (m *model) servedListeners(topic *modelQueue, n *fsmpb.NewMessage, length f
 		return cmp.Or(cmp.Compare(a.settings.DeleteWhenIdleS, b.settings.DeleteWhenIdleS), cmp.Compare(a.id, b.id))
 	})
 	for _, q := range all {
-		hasRoom := length(q) < int(q.settings.MaxLength) && m.unsendable(q, n) == "" && !m.isAt(q, 2)
+		hasRoom := length(q) < int(q.settings.MaxLength) && m.unsendable(q, n) == "" && !m.isAtWorkersLimit(q, n)
 		if !m.blocks(q, topic) && hasRoom && *used+size <= m.budget.copiesBytes {
 			served[q], *used = true, *used+size
 		}

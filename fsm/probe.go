@@ -26,7 +26,7 @@ func OmitContent(n *fsmpb.NewMessage) *fsmpb.NewMessage {
 	}
 	return &fsmpb.NewMessage{
 		DelayS: n.DelayS, Group: n.Group, Key: n.Key, Priority: n.Priority, KeepS: n.KeepS, Set: n.Set,
-		IfExists: n.IfExists, NeedsLevel_4: n.NeedsLevel_4, Omitted: omitted,
+		IfExists: n.IfExists, NeedsLevel_4: n.NeedsLevel_4, Continues: n.Continues, Omitted: omitted,
 	}
 }
 
@@ -49,7 +49,7 @@ func OmitContents(c *fsmpb.SendMessage) *fsmpb.SendMessage {
 func canShareProbe(a, b *fsmpb.NewMessage) bool {
 	isPlain := func(n *fsmpb.NewMessage) bool { return n.Key == "" && n.Group == "" && n.IfExists == byWindow }
 	sameTimes := a.GetDelayS() == b.GetDelayS() && a.GetKeepS() == b.GetKeepS()
-	return isPlain(a) && isPlain(b) && sameTimes && a.Priority == b.Priority && a.Set == b.Set
+	return isPlain(a) && isPlain(b) && sameTimes && a.Priority == b.Priority && a.Set == b.Set && a.Continues == b.Continues
 }
 
 // applySendOrProbe gives each message of a probe its own item again, and applies the send.

@@ -15,6 +15,7 @@ import (
 //	1.5 times      new jobs of a queue in which many others wait (see quota_hold.go)
 //	twice that     signals, copies, schedules, notices, follow-up jobs and children
 //	three times    after some headroom, deliveries of a queue whose jobs keep growing (see quota_stall.go)
+//	five times     sends that continue a job of this quota (see quota_continue.go)
 //
 // So that workflows can end, a signal that ends a wait always passes, and children for a queue without
 // ready jobs pass until the last limit. Workers can always fill the share of a queue (see quota_share.go).
@@ -51,17 +52,20 @@ func (q *queue) overQuota(code string, f fillFactor) *fsmpb.Error {
 // no follow-up job.
 func (s *state) rejectsSend(by *caller, q *queue, n *fsmpb.NewMessage, a admission) *fsmpb.Error {
 	sharesQuota := func(one subscriber) bool { return one.q.quota == q.quota }
+	if err := by.lacksContinued(n); err != nil {
+		return err
+	}
 	switch {
 	case q.quota == nil, bytesOfNew(n.Content)+int64(n.Omitted.GetBytes()) <= freedByReplacing(a.older):
 		return nil
-	case !by.isSchedule && q.quota.rec.Load().Full:
+	case !by.isSchedule && !continuesJob(n) && q.quota.rec.Load().Full:
 		return &fsmpb.Error{Code: CodeQueueFull, Queue: q.rec.Name, Quota: q.quota.rec.Load().Prefix}
 	case !q.quota.isAt(forSends), q.isTopic() && !slices.ContainsFunc(s.topics.subscribers[q.rec.Name], sharesQuota):
 		return nil
 	case waitsForSend(a.receiver):
 		return nil
-	case by.isSchedule, a.receiver != nil:
-		return q.overQuota(CodeQueueFull, forWorkers)
+	case by.isSchedule, a.receiver != nil, continuesJob(n):
+		return q.overQuota(CodeQueueFull, s.bytesFactor(q, n))
 	}
 	return q.overQuota(CodeQueueFull, forSends)
 }

@@ -57,7 +57,7 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 		}
 		a, e := s.admitMessage(by, topic, n, parent)
 		if e == nil && parent == nil { // checkFollowUps has decided for a follow-up job
-			if err := cmp.Or(s.uncopyable(all, n), s.rejectsSend(by, topic, n, admission{}), fullSubscriber(all)); err != nil {
+			if err := cmp.Or(s.uncopyable(all, n), s.rejectsSend(by, topic, n, admission{}), s.fullSubscriber(all, n)); err != nil {
 				e = &fsmpb.SendException{Error: err}
 			}
 		}
@@ -67,6 +67,7 @@ func (s *state) publish(by *caller, topic *queue, messages []*fsmpb.NewMessage, 
 			}
 			return needsContent()
 		}
+		s.noteContinued(topic, n, e)
 		if e != nil {
 			e.Index = uint32(i)
 			r.Exceptions = append(r.Exceptions, e)
@@ -119,12 +120,12 @@ func copiesTooLarge(size, limit int) *fsmpb.Error {
 }
 
 // fullSubscriber returns an error if a blocking subscriber is full.
-func fullSubscriber(all []subscriber) *fsmpb.Error {
+func (s *state) fullSubscriber(all []subscriber, n *fsmpb.NewMessage) *fsmpb.Error {
 	for _, one := range all {
-		if one.Blocking && one.q.isFull() {
-			return one.q.noRoom(CodeSubscriberFull, one.q.length(), forSends)
+		if one.Blocking && !one.q.takes(1, lengthFactor(n)) {
+			return one.q.noRoom(CodeSubscriberFull, one.q.length(), lengthFactor(n))
 		}
-		if one.Blocking && one.q.quota.isAt(forWorkers) {
+		if one.Blocking && one.q.quota.isAt(s.bytesFactor(one.q, n)) {
 			return one.q.overQuota(CodeSubscriberFull, forWorkers)
 		}
 	}

@@ -38,7 +38,7 @@ func (s *state) whoMisses(all []subscriber, n *fsmpb.NewMessage, isFull func(*qu
 	for i, one := range all {
 		switch {
 		case one.Blocking:
-		case isFull(one.q), one.q.quota.isAt(forWorkers), s.unsendable(one.q, n) != nil:
+		case isFull(one.q), one.q.quota.isAt(s.bytesFactor(one.q, n)), s.unsendable(one.q, n) != nil:
 			misses[i] = true
 		default:
 			listeners = append(listeners, i)

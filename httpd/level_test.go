@@ -223,7 +223,7 @@ func TestOptionsHaveTheirLevels(t *testing.T) {
 	a := newAPI(t)
 	a.undocumented = true // a sample need not fit the schema
 	a.must("POST", "/v1/queues", `{"name":"q"}`)
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[wire.SendFields]()) {
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[wire.DirectFields]()) {
 		name := decode.JSONName(f)
 		if f.Anonymous || slices.Contains(original, name) {
 			continue
@@ -242,8 +242,8 @@ func TestOptionsHaveTheirLevels(t *testing.T) {
 			t.Fatalf("this test needs a valid value for %s: %s", name, r.body)
 		}
 		command, err := proto.Marshal(a.node.commands[len(a.node.commands)-1])
-		if level := since.Message[name]; err != nil || level < 2 || !fsm.Known(command, level) || fsm.Known(command, level-1) {
-			t.Errorf("since.Message has the level %d for %s, which is not that of its command (%v)", level, name, err)
+		if level := since.Send[name]; err != nil || level < 2 || !fsm.Known(command, level) || fsm.Known(command, level-1) {
+			t.Errorf("since.Send has the level %d for %s, which is not that of its command (%v)", level, name, err)
 		}
 	}
 }

@@ -20,11 +20,11 @@ func (s *Server) sendMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	var one wire.Outgoing
-	if err := one.Add(&in.SendFields, "", s.node); err != nil {
+	if err := one.AddDirect(&in.DirectFields, "", s.node); err != nil {
 		return nil, err
 	}
 	sent, err := s.send(ctx, r, &one)
-	if one.Messages[0].NeedsLevel_4 && fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
+	if one.Messages[0].NeedsLevel_4 && in.Continues == nil && fsm.HasCode(err, fsm.CodeUpgradeUnfinished) {
 		return nil, &fsm.Error{Code: codeValueTooNew}
 	}
 	if err != nil {

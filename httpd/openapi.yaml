@@ -25,7 +25,7 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History` and `sqs` must match exactly.
+    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History` and `sqs` must match exactly.
     Every path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
@@ -3396,6 +3396,7 @@ components:
       required: [Action, MessageBody]
       properties:
         Action: {type: string, enum: [SendMessage]}
+        Continues: {$ref: '#/components/schemas/Continues'}
         <<: &messageFields
           MessageBody: {$ref: '#/components/schemas/MessageBody'}
           MessageAttributes: {$ref: '#/components/schemas/MessageAttributes'}
@@ -3427,6 +3428,13 @@ components:
       description: |
         Consumers can receive the message only after this time. The maximum is ten years, and the default is the `delay` of the
         queue.
+    Continues:
+      type: string
+      minLength: 1
+      maxLength: 80
+      description: |
+        The queue whose job this message continues, on which you need the right `receive`. The message passes `full`, can fill
+        the quota of that queue to five times its `max_bytes`, and another quota or a `max_length` twice. It needs level 5.
     ReadyAt:
       type: string
       format: date-time
@@ -3776,6 +3784,7 @@ components:
       required: [Id, MessageBody]
       properties:
         Id: {$ref: '#/components/schemas/EntryID'}
+        Continues: {$ref: '#/components/schemas/Continues'}
         <<: *messageFields
     EntryID:
       type: string

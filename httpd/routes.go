@@ -210,7 +210,7 @@ type action struct {
 // unknown fields.
 func actions() []action {
 	return []action{
-		{"SendMessage", ignoring((*Server).sendMessage, since.Message)},
+		{"SendMessage", ignoring((*Server).sendMessage, since.Send)},
 		{"ReceiveMessage", ignoring((*Server).receiveMessage, since.Receive)},
 		{"DeleteMessage", ignoring((*Server).deleteMessage, since.Delete)},
 		{"SendMessageBatch", (*Server).sendMessageBatch},

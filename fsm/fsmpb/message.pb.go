@@ -560,6 +560,7 @@ type NewMessage struct {
 	IfExists      IfExists               `protobuf:"varint,8,opt,name=if_exists,json=ifExists,proto3,enum=fastqueue.fsm.IfExists" json:"if_exists,omitempty"`
 	NeedsLevel_4  bool                   `protobuf:"varint,9,opt,name=needs_level_4,json=needsLevel4,proto3" json:"needs_level_4,omitempty"` // because of if_exists, since values of enums have no levels
 	Omitted       *OmittedContent        `protobuf:"bytes,10,opt,name=omitted,proto3" json:"omitted,omitempty"`                              // replaces content in a probe. See fsm/probe.go
+	Continues     string                 `protobuf:"bytes,11,opt,name=continues,proto3" json:"continues,omitempty"`                          // the queue of the job that a direct send continues. See fsm/quota_continue.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -662,6 +663,13 @@ func (x *NewMessage) GetOmitted() *OmittedContent {
 		return x.Omitted
 	}
 	return nil
+}
+
+func (x *NewMessage) GetContinues() string {
+	if x != nil {
+		return x.Continues
+	}
+	return ""
 }
 
 // OmittedContent has what the checks of a send need to know about a content.
@@ -4404,7 +4412,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"needs_keys\x18\x04 \x01(\bR\tneedsKeys\"E\n" +
 	"\x0eIdempotencyKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12!\n" +
-	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xfe\x02\n" +
+	"\frequest_hash\x18\x02 \x01(\fR\vrequestHash\"\xa2\x03\n" +
 	"\n" +
 	"NewMessage\x12\x18\n" +
 	"\acontent\x18\x01 \x01(\fR\acontent\x12\x1c\n" +
@@ -4417,7 +4425,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\tif_exists\x18\b \x01(\x0e2\x17.fastqueue.fsm.IfExistsB\x04\x88\xb5\x18\x03R\bifExists\x12(\n" +
 	"\rneeds_level_4\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\vneedsLevel4\x12=\n" +
 	"\aomitted\x18\n" +
-	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentB\x04\x88\xb5\x18\x04R\aomittedB\n" +
+	" \x01(\v2\x1d.fastqueue.fsm.OmittedContentB\x04\x88\xb5\x18\x04R\aomitted\x12\"\n" +
+	"\tcontinues\x18\v \x01(\tB\x04\x88\xb5\x18\x05R\tcontinuesB\n" +
 	"\n" +
 	"\b_delay_sB\t\n" +
 	"\a_keep_s\"]\n" +

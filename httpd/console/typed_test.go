@@ -59,8 +59,9 @@ func TestSendFormHasEveryOption(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := api.Components.Schemas["SendEntry"].Properties
-	delete(want, "ReadyAt") // shares its input with DelaySeconds
-	delete(want, "Set")     // only programs add members
+	delete(want, "ReadyAt")   // shares its input with DelaySeconds
+	delete(want, "Set")       // only programs add members
+	delete(want, "Continues") // only workers continue jobs
 	got := a.calls[0].body["Entries"].([]object)[0]
 	if got, want := slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(want)); !slices.Equal(got, want) {
 		t.Errorf("the form sends %v, want %v", got, want)

@@ -36,6 +36,9 @@ func TestSystemQuickLibrariesHaveEveryField(t *testing.T) {
 	schemas := fixture.Documents[api](t, "httpd/openapi.yaml")[0].Components.Schemas
 	settings := samples(t, schemas, "NewQueue")
 	options := map[string]fields{"send": samples(t, schemas, "SendMessage"), "batch": samples(t, schemas, "SendEntry")}
+	for _, all := range options {
+		delete(all, "Continues") // the handlers of the libraries have follow-up jobs instead
+	}
 	forEachLibrary(t, func(t *testing.T, l library) {
 		if l.usesStream {
 			t.Skip("the stream has the same encoder as HTTP")

@@ -62,6 +62,15 @@ func ofNewJobs(queue string, jobs, bytes int) Write {
 	return Write{Queue: queue, RejectedFrom: NoOutput, JobBytes: bytes + jobs*fsm.JobOverhead}
 }
 
+// ofSend treats messages like follow-up jobs if all of them continue jobs of the same queue.
+func ofSend(messages ...*fsmpb.NewMessage) Write {
+	isOther := func(n *fsmpb.NewMessage) bool { return n.GetContinues() != messages[0].Continues }
+	if len(messages) == 0 || messages[0].GetContinues() == "" || slices.ContainsFunc(messages, isOther) {
+		return Write{RejectedFrom: NoSends}
+	}
+	return ofNewJobs(messages[0].Continues, len(messages), (&fsmpb.SendMessage{Messages: messages}).SizeVT())
+}
+
 func ofOutput(queue string, bytes int) Write {
 	return Write{Queue: queue, RejectedFrom: NoOutput, OutputBytes: bytes}
 }
@@ -115,7 +124,7 @@ func ofReturn(queue string, r *fsmpb.MessageReturn) Write {
 func ofOperation(queue string, o *fsmpb.Operation) Write {
 	switch {
 	case o.Send != nil:
-		return Write{RejectedFrom: NoSends}
+		return ofSend(o.Send)
 	case o.Signal != nil:
 		return ofSignal(o.Signal)
 	case o.Change != nil:
@@ -157,7 +166,7 @@ func OfCommand(c *fsmpb.Command) (writes []Write) {
 	case *fsmpb.Command_SignalMessage:
 		return []Write{ofSignal(op.SignalMessage)}
 	case *fsmpb.Command_SendMessage:
-		return []Write{{RejectedFrom: NoSends}}
+		return []Write{ofSend(op.SendMessage.GetMessages()...)}
 	case *fsmpb.Command_MergedSends:
 		for _, p := range op.MergedSends.Parts {
 			writes = append(writes, OfPart(p)...)

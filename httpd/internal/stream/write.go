@@ -35,13 +35,13 @@ func (f *writeFields) common() *writeFields { return f }
 
 type streamSend struct {
 	writeFields
-	wire.SendFields
+	wire.DirectFields
 	IdempotencyKey *string `json:"IdempotencyKey"`
 }
 
 func (in *streamSend) encode(w *writes, o *fsmpb.Operation) (err error) {
 	var one wire.Outgoing
-	if err := errors.Join(wire.CheckSize(in.Size()), one.Add(&in.SendFields, "", w.st.hub.Node)); err != nil {
+	if err := errors.Join(wire.CheckSize(in.Size()), one.AddDirect(&in.DirectFields, "", w.st.hub.Node)); err != nil {
 		return err
 	}
 	o.Send = one.Messages[0]

@@ -96,7 +96,7 @@ func EntryField(i int, field string) string { return fmt.Sprintf("Entries[%d].%s
 // SendEntry is an entry of SendMessageBatch.
 type SendEntry struct {
 	entry
-	SendFields
+	DirectFields
 }
 
 type SendBatch BatchOf[SendEntry]
@@ -111,7 +111,7 @@ func (b *SendBatch) Encode(clock Clock) (*Outgoing, error) {
 	size := 0
 	for i := range b.Entries {
 		e := &b.Entries[i]
-		if err := o.Add(&e.SendFields, EntryField(i, ""), clock); err != nil {
+		if err := o.AddDirect(&e.DirectFields, EntryField(i, ""), clock); err != nil {
 			return nil, err
 		}
 		size += e.Size()

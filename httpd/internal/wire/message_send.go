@@ -19,7 +19,7 @@ import (
 // NewMessage is the JSON of SendMessage.
 type NewMessage struct {
 	ActionRequest
-	SendFields
+	DirectFields
 }
 
 // MessageFields are what a client sets of a message.
@@ -39,6 +39,12 @@ type SendFields struct {
 	MessageFields
 	ReadyAt *string `json:"ReadyAt,case:strict"`
 	Set     *string `json:"Set,case:strict"`
+}
+
+// DirectFields are the fields of a message that is no follow-up job or child job.
+type DirectFields struct {
+	SendFields
+	Continues *string `json:"Continues,case:strict"`
 }
 
 // IfExistsNames are the values of IfExists, in the order of fsmpb.IfExists.
@@ -134,6 +140,18 @@ func (o *Outgoing) Add(in *SendFields, prefix string, clock Clock) error {
 		o.readyAt = map[int]time.Time{}
 	}
 	o.readyAt[len(o.Messages)-1] = at
+	return nil
+}
+
+// AddDirect is Add for a direct send. The hash of a request leaves out Continues, so a retry can add it.
+func (o *Outgoing) AddDirect(in *DirectFields, prefix string, clock Clock) error {
+	if err := o.Add(&in.SendFields, prefix, clock); err != nil || in.Continues == nil {
+		return err
+	}
+	if !decode.IsQueueName(*in.Continues) {
+		return apierror.Invalid(prefix+"Continues", "be the name of a queue, %s", decode.QueueNameRule)
+	}
+	o.Messages[len(o.Messages)-1].Continues = *in.Continues
 	return nil
 }
 

@@ -1,0 +1,52 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// Frameworks such as Celery delete a job before they run it, so they cannot send its retry or its
+// result as a follow-up job. Their send names the queue whose job it continues instead, and gets the
+// room of follow-up jobs. It cannot take over the bytes of the deleted job, so within the quota of
+// that job, it has a higher limit.
+
+// forContinuing is that limit, as a multiple of max_bytes.
+const forContinuing fillFactor = 5
+
+func continuesJob(n *fsmpb.NewMessage) bool { return n.GetContinues() != "" }
+
+// lengthFactor returns how many times its max_length a direct send can fill a queue.
+func lengthFactor(n *fsmpb.NewMessage) fillFactor {
+	if continuesJob(n) {
+		return forWorkers
+	}
+	return forSends
+}
+
+// bytesFactor returns how many times max_bytes a message with the room of workers can fill the quota of a queue.
+func (s *state) bytesFactor(to *queue, n *fsmpb.NewMessage) fillFactor {
+	if continuesJob(n) && s.quotas.of(n.Continues) == to.quota {
+		return forContinuing
+	}
+	return forWorkers
+}
+
+// lacksContinued returns an error if a message continues a job that the caller cannot have received.
+func (c *caller) lacksContinued(n *fsmpb.NewMessage) *fsmpb.Error {
+	if !continuesJob(n) {
+		return nil
+	}
+	return c.lacks(fsmpb.Verb_RECEIVE, n.Continues)
+}
+
+// noteContinued shows on the queue of a continued job whether its send has room. e can be nil.
+func (s *state) noteContinued(to *queue, n *fsmpb.NewMessage, e *fsmpb.SendException) {
+	const deletedJob = 0 // the number of no job
+	if !continuesJob(n) {
+		return
+	}
+	switch from := s.queues[n.Continues]; {
+	case from == nil:
+	case e == nil:
+		from.noteUnblocked(deletedJob)
+	default:
+		s.noteBlocked(from, deletedJob, to.rec.Name, e.Error)
+	}
+}
