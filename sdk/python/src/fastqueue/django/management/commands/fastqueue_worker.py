@@ -14,6 +14,7 @@ from fastqueue import FastQueueError, Worker, WorkOptions
 from fastqueue.django._backend import Backend
 from fastqueue.django._cluster import KEY_SECONDS
 from fastqueue.django._handler import handle
+from fastqueue.django._late_queue import Create, run_all
 
 
 class Command(BaseCommand):
@@ -46,15 +47,23 @@ class Command(BaseCommand):
             raise CommandError(f"The QUEUES of the backend are {', '.join(sorted(backend.queues))}, and not {', '.join(sorted(unknown))}.")
         given = {name: options[name] for name in WorkOptions.__annotations__ if options.get(name) is not None}
         worker = Worker()
+        late: dict[Worker, Create] = {}
         for name in names:
             queue = backend.cluster.queue(name)
-            worker.add(queue, partial(handle, backend, name), **given)
-            self._warn(queue.name, backend.cluster.creating(queue, queue.details))
+            handler, create = partial(handle, backend, name), partial(backend.cluster.creating, queue, queue.details)
+            try:
+                self._warn(queue.name, create())
+                worker.add(queue, handler, **given)
+            except FastQueueError as error:
+                late[Worker().add(queue, handler, **given)] = create
+                if error.code != "limit_reached" or len(late) == len(names):
+                    raise
+                self.stderr.write(f"The queue {queue.name} will be created when there is room: {error}")
         if options["verbosity"]:
             task_finished.connect(self._print)
             self._say(f"Waiting for tasks in {', '.join(names)}")
         connections.close_all()  # this thread runs no task
-        worker.run()
+        run_all(worker, late)
 
     def _warn(self, queue: str, details: dict[str, Any]) -> None:
         if (window := details["deduplication_window"]) < KEY_SECONDS:
