@@ -27,3 +27,12 @@ func TestSystemCeleryChordsDuringAnUpgrade(t *testing.T) {
 		}
 	})
 }
+
+// Real workers finish their tasks at each limit. In a cluster of 0.5, they wait for room.
+func TestSystemCeleryAtEveryLimit(t *testing.T) {
+	t.Parallel()
+	today := todaysSource(t)
+	cmd := python(t, today, "-m", "pytest", "--quiet", filepath.Join(today, "sdk/python/limit_tests"))
+	cmd.Env = append(cmd.Environ(), "PROGRAM="+harness.Program(t), "OLD_PROGRAM="+release.Program(t, release.Level4))
+	outputOf(t, cmd)
+}

@@ -12,6 +12,9 @@ The broker warns of options that have no effect, and also takes these:
 - `redis_priorities`: runs priority 0 first, as Redis does, instead of 9. Set it in producers and workers. Default: False.
 - `queue_order_strategy`: "priority" or "sorted" make a worker prefer earlier queues, as on Redis. Default: "round_robin".
 - `keep_failed`: keeps failed tasks as dead letters, which stay until you delete them. Default: True.
+
+The backend also takes `trim_results`, which lets a quota or a low disk delete the oldest results early.
+Set it in all processes, and give `get` a timeout. Default: False.
 """
 
 from celery import signals

@@ -2,6 +2,7 @@
 
 A final state has the key "task:ID", so the node can wait for it. Others, such as STARTED, have "state:ID". The retention of the queue
 deletes the messages. They are delayed until their last second, so that they do not count as ready jobs.
+With the option trim_results, a final state becomes a finished job instead, which quotas and low disks delete first.
 """
 
 import base64
@@ -23,13 +24,14 @@ from .._message import entry
 from .._net._calls import Call
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
-from . import _cluster
+from . import _cluster, _room
 from ._chord_log import number_of
 from ._chords import ChordBackend
 from ._envelope import LONGEST_DELAY
 from ._waiting import Meta
 
 _QUEUE = "celery.results"  # the console and the alerts know this end of a name
+_LONGEST_KEEP = 30 * 86400
 
 
 def _key(kind: str, id: object) -> str:
@@ -47,7 +49,8 @@ class Backend(ChordBackend, BaseBackend):
     def __init__(self, app: Any, url: str | None = None, **options: Any) -> None:
         super().__init__(app=app, url=url, **options)
         own = app.conf.result_backend_transport_options or {}
-        _cluster.warn_of_options(own, set())
+        _cluster.warn_of_options(own, {"trim_results"})
+        self._trims = bool(own.get("trim_results"))
         self._cluster = _cluster.Cluster((url or "fastqueue://").split(";"), own)
         self.thread_safe = True  # or else each thread and greenlet would connect and check the queue again
         self._retention = min(max(math.ceil(self.expires), 60), LONGEST_DELAY) if self.expires else 0
@@ -70,7 +73,7 @@ class Backend(ChordBackend, BaseBackend):
     def _check_queue(self) -> int:
         """Creates the queue before the first write, or makes sure that an existing one loses no results. Returns the delay."""
         queue = self._queue
-        details = _cluster.details(queue, self._settings)
+        details = _room.send_or_wait(queue, lambda _: _cluster.details(queue, self._settings))
         if details["deduplication_window"] != 0 or details["fifo"]:
             advice = f'Run "fastqueue queue update {queue.name} --deduplication-window 0", and do not use a FIFO queue.'
             raise invalid(f"The queue {queue.name} would forget the IDs of results. {advice}")
@@ -81,9 +84,14 @@ class Backend(ChordBackend, BaseBackend):
         self._delay = int(details["retention"] or LONGEST_DELAY) - 1
         return self._delay
 
+    def _is_trimmable(self, key: str) -> bool:
+        return self._trims and key.startswith("task")
+
     def _action(self, action: str, key: str, effect: str, wait: int = 0, deadline: float = math.inf, **more: object) -> Call[Any]:
         """Returns None if no message has the key."""
         queue, fields = self._queue, {"Action": action, "MessageDeduplicationId": key, **more}
+        if self._is_trimmable(key) and "Send" not in more:
+            fields["Ended"] = True
         try:
             return (yield from queue._api.request("POST", f"/v1/queue/{queue.name}", fields, effect=effect, wait=wait, deadline=deadline))
         except NotFoundError:
@@ -100,7 +108,8 @@ class Backend(ChordBackend, BaseBackend):
         return self._decoded(self._queue._api.run(self._action("PeekMessage", key, "none")))
 
     def _delete(self, key: str) -> None:
-        self._queue._api.run(self._action("DeleteMessage", key, "repeatable"))
+        while self._queue._api.run(self._action("DeleteMessage", key, "repeatable")) and self._is_trimmable(key):
+            pass  # several finished jobs can have the key
 
     def _write(self, key: str, value: Meta, may_replace: Callable[[], bool] = lambda: True) -> None:
         encoded = self.encode(value)
@@ -110,6 +119,8 @@ class Backend(ChordBackend, BaseBackend):
             fields = entry(body, {"key": key, "attributes": attributes or None})
         except FastQueueError as error:
             raise EncodeError(f"The result cannot be stored. {error}") from None  # Celery then stores this failure instead
+        if self._is_trimmable(key):
+            fields["KeepSeconds"] = min(self._retention or _LONGEST_KEEP, _LONGEST_KEEP)
         try:
             self._put(key, fields | {"DelaySeconds": self._delay or self._check_queue()}, may_replace)
         except InvalidError:  # the retention may have been shortened
@@ -118,14 +129,31 @@ class Backend(ChordBackend, BaseBackend):
     def _put(self, key: str, fields: dict[str, Any], may_replace: Callable[[], bool]) -> None:
         """An old value is replaced in one step, so readers never find none."""
         queue = self._queue
-        while not _cluster.send(queue, fields, self._settings) and may_replace():
-            if queue._api.run(self._action("DeleteMessage", key, "keyed", Send=[{"Queue": queue.name, **fields}])):
+        while not self._send(fields) and may_replace():
+            try:
+                if queue._api.run(self._action("DeleteMessage", key, "keyed", Send=[{"Queue": queue.name, **fields}])):
+                    return
+            except FastQueueError as error:
+                if not _room.lacks_room(error):
+                    raise
+                self._send(fields | {"IfExists": "replace"})  # a follow-up job has less room than this send
                 return
+
+    def _send(self, fields: dict[str, Any]) -> bool:
+        """Returns False if the key is taken."""
+        queue = self._queue
+        return _room.send_or_wait(queue, lambda more: _cluster.send(queue, fields | more, self._settings))
+
+    def _finish(self, task_id: str) -> None:
+        """Makes the final state a finished job, and deletes the earlier state, which would outlast it."""
+        entries = [{"Id": kind, "MessageDeduplicationId": _key(kind, task_id)} for kind in ("task", "state")]
+        queue, fields = self._queue, {"Action": "DeleteMessageBatch", "Entries": entries}
+        queue._api.run(queue._api.request("POST", f"/v1/queue/{queue.name}", fields))
 
     def _claim(self, name: str) -> bool:
         """Returns True in only one process, until results expire."""
         fields = entry("claim", {"key": _key("claim", name), "delay": self._check_queue()})
-        return _cluster.send(self._queue, fields, self._settings)
+        return self._send(fields)
 
     def _store_result(self, task_id: str, result: Any, state: str, traceback: str | None = None, request: Any = None, **_: Any) -> Any:
         meta = self._get_result_meta(result=result, state=state, traceback=traceback, request=request) | {"task_id": str(task_id)}
@@ -136,12 +164,20 @@ class Backend(ChordBackend, BaseBackend):
                 if known:
                     self._delete(final)
             return result
+
+        def may_replace() -> bool:
+            return bool((self._read(final) or {}).get("status") != states.SUCCESS)
+
+        if self._trims and not may_replace():  # a finished job would not make the send a duplicate
+            return result
         try:
-            self._write(final, meta, lambda: (self._read(final) or {}).get("status") != states.SUCCESS)
+            self._write(final, meta, may_replace)
         except EncodeError as error:
             if state == states.SUCCESS:
                 raise
             self._write(final, meta | {"result": self.prepare_exception(error), "traceback": (traceback or "")[-10_000:]})
+        if self._trims:
+            self._finish(task_id)
         return result
 
     def _get_task_meta_for(self, task_id: str) -> Meta:

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from .. import _clock as time
 from .._errors import FastQueueError, NotFoundError
 from .._message import entry
-from . import _cluster
+from . import _cluster, _room
 from ._bus import Bus, warn_once
 from ._envelope import LONGEST_DELAY
 
@@ -43,7 +43,8 @@ class Bindings:
         fields = entry(body, {"key": binding.key, "if_exists": "replace", "delay": LONGEST_DELAY, "attributes": attributes})
 
         def store() -> None:
-            _cluster.send(self._bus.queue(_QUEUE), fields, {"deduplication_window": 0})
+            queue = self._bus.queue(_QUEUE)
+            _room.send_now(queue, lambda more: _cluster.send(queue, fields | more, {"deduplication_window": 0}))
             self.forget()
 
         self._bus.postponed.do_or_add(binding.key, lambda: self._bus.attempt(store))

@@ -10,6 +10,7 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Literal
 
 from celery.events.event import EVENT_EXCHANGE_NAME
@@ -18,7 +19,7 @@ from .. import _clock as time
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
 from .._net._calls import Api, Call, log
-from . import _access, _cluster
+from . import _access, _cluster, _room
 from ._postponed import Postponed
 
 Kind = Literal["commands", "replies", "events", "results", "tasks"]
@@ -83,6 +84,10 @@ def create(api: Api, name: str, fields: dict[str, Any], deadline: float = math.i
             raise
 
 
+def _if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> _room.Send[bool]:
+    return lambda more: _cluster.send_if_exists(queue, entry | more)
+
+
 class Bus:
     """It belongs to one connection of kombu."""
 
@@ -121,7 +126,9 @@ class Bus:
 
     def try_to_create(self, private: Private) -> None:
         api = private.queue._api
-        private.refusal = self.attempt(lambda: api.run(private.create(api, _cluster.connect_deadline())))
+        create = partial(self.attempt, lambda: api.run(private.create(api, _cluster.connect_deadline())))
+        can_wait = private.kind in ("commands", "tasks", "events")
+        private.refusal = self.postponed.attempt_at_limit(create) if can_wait else create()
         private.declared = time.monotonic()
 
     def delete(self, private: Private) -> None:
@@ -178,12 +185,14 @@ class Bus:
                     return
                 fields["After"] = page["Next"]
 
-    def broadcast(self, exchange: str, entry: dict[str, Any]) -> None:
+    def broadcast(self, exchange: str, entry: dict[str, Any], is_command: bool) -> None:
         topic = self.topic(exchange)
 
         def send() -> None:
             self.postponed.run_before_send()
-            if not _cluster.send_if_exists(topic, entry):  # nobody listens. The attempt shows whether anybody could
+            publish = _if_exists(topic, entry)
+            exists = _room.send_now(topic, publish) if is_command else _room.send_or_wait(topic, publish, _room.is_sent_by_celery)
+            if not exists:  # nobody listens. The attempt shows whether anybody could
                 topic._api.run(create(topic._api, topic.name, {"topic": True}))
 
         if refusal := self.attempt(send):
@@ -192,7 +201,17 @@ class Bus:
 
     def reply(self, name: str, entry: dict[str, Any]) -> None:
         """Sends to the private queue of another process, which may have ended."""
-        self.attempt(lambda: _cluster.send_if_exists(self.queue(name), entry))
+        queue = self.queue(name)
+        self.attempt(lambda: _room.send_now(queue, _if_exists(queue, entry)))
+
+    def send_result(self, name: str, entry: dict[str, Any]) -> None:
+        """Is like reply, for rpc://. It waits for room, but not for a process that has stopped reading."""
+        queue = self.queue(name)
+
+        def is_shared_limit(error: FastQueueError) -> bool:
+            return error.status == 507 or 'quota "' in error.detail
+
+        self.attempt(lambda: _room.send_or_wait(queue, _if_exists(queue, entry), is_shared_limit))
 
     def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
         """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them."""

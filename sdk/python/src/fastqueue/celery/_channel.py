@@ -40,7 +40,7 @@ class Channel(RoutingChannel):
         self._order = Order(self._options.get("queue_order_strategy", "round_robin"), connection.wake)
         self._subscribed: dict[str, tuple[Consumer, Callback, bool]] = {}  # by tag, with no_ack
         self._listeners: dict[str, tuple[Listener, Callback, Private]] = {}  # by tag
-        self._postponed: set[str] = set()  # the tags of consumers that wait for the level of the cluster or a right
+        self._postponed: set[str] = set()  # the tags of consumers that wait for the level of the cluster, a right or room
         self._stopped: list[Consumer] = []
         self._broadcasts: dict[str, Private] = {}  # by tag. Their tasks can run after a cancel
         self._held: dict[str, TaskMessage] = {}  # by delivery tag
@@ -56,7 +56,9 @@ class Channel(RoutingChannel):
     def basic_consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str, **_: Any) -> None:
         private = self._bus.privates.get(queue)
         self.connection.listen()
-        if not (private and private.refusal):
+        if not private:
+            self._consume_when_created(queue, no_ack, callback, consumer_tag)
+        elif not private.refusal:
             self._consume(queue, no_ack, callback, consumer_tag)
         elif private.kind == "results":
             raise NotImplementedError(private.refusal)
@@ -64,6 +66,15 @@ class Channel(RoutingChannel):
             consume = partial(self._consume, queue, no_ack, callback, consumer_tag)
             self._postpone(private, consumer_tag, consume)
         self._bus.postponed.run_in_loop()
+
+    def _consume_when_created(self, queue: str, no_ack: bool, callback: Callback, tag: str) -> None:
+        def attempt() -> str:
+            self._consume(queue, no_ack, callback, tag)
+            self._postponed.discard(tag)
+            return ""
+
+        self._postponed.add(tag)
+        self._bus.postponed.do_or_add((self, tag), attempt)
 
     def _consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str) -> None:
         own, private = self._queue(queue), self._bus.privates.get(queue)

@@ -20,7 +20,7 @@ from .._errors import NotFoundError, UpgradeError
 from .._message import entry
 from .._operations import Sent
 from .._queue_settings import QueueSettings
-from . import _cluster
+from . import _cluster, _room
 
 SETTINGS = QueueSettings(deduplication_window=0, retention=30 * 86400)
 NEVER = "fastqueue.never"  # the ID of no task and no chord
@@ -193,7 +193,8 @@ class ChordLog:
 
     def _send(self, name: str, body: str, **options: Any) -> Sent:
         fields: Any = {"key": f"{self._group}:{name}", **options}
-        return _cluster.store(self._queue, entry(body, fields), SETTINGS)
+        message = entry(body, fields)
+        return _room.send_or_wait(self._queue, lambda more: _cluster.store(self._queue, message | more, SETTINGS))
 
     def _read(self, name: str) -> str | None:
         with suppress(NotFoundError):

@@ -6,6 +6,7 @@ import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
+from functools import partial
 from typing import Any, cast
 
 from kombu import Message
@@ -21,7 +22,7 @@ from .._net._calls import log
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from .._reason import describe
 from .._worker import Assignment, Worker
-from . import _cluster, _envelope
+from . import _envelope, _room
 from ._prefetch import PrefetchSlots
 
 _DEFAULT_PREFETCH = 1000  # for Celery's "no limit"
@@ -171,20 +172,22 @@ class Consumer:
     def restore(self, message: TaskMessage) -> None:
         """Sends a task again that was deleted for a run that never began."""
         priority = int(message.lease.job._system("Priority") or 0)
+        report = partial(log.error, "The task %s is lost, because the worker has stopped just before it: %s", message.headers.get("id"))
         try:
-            _cluster.send(self._queue, _envelope.to_entry(message.envelope, priority, None), {})
+            _room.send_back(self._queue, _envelope.to_entry(message.envelope, priority, None), report)
         except FastQueueError as error:
-            log.error("The task %s is lost, because the worker has stopped just before it: %s", message.headers.get("id"), error)
+            report(error)
 
     def note_failure(self, message: TaskMessage, reason: str, is_expected: bool) -> None:
         """Makes a failed task a dead letter. By default, Celery has deleted its message before the run, so a copy takes its place."""
         if is_expected or not self._keeps_failed or message.fail(reason):
             return
+        report = partial(log.error, "The failed task %s will not be among the dead letters: %s", message.headers.get("id"))
         try:
             copy = _envelope.to_entry(message.envelope | {"failure": reason}, _envelope.HIGHEST_PRIORITY, None)
-            _cluster.send(self._queue, copy | {"MessageDeduplicationId": _COPY_KEY + message.lease.job.id}, {})
+            _room.send_back(self._queue, copy | {"MessageDeduplicationId": _COPY_KEY + message.lease.job.id}, report)
         except FastQueueError as error:
-            log.error("The failed task %s will not be among the dead letters: %s", message.headers.get("id"), error)
+            report(error)
 
     def stop(self) -> None:
         """Takes no more jobs. The thread of the stream ends when Celery has finished with all messages."""

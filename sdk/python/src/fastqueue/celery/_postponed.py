@@ -1,13 +1,15 @@
-"""Repeats the declarations that a cluster has refused, when its level or the rights have changed."""
+"""Repeats the declarations that a cluster has refused, when its level or the rights have changed, or a limit may have room."""
 
 import math
 from collections.abc import Callable, Hashable
 from contextlib import suppress
 
+from celery._state import get_current_worker_task
+
 from .. import _clock as time
 from .._errors import FastQueueError
 from .._net._calls import Api, log
-from . import _access
+from . import _access, _cluster, _room
 
 Attempt = Callable[[], str]  # returns why it was refused, or ""
 
@@ -23,14 +25,28 @@ class Postponed:
         self._changed: _access.Rights | None = None  # the watching thread sets it
         self._watch: object = None  # that thread ends when this is another object
         self._looked = -math.inf
+        self._has_warned = False
 
     def add(self, subject: Hashable, attempt: Attempt, detail: str = "") -> None:
         self._attempts[subject, detail] = attempt
         self._tried, self._watch = [], None  # rights that were taken away can come back unchanged
 
     def do_or_add(self, subject: Hashable, attempt: Attempt, detail: str = "") -> None:
-        if attempt() and (subject, detail) not in self._attempts:
+        if self.attempt_at_limit(attempt) and (subject, detail) not in self._attempts:
             self.add(subject, attempt, detail)
+
+    def attempt_at_limit(self, attempt: Attempt) -> str:
+        """Turns a limit into a refusal, because the error would end a worker. Producers get the error."""
+        try:
+            return attempt()
+        except FastQueueError as error:
+            if not _room.lacks_room(error) or not _cluster.is_worker() or get_current_worker_task():
+                raise
+            if not self._has_warned:
+                self._has_warned = True
+                log.warning("This worker will declare its other queues and bindings when there is room: %s", error)
+            self._tried = []  # so the next look repeats the attempts
+            return "A quota or another limit leaves no room."
 
     def cancel(self, subject: Hashable) -> None:
         for key in [key for key in self._attempts if key[0] == subject]:
@@ -71,7 +87,7 @@ class Postponed:
         self._tried, self._changed, self._watch = rights, None, None
         for key, attempt in list(self._attempts.items()):
             try:
-                if not attempt():
+                if not self.attempt_at_limit(attempt):
                     del self._attempts[key]
             except FastQueueError as error:  # Celery would return the messages of its running tasks
                 log.warning("This process will try again to declare its queues: %s", error)

@@ -13,6 +13,7 @@ from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError
 
 from .._engine._gevent import current_hub
 from .._net._calls import log
+from . import _room
 from ._consumer import TaskMessage
 
 
@@ -22,6 +23,7 @@ def watch(sender: Any, request: Any, **_: object) -> None:
     if not isinstance(message, TaskMessage):
         return
     message.is_watched = True
+    _room.note_queue(request, message.lease.job.queue)
     if sender.task_buckets.get(request.task.name):  # under a rate limit, a last attempt would always return before its turn
         message.claim(deletes=False)
     hooks = _Hooks(request, message, sender)

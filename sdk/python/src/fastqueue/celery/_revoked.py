@@ -17,7 +17,7 @@ from .. import _clock as time
 from .._errors import FastQueueError, NotFoundError, UnavailableError
 from .._message import entry
 from .._net._calls import log
-from . import _cluster
+from . import _cluster, _room
 from ._bus import Bus
 from ._consumer import TaskMessage
 from ._envelope import LONGEST_DELAY
@@ -44,26 +44,27 @@ def remember(bus: Bus, command: Mapping[str, Any]) -> None:
     ids = [str(id) for id in (given if isinstance(given, list | tuple | set) else [given])]
     queue, retention = bus.queue(_QUEUE), min(max(int(REVOKE_EXPIRES), 60), LONGEST_DELAY)
 
-    def store() -> None:
+    def store(more: dict[str, str]) -> None:
         delay = (_cluster.details(queue, {"retention": retention})["retention"] or retention) - 1
         for start in range(0, len(ids), _IDS_PER_MESSAGE):
-            _cluster.send(queue, entry(json.dumps(ids[start : start + _IDS_PER_MESSAGE]), {"delay": delay}), {"retention": retention})
-        _store_keys(bus, ids)
+            fields = entry(json.dumps(ids[start : start + _IDS_PER_MESSAGE]), {"delay": delay})
+            _cluster.send(queue, fields | more, {"retention": retention})
+        _store_keys(bus, ids, more)
 
-    bus.attempt(store)
+    bus.attempt(lambda: _room.send_now(queue, store))
 
 
 def _key(id: str) -> str:
     return hashlib.sha256(id.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
-def _store_keys(bus: Bus, ids: list[str]) -> None:
+def _store_keys(bus: Bus, ids: list[str], more: dict[str, str]) -> None:
     queue = bus.queue(_KEYS)
     delay = (_cluster.details(queue, {"retention": _KEY_SECONDS, "deduplication_window": 0})["retention"] or LONGEST_DELAY) - 1
     now = datetime.now(UTC).isoformat()
     entries = [entry(json.dumps({"id": id, "time": now}), {"key": _key(id), "if_exists": "replace", "delay": delay}) for id in set(ids)]
     for start in range(0, len(entries), _IDS_PER_MESSAGE):
-        for sent in queue._api.run(queue._send_batch(entries[start : start + _IDS_PER_MESSAGE])):
+        for sent in queue._api.run(queue._send_batch([one | more for one in entries[start : start + _IDS_PER_MESSAGE]])):
             if isinstance(sent, FastQueueError):
                 raise sent
 

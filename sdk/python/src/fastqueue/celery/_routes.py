@@ -12,7 +12,7 @@ from kombu.transport import virtual
 from .._client import Queue
 from .._errors import AuthError, NotFoundError, QueueFullError, UnavailableError, invalid
 from .._net._calls import log
-from . import _cluster, _envelope, _repeatable, _revoked
+from . import _cluster, _envelope, _repeatable, _revoked, _room
 from ._bindings import Binding, Bindings
 from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus
 
@@ -151,9 +151,9 @@ class RoutingChannel(virtual.Channel):
         is_task = "task" in message["headers"]
         if not exchange:
             if not is_task and message["properties"].get("correlation_id") and self._is_for_results(routing_key):
-                self._bus.reply(routing_key, entry)
+                self._bus.send_result(routing_key, entry)
             else:
-                _cluster.send(self._cluster.queue(routing_key), entry, {})
+                self._send(routing_key, entry)
         elif is_for_replies(exchange):
             self._bus.reply(f"{routing_key}.{exchange}", entry)
         elif not is_task and self._is_for_events(exchange):
@@ -163,7 +163,7 @@ class RoutingChannel(virtual.Channel):
             if self.typeof(exchange).type == "fanout":
                 if is_mailbox(exchange):  # first, so that a worker that is starting gets one of the two
                     _revoked.remember(self._bus, message)
-                self._bus.broadcast(exchange, entry)
+                self._bus.broadcast(exchange, entry, is_command=is_mailbox(exchange))
             elif not self._send_to_bound(entry, exchange, routing_key):
                 self._bindings.forget()  # a worker may have just started
                 if not self._send_to_bound(entry, exchange, routing_key):
@@ -180,9 +180,17 @@ class RoutingChannel(virtual.Channel):
             row = kind.prepare_bind(binding.queue, exchange, binding.routing_key, None)
             stored |= kind.lookup([row], exchange, routing_key, None)
         for queue in sorted(own):
-            _cluster.send(self._cluster.queue(queue), entry, {})
-        sent = [_cluster.send_if_exists(self._cluster.queue(queue), entry) for queue in sorted(stored - own)]
+            self._send(queue, entry)
+        sent = [self._send(queue, entry, creates=False) for queue in sorted(stored - own)]
         return bool(own) or any(sent)
+
+    def _send(self, name: str, entry: dict[str, Any], creates: bool = True) -> bool:
+        queue = self._cluster.queue(name)
+
+        def send(more: dict[str, str]) -> bool:
+            return _cluster.send(queue, entry | more, {}) if creates else _cluster.send_if_exists(queue, entry | more)
+
+        return _room.send_or_wait(queue, send, _room.is_sent_by_celery)
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
         with suppress(NotFoundError):

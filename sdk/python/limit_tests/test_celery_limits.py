@@ -1,0 +1,230 @@
+"""Real Celery workers at each limit. Each test has its own node. TestSystemCeleryAtEveryLimit runs them."""
+
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+from celery import chord, group
+from kombu.exceptions import OperationalError
+from limited_app import make
+
+from fastqueue.testing import Node
+
+PATIENCE = int(os.environ.get("PATIENCE", "90"))  # seconds; only a failing test waits that long
+PROGRAM = os.environ.get("PROGRAM", "fastqueue")
+QUOTA = 100_000
+
+
+def eventually(is_true):
+    deadline = time.monotonic() + PATIENCE
+    while not is_true():
+        assert time.monotonic() < deadline
+        time.sleep(0.1)
+
+
+class Team:
+    """The producers, the worker and the operator of the prefix "ads."."""
+
+    def __init__(self, node, stack, log, settings):
+        self.node, self._stack, self._log, self._settings = node, stack, log, settings
+        self.client = stack.enter_context(node.client())
+        self.queue = self.client.queue("ads.celery").create()
+        self.app = stack.enter_context(make("ads", **settings))
+        self.tasks = self.app.tasks
+        login = {"username": "admin", "password": node.admin_password}
+        self._token = node._call("none", "POST", "/v1/auth/login", login)["access_token"]
+
+    def quota(self, **fields):
+        return self.node._call(self._token, "PATCH", "/v1/quotas/ads.", fields)
+
+    def fill(self, quotas):
+        self.client.queue("ads.clicks").create().send("x" * quotas * QUOTA)
+        self.quota(max_bytes=QUOTA)
+
+    def restart_with_low_disk(self):
+        """No disk is as large as this reserve, so the node rejects sends."""
+        old = self.node._process
+        old.kill()
+        old.wait()
+        command = [*old.args, "--disk-reserve", "1000000GiB"]
+        self.node._process = subprocess.Popen(command, env={"FASTQUEUE_CONFIG": os.devnull})
+        eventually(self.rejects_producers)
+
+    def rejects_producers(self):
+        try:
+            self.tasks["add"].delay(0, 0)
+        except OperationalError as error:
+            return error.__cause__.status in (429, 507)
+        return False
+
+    def start_worker(self, *flags):
+        command = [sys.executable, "-m", "celery", "--app", "limited_app", "worker", "--concurrency", "2", *flags]
+        env = {**os.environ, "PREFIX": "ads", "SETTINGS": json.dumps(self._settings), "C_FORCE_ROOT": "1"}
+        env.pop("PYTHONDONTWRITEBYTECODE", None)  # or else each worker compiles Celery
+        with self._log.open("a") as log:
+            worker = subprocess.Popen(command, cwd=Path(__file__).parent, env=env, process_group=0, stdout=log, stderr=log)
+
+        @self._stack.callback
+        def kill():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(worker.pid, signal.SIGKILL)
+            worker.wait()
+            print(self._log.read_text())
+
+        return worker
+
+    def await_log(self, text):
+        eventually(lambda: text in self._log.read_text())
+
+    def send_every_kind(self):
+        """Returns a function that waits for the right end of all these tasks."""
+        add, total = self.tasks["add"], self.tasks["total"]
+        callback, errback = add.s(10), self.tasks["text"].si(1)
+        expected = [
+            (self.tasks["flaky"].delay(), 2),
+            ((add.s(1, 2) | add.s(3) | add.s(4)).delay(), 10),
+            (chord([add.s(i, i) for i in range(4)], total.s()).delay(), 12),
+            ((add.s(1, 1) | group(add.s(1), add.s(2)) | total.s()).delay(), 7),
+            (self.tasks["replaced"].delay(), 8),
+            (callback.freeze(), 13),
+            (errback.freeze(), "x"),
+        ]
+        add.apply_async((1, 2), link=callback)
+        failed = add.apply_async((1, "x"), link_error=errback)
+        expired = add.apply_async((1, 2), expires=0.001)
+
+        def check():
+            assert [result.get(PATIENCE) for result, _ in expected] == [value for _, value in expected]
+            eventually(lambda: (failed.state, expired.state, self.queue.details()["dead"]) == ("FAILURE", "REVOKED", 1))
+
+        return check
+
+
+@pytest.fixture
+def start(monkeypatch, tmp_path):
+    with contextlib.ExitStack() as stack:
+
+        def start(program=PROGRAM, **settings):
+            node = stack.enter_context(Node(program))
+            for name, value in node.env.items():
+                monkeypatch.setenv(name, value)
+            return Team(node, stack, tmp_path / "worker.log", settings)
+
+        yield start
+
+
+LIMITS = {
+    "full": lambda team: team.quota(full=True),
+    "max_bytes": lambda team: team.fill(4),
+    "max_length": lambda team: team.queue.update(max_length=30),
+    "disk": Team.restart_with_low_disk,
+}
+
+
+@pytest.mark.parametrize(("pool", "acks_late"), [("prefork", False), ("threads", True)])
+@pytest.mark.parametrize("limit", LIMITS)
+def test_accepted_work_ends_at_a_limit(start, limit, pool, acks_late):
+    team = start(task_acks_late=acks_late)
+    check, producer = team.send_every_kind(), team.tasks["produces"].delay()
+    for _ in range(30):  # these keep the queue at its max_length
+        team.tasks["add"].apply_async((0, 0), countdown=3600)
+    LIMITS[limit](team)
+    assert team.rejects_producers()
+    team.start_worker("--pool", pool)
+    check()
+    assert producer.get(PATIENCE) == "rejected"
+
+
+def test_worker_waits_beyond_five_quotas(start):
+    team = start(task_soft_time_limit=2)
+    check = team.send_every_kind()
+    team.fill(5)
+    team.start_worker()
+    team.await_log("waits for room")
+    eventually(lambda: team.queue.details().get("blocked_by"))
+    team.await_log("Soft time limit")
+    team.quota(max_bytes=2 * QUOTA)
+    check()
+    assert not team.queue.details().get("blocked_by")
+
+
+@pytest.mark.skipif("OLD_PROGRAM" not in os.environ, reason="needs the program of version 0.5")
+def test_worker_waits_in_an_older_cluster(start):
+    team = start(os.environ["OLD_PROGRAM"])
+    check = team.send_every_kind()
+    team.quota(full=True)
+    team.start_worker()
+    team.await_log("waits for room")
+    team.quota(full=False)
+    check()
+    eventually(lambda: team.client.queue("ads.celery.bus._bindings").details()["message_count"])
+
+
+def test_waiting_dead_letters_do_not_stop_other_tasks_and_outlast_a_shutdown(start):
+    team = start(result_backend=None)
+    for b in ["x", 1] * 10:
+        team.tasks["add"].delay(1, b)
+    team.fill(5)
+    worker = team.start_worker()
+    eventually(lambda: team.queue.details()["message_count"] == 0)
+    worker.terminate()
+    team.await_log("Warm shutdown")
+    team.quota(max_bytes=0)
+    assert worker.wait(PATIENCE) == 0
+    assert team.queue.details()["message_count"] == 10
+
+
+def test_worker_starts_at_max_objects(start):
+    team = start()
+    first = team.tasks["add"].delay(1, 2)
+    team.quota(max_objects=1)
+    team.start_worker("--queues", "missing,celery")
+    team.await_log("waits for room in ads.celery.results")
+    team.quota(max_objects=0)
+    assert first.get(PATIENCE) == 3
+    assert team.tasks["add"].apply_async((2, 2), queue="missing").get(PATIENCE) == 4
+    eventually(lambda: team.app.control.ping(limit=1))
+
+
+def test_remote_control_and_rpc_results_pass_a_quota(start):
+    team = start(result_backend="rpc://")
+    team.queue.update(paused=True)
+    revoked, other = team.tasks["add"].delay(1, 2), team.tasks["flaky"].delay()
+    team.fill(3)
+    team.quota(full=True)
+    team.start_worker()
+    eventually(lambda: team.app.control.ping(limit=1))
+    assert team.app.control.revoke(revoked.id, reply=True, limit=1, timeout=PATIENCE)
+    team.queue.update(paused=False)
+    assert other.get(PATIENCE) == 2
+    eventually(lambda: revoked.state == "REVOKED")
+
+
+def test_results_give_way_with_the_option(start):
+    team = start(result_backend_transport_options={"trim_results": True}, task_track_started=True)
+    team.quota(max_bytes=10 * QUOTA)
+    team.start_worker()
+    ids = []
+    for _ in range(30):
+        result = team.tasks["text"].delay(50_000)
+        assert len(result.get(PATIENCE)) == 50_000
+        ids.append(result.id)
+    eventually(lambda: team.app.AsyncResult(ids[0]).state == "PENDING")
+    team.send_every_kind()()
+
+
+def test_trimmable_results_are_replaced_and_forgotten_like_others(start):
+    backend = start(result_backend_transport_options={"trim_results": True}).app.backend
+    for stored in ("FAILURE", "REVOKED", "STARTED", "FAILURE", "SUCCESS"):
+        backend.store_result("id", None, stored)
+        assert backend._get_task_meta_for("id")["status"] == stored
+    backend.store_result("id", None, "FAILURE")
+    assert backend.get_state("id") == "SUCCESS"
+    backend.forget("id")
+    assert backend.get_state("id") == "PENDING"
