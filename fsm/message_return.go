@@ -164,6 +164,7 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	}
 	s.refundRates(q, m, r)
 	s.leave(q, m)
+	m.borrowed = m.borrowed || movesByShare(q, to, m, r)
 	s.settle(q, to, m, r)
 	return to, nil
 }

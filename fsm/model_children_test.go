@@ -191,7 +191,7 @@ func (m *model) cannotCall(c modelCall, n int) *fsmpb.Error {
 	case to != q && len(to.messages)+n > 2*most:
 		return &fsmpb.Error{Code: CodeQueueFull}
 	case m.isAt(to, 3), m.isAt(to, 2) && to.count("ready") > 0:
-		if m.hasShare(to) {
+		if m.hasShare(q, to) {
 			m.note("children take a share", true)
 			m.borrowers = map[*modelQueue]bool{to: true}
 			return nil

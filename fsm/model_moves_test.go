@@ -14,8 +14,10 @@ func (m *model) target(q *modelQueue, x *modelMessage, name string, died, byID b
 	overQuota := to != nil && m.quotaOf(to) != m.quotaOf(q) && m.isAt(to, 1)
 	m.note("a quota rejects a move", overQuota && !died)
 	m.note("a quota rejects a dead letter", overQuota && died)
-	needsShare := to != nil && m.quotaOf(to) == m.quotaOf(q) && x.borrowed && !byID && m.isAt(q, 3)
-	full = full || overQuota || needsShare && !m.hasShare(to)
+	if to != nil && !byID && !died && (overQuota || m.quotaOf(to) == m.quotaOf(q) && x.borrowed && m.isAt(q, 3)) {
+		overQuota = !m.hasShare(q, to)
+	}
+	full = full || overQuota
 	other := to != nil && !q.canMoveTo(to)
 	isBusy := m.moved > 0 && m.moved+m.moveCost(x) > m.budget.movedBytes
 	switch {

@@ -143,7 +143,7 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueu
 			m.note("a follow-up job takes the bytes of its sender", true)
 			freed -= bytes
 			m.borrowers[to] = m.borrowers[to] || ending.borrowed
-		case m.hasShare(to):
+		case m.hasShare(q, to):
 			m.note("a follow-up job takes a share", true)
 			m.borrowers[to] = true
 		default:
@@ -155,7 +155,13 @@ func (m *model) growthCheck(q *modelQueue, ending *modelMessage) func(*modelQueu
 	}
 }
 
-func (m *model) hasShare(q *modelQueue) bool {
+func (m *model) hasShare(from, to *modelQueue) bool {
+	letters := m.queues[to.settings.DeadLetterQueue]
+	counts := to.canMoveTo(letters) && !letters.isTemporary() && letters != from && m.quotaOf(letters) == m.quotaOf(to)
+	return m.isBelowShare(to) && (!counts || !m.isAt(to, 3) || m.isBelowShare(letters))
+}
+
+func (m *model) isBelowShare(q *modelQueue) bool {
 	var queues int64
 	for _, other := range m.queues {
 		if m.quotaOf(other) == m.quotaOf(q) {

@@ -131,6 +131,7 @@ func (m *model) endAttempt(q *modelQueue, x *modelMessage, r *fsmpb.MessageRetur
 	if !died && !x.began && to.settings.RetentionS > 0 && r.GetDelayS() >= to.settings.RetentionS {
 		return nil, CodeInvalid
 	}
+	x.borrowed = x.borrowed || m.quotaOf(to) != m.quotaOf(q) && m.isAt(to, 1)
 	m.applyReturn(q, to, x, r, died)
 	if returned || died {
 		x.receivedMS = 0

@@ -23,6 +23,23 @@ func (s *state) isBelowShare(q *queue) bool {
 	return s.hasLevel(drainLevel) && q.rec.OpenBytes < max(1, share)
 }
 
+// lacksShare returns nil if a job of from can use the share of to, or else the queue that is full.
+// Dead letters always move within a quota, which frees the share. So from three times the quota,
+// their queue must be below its share, too, unless its own handler is the sender.
+func (s *state) lacksShare(from, to *queue) *queue {
+	if !s.isBelowShare(to) {
+		return to
+	}
+	letters := s.deadLettersOf(to)
+	if letters == nil || letters == from || letters.quota != to.quota {
+		return nil
+	}
+	if to.quota.isAt(forSteps) && !s.isBelowShare(letters) {
+		return letters
+	}
+	return nil
+}
+
 // needsShares reports whether a job of this queue cannot hand on its bytes.
 func (q *queue) needsShares(m *message) bool { return m.borrowed && q.quota.isAt(forSteps) }
 
@@ -40,14 +57,14 @@ func (s *state) grow(r *followUpRoom, to *queue, bytes int64) *fsmpb.Error {
 		return nil
 	}
 	mayHandOn := to == r.from || to.quota == r.from.quota && !r.from.needsShares(r.sender)
-	switch {
+	switch full := s.lacksShare(r.from, to); {
 	case mayHandOn && bytes <= r.freed:
 		r.freed -= bytes
 		if !r.sender.borrowed {
 			return nil
 		}
-	case !s.isBelowShare(to):
-		return to.overQuota(CodeQueueFull, forWorkers)
+	case full != nil:
+		return full.overQuota(CodeQueueFull, forWorkers)
 	}
 	if r.borrowers == nil {
 		r.borrowers = map[*queue]bool{}
@@ -62,18 +79,34 @@ func (s *state) rejectsChildren(c *call) *fsmpb.Error {
 	if c.to.rec.Ready == 0 { // only more children can let the parents end
 		factor = forSteps
 	}
-	c.borrows = c.to.quota.isAt(factor) && s.isBelowShare(c.to)
-	if c.borrows {
+	c.borrows = c.to.quota.isAt(factor)
+	if !c.borrows {
 		return nil
 	}
-	return c.to.overQuota(CodeTargetFull, factor)
+	if full := s.lacksShare(c.from, c.to); full != nil {
+		return full.overQuota(CodeTargetFull, factor)
+	}
+	return nil
+}
+
+// movesByShare reports whether a worker moves its job to a queue that takes it only within its share.
+func movesByShare(from, to *queue, m *message, r *fsmpb.MessageReturn) bool {
+	switch {
+	case r.GetQueue() == "" || isID(r.Receipt):
+		return false
+	case from.quota == to.quota:
+		return from.needsShares(m)
+	}
+	return to.quota.isAt(forSends)
 }
 
 // rejectsReturn returns an error if a quota keeps a returned job from continuing in another queue.
-// Within a quota, operators can move any job.
 func (s *state) rejectsReturn(from, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
-	if from.quota == to.quota && from.needsShares(m) && !isID(r.GetReceipt()) && !s.isBelowShare(to) {
-		return to.overQuota(CodeTargetFull, forSteps)
+	if !movesByShare(from, to, m, r) {
+		return rejectsMove(from, to, forSends)
 	}
-	return rejectsMove(from, to, forSends)
+	if full := s.lacksShare(from, to); full != nil {
+		return full.overQuota(CodeTargetFull, forSends)
+	}
+	return nil
 }

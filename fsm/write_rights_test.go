@@ -76,6 +76,7 @@ var writes = []write{
 	// From one queue to another
 	{"follow-up job", "receive:pay send:other",
 		jobRuns + "!delete-and-send pay r1 other:x; show other", hasOneJob},
+	{"send that continues a job", "receive:pay send:other", "!send other x continues=pay; show other", hasOneJob},
 	{"send of a step", "receive:pay send:other",
 		jobRuns + "!save pay r1 ask send=other:x; show other", hasOneJob},
 	{"send of a restart", "receive:pay send:other",
