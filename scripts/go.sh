@@ -4,13 +4,16 @@ set -e
 # shellcheck source=scripts/check/environment.sh
 . "$(dirname "$0")/check/environment.sh"
 
+case " $GOFLAGS $*" in
+  *" -race"* | *" -asan"* | *" -msan"*) CGO_ENABLED=1 ;;
+esac
+
 previous=
 for argument; do
   shift
   case $previous:$argument in
     # The flag -tags replaces the tags in GOFLAGS instead of adding to them.
     -tags:* | *:-tags=*) argument=$argument,$RELEASE_TAGS ;;
-    *:-race) CGO_ENABLED=1 ;;
   esac
   set -- "$@" "$argument"
   previous=$argument

@@ -36,10 +36,10 @@ steps_of_path() {
     systemtest/sdk/*) echo sdk ;;
 
     httpd/console/*) echo test race console ;;
-    httpd/sqs/*) echo test race sdk ;;
+    httpd/sqs/*) echo test race race_slow sdk ;;
     fsm/*) echo "$node_steps" race_slow seeded_bugs model ;;
     cluster/*) echo "$node_steps" race_slow seeded_bugs deploy kubernetes ;;
-    httpd/* | auth/*) echo "$node_steps" console deploy kubernetes sdk ;;
+    httpd/* | auth/*) echo "$node_steps" race_slow console deploy kubernetes sdk ;;
     cmd/fastqueue/relay/*) echo test system relay spring ;;
     cmd/fastqueue/worker/*) echo test system manual contract:go ;;
     cmd/fastqueue/job/* | cmd/fastqueue/queue/* | cmd/fastqueue/bench/*) echo test system manual ;;

@@ -218,4 +218,5 @@ func TestGoRunsWithTheSettingsOfARelease(t *testing.T) {
 			t.Errorf("with %q, the settings are %s, want %s", flags, got, want)
 		}
 	}
+	r.ok("GOFLAGS=-race sh scripts/go.sh env CGO_ENABLED | grep 1")
 }
