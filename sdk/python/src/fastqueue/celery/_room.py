@@ -146,14 +146,14 @@ def _wait_for_room(target: Queue[str, str], send: Send[T], task_queue: str) -> T
     pause, logged = _FIRST_PAUSE, -math.inf
     while True:
         try:
-            return _send_continuing(send, task_queue, target.name)
-        except FastQueueError as error:
-            if not lacks_room(error):
-                raise
-            if time.monotonic() - logged > _LOG_PAUSE:
-                logged = time.monotonic()
-                log.warning("A task waits for room in %s: %s", target.name, error)
-        try:
+            try:
+                return _send_continuing(send, task_queue, target.name)
+            except FastQueueError as error:
+                if not lacks_room(error):
+                    raise
+                if time.monotonic() - logged > _LOG_PAUSE:
+                    logged = time.monotonic()
+                    log.warning("A task waits for room in %s: %s", target.name, error)
             time.sleep(pause)
         except SoftTimeLimitExceeded:  # it is meant for a task that still has work to do
             if ("celery.app.task", "update_state") in _callers():
