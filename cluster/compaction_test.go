@@ -42,6 +42,9 @@ func logSize(t testing.TB, dataDir string) (size int64) {
 		t.Fatal(err)
 	}
 	for _, f := range files {
+		if f.Name() == "synced" { // the marker has no log entries, and never grows
+			continue
+		}
 		info, err := f.Info()
 		if err != nil {
 			t.Fatal(err)
