@@ -180,3 +180,15 @@ func TestShortLogOfAnOlderRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestLostMarkerIsReported(t *testing.T) {
+	kinds(t, func(t *testing.T, kind Kind) {
+		files := mustStart(t, kind, nil, &Member{}, appending(t, 1, 3))
+		for _, damaged := range []image{without(files, markerFile), with(files, markerFile, nil)} {
+			_, warnings, err := startWith(t, kind, damaged, marked, func(Store) {})
+			if err != nil || !strings.Contains(warnings, "marker of the log is missing") {
+				t.Errorf("the warnings are %q, and the error is %v", warnings, err)
+			}
+		}
+	})
+}

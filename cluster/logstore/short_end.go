@@ -43,6 +43,10 @@ func (m Member) admit(dir string, present Kind, o Options) error {
 		o.Logger.Warn("the log is short, which a crash can cause without harm. If the data directory is a copy, "+
 			"stop the node and compare it with the original", "reason", end.Text)
 	}
+	if m.HadMarker && !hasMarker {
+		o.Logger.Warn("the marker of the log is missing or damaged, so a damaged last write would look like an unconfirmed one. "+
+			"If the data directory is a copy, stop the node and compare it with the original", "file", markerFile)
+	}
 	return nil
 }
 
