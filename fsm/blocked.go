@@ -44,8 +44,14 @@ func (q *queue) noteUnblocked(number uint64) {
 
 // blocker returns the limit for which the workers of a queue wait, or nil.
 func (f *FSM) blocker(queue string) *fsmpb.Blocker {
-	if b := f.published(queue).blocked.Load(); b != nil && f.Now() < b.untilMS {
-		return b.by
+	b := f.published(queue).blocked.Load()
+	if b == nil || f.Now() >= b.untilMS {
+		return nil
 	}
-	return nil
+	all := f.usage.Load().quotas
+	i, exists := positionOfQuota(all, b.by.Quota)
+	if b.by.Quota != "" && !(exists && all[i].isAt(forSends)) { // an admin has raised or deleted it
+		return nil
+	}
+	return b.by
 }
