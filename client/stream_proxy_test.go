@@ -96,6 +96,9 @@ type proxied struct {
 }
 
 func newProxied(t *testing.T) *proxied {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	url, stop := startNode()
 	t.Cleanup(stop)
 	c := &proxied{proxy: newProxy(t, url), t: t}

@@ -18,6 +18,9 @@ import (
 
 // Without the header FastQueue-Features, a node delivers jobs as version 0.4 does.
 func sceneOfAnOldCluster(t *testing.T) *stepScene {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	address, key := exampleNode()
 	node := httputil.NewSingleHostReverseProxy(checked(url.Parse(address)))
 	newField := regexp.MustCompile(`"(Try|Postpone|UnreadSignals|Stoppable|OtherNames|Restart|Send)"|"Wait".*"Progress"`)

@@ -62,6 +62,9 @@ type stepScene struct {
 
 // onBothProtocols runs a test on the stream and over HTTP.
 func onBothProtocols(t *testing.T, settings client.QueueSettings, test func(*stepScene)) {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	url, key := exampleNode()
 	for name, p := range map[string]client.Protocol{"stream": client.OnlyStream, "http": client.OnlyHTTP} {
 		t.Run(name, func(t *testing.T) {

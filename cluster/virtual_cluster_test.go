@@ -22,6 +22,9 @@ type virtualCluster struct {
 // advances only when all goroutines wait.
 func virtual(t *testing.T, logStore string, nodes int, change func(*Config), test func(*virtualCluster)) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("runs a cluster")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		test(onMemoryNetwork(t, logStore, nodes, func(c *Config) {
 			c.unbuffered = true

@@ -58,6 +58,9 @@ type fieldTest struct {
 }
 
 func startFieldNode(t *testing.T) fieldNode {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	const password = "the password of this test"
 	f := fieldTest{T: t}
 	fixture.WithoutCredentials(t)

@@ -18,6 +18,9 @@ import (
 
 // stoppedNodeDir returns a data directory with two ready messages. The second one is only in the log.
 func stoppedNodeDir(t *testing.T, kind logstore.Kind) string {
+	if testing.Short() {
+		t.Skip("runs a node")
+	}
 	dir := t.TempDir()
 	restoreSays(t, 0, "1 ready", changedBackup(t, func(*store.Batch) {}), "--data-dir", dir, "--log-store", string(kind))
 	log, err := logstore.Open(filepath.Join(dir, "log"), kind, logstore.Options{SegmentBytes: 1 << 16, Fatal: func(err error) { t.Error(err) }})
