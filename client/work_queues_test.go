@@ -60,17 +60,29 @@ func (t *tally) job(_ context.Context, d client.Delivery) error {
 	return nil
 }
 
+// A queue loses turns while the node responds slowly, so TestQueuesTakeTurns checks the order in
+// virtual time. Here, each job keeps its queue full until all queues have had a turn.
 func slotsAreShared(s *scene) {
 	t := tally{takes: 300 * time.Millisecond}
-	s.runUntilEmpty(client.WorkerOptions{Concurrency: 4}, s.handlers(client.QueueSettings{}, t.job, 12, 12, 0, 12, 12)...)
-	if len(t.order) != 48 || t.most != 4 {
-		s.Fatalf("%d jobs, and %d at a time", len(t.order), t.most)
-	}
-	for _, queue := range "0134" {
-		if !strings.ContainsRune(t.order[:24], queue) {
-			s.Errorf("queue %c has had no turn in the first half of %s", queue, t.order)
+	var refills atomic.Int64
+	job := func(ctx context.Context, d client.Delivery) error {
+		err := t.job(ctx, d)
+		if !t.hasSeen("0", "1", "3", "4") {
+			refills.Add(1)
+			_, err = s.Send(ctx, s.q+"-"+d.Body, client.Message{Body: d.Body})
 		}
+		return err
 	}
+	s.runUntilEmpty(client.WorkerOptions{Concurrency: 4}, s.handlers(client.QueueSettings{}, job, 8, 8, 0, 8, 8)...)
+	if len(t.order) != 32+int(refills.Load()) || t.most != 4 {
+		s.Errorf("%d jobs with %d refills, and %d at a time", len(t.order), refills.Load(), t.most)
+	}
+}
+
+func (t *tally) hasSeen(bodies ...string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !slices.ContainsFunc(bodies, func(body string) bool { return !strings.Contains(t.order, body) })
 }
 
 // A busy machine can make a queue seem empty for a moment, so one job can overtake.
