@@ -147,6 +147,7 @@ type hinderedNode struct {
 	slow                            sync.RWMutex // while it is locked, writes get no results and reads wait
 	merged, polls, reads            atomic.Int64 // operations, receives and reads at the leader so far
 	patient                         atomic.Int64 // operations that nobody has waited for
+	overdue                         atomic.Int64 // reads that have lasted for the longest wait
 	distant, stateless              atomic.Bool
 	open, asked                     atomic.Int64 // receives in progress, and the messages that they ask for
 	onePoll                         atomic.Bool  // its leader rejects the next long poll that overlaps another
@@ -237,7 +238,12 @@ func (n *hinderedNode) Read(ctx context.Context, q *fsmpb.Query) (*fsmpb.QueryRe
 	}
 	n.slow.RLock()
 	defer n.slow.RUnlock()
-	return n.Node.Read(ctx, q)
+	began := time.Now()
+	result, err := n.Node.Read(ctx, q)
+	if time.Since(began) >= fsm.MaxWait-time.Second { // the server can subtract the time that it has used
+		n.overdue.Add(1)
+	}
+	return result, err
 }
 
 // rig is a server of the real node, with the token of an admin.

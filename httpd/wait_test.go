@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/fastqueue/fastqueue/cluster"
 	"github.com/fastqueue/fastqueue/fsm"
@@ -31,9 +30,9 @@ func TestWaits(t *testing.T) {
 // endingEarly fails a test in which a wait has used all its time. The response would be the same as after a wake-up.
 func endingEarly(test func(*rig)) func(*rig) {
 	return func(r *rig) {
-		began := time.Now()
-		if test(r); time.Since(began) >= fsm.MaxWait {
-			r.t.Error("a wait was not ended by its event")
+		test(r)
+		if n := r.node.overdue.Load(); n > 0 {
+			r.t.Errorf("%d waits were not ended by their event", n)
 		}
 	}
 }
