@@ -12,6 +12,10 @@ import (
 
 const allNodes = -1
 
+// logMarker is the file in which a log store notes its end. No write waits for a sync of it, so its
+// loss does not show that the power failed at an interesting moment.
+const logMarker = "synced"
+
 // powerLoss cuts the power of nodes during a sync, so that some data is not synced.
 type powerLoss struct {
 	diskFault
@@ -65,6 +69,7 @@ func (f powerLoss) Inject(ctx context.Context, s *Scene) (Evidence, error) {
 func someLoss(s *Scene) faultfs.Loss {
 	loss := faultfs.Loss{Tear: s.Random.IntN(2) == 0, KeepNames: s.Random.IntN(2) == 0, Seed: s.Random.Uint64()}
 	loss.KeepNames = loss.KeepNames && !s.Short
+	loss.Uncounted = logMarker
 	return loss
 }
 

@@ -15,6 +15,7 @@ type Loss struct {
 	KeepNames bool   // created, renamed and deleted names survive
 	Tear      bool   // a random part of the unsynced pages survives
 	Seed      uint64 // selects that part
+	Uncounted string // name of a file that is rarely synced by design. It is reverted, but Lost leaves it out
 }
 
 // Lost counts what Crash has reverted.
@@ -65,6 +66,9 @@ func (d *Disk) revert(loss Loss) (lost Lost, err error) {
 		bytes, err := c.restore(path, chance)
 		if err != nil {
 			return lost, err
+		}
+		if filepath.Base(path) == loss.Uncounted {
+			continue
 		}
 		if len(c.pages) > 0 {
 			lost.Files++

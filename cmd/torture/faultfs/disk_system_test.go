@@ -253,3 +253,22 @@ func TestSystemPowerOffStopsWrites(t *testing.T) {
 		t.Errorf("%q, %v", b, err)
 	}
 }
+
+func TestSystemUncountedFileIsRevertedToo(t *testing.T) {
+	t.Parallel()
+	d := openDisk(t, Options{})
+	for _, name := range []string{"marker", "log"} {
+		f := create(t, filepath.Join(d.Path(), name))
+		_, err := f.WriteString(name)
+		if err := errors.Join(err, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lost, err := d.Crash(Loss{KeepNames: true, Uncounted: "marker"})
+	if err != nil || lost.Files != 1 || lost.Bytes != int64(len("log")) {
+		t.Errorf("%+v, %v; want only the bytes of the log", lost, err)
+	}
+	if b, err := os.ReadFile(filepath.Join(d.Path(), "marker")); err != nil || len(b) != 0 {
+		t.Errorf("the marker has %q, %v", b, err)
+	}
+}
