@@ -95,6 +95,7 @@
 //     step_redo.go reruns what an operator names, step_try.go counts the tries of a step, and
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
+//     step_signal_shared.go lets a job and its replacement share the signals for their key.
 //   - Children: step_link.go finds them, step_call_again.go revives them, and step_list.go tells
 //     parents and children of a purge.
 //   - Trusted issuers: issuer.go grants permissions to their tokens.

@@ -38,7 +38,7 @@ func (m *message) isReplaced() bool { return m.replacedBy != 0 && !m.hasSteps() 
 
 // irreplaceable returns an error if a new message must not replace an older one, which can be nil.
 func irreplaceable(q *queue, older *message, n *fsmpb.NewMessage) *fsmpb.Error {
-	if older == nil || !replaces(n) || !older.hasSteps() || q.isWorkflow() {
+	if older == nil || !replaces(n) || !older.hasSteps() || older.hasOnlySharedSignals() || q.isWorkflow() {
 		return nil
 	}
 	return &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number}

@@ -34,6 +34,9 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m)
 	}
+	if m.shared > 0 && m.waitsFor != 0 && c.ends() {
+		s.leaveSharedSignals(c.from, m)
+	}
 	if c.from.rec.Draining == m.number && (c.ends() || c.moves()) {
 		c.from.rec.Draining = 0
 	}

@@ -97,6 +97,11 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 			searched = m.weight()
 		}
 	}
+	if err == nil && m.received != 0 && r.Wait.GetKind() == fsmpb.StepKind_SIGNAL {
+		if newer, ok := s.sharingReplacement(q, &m); ok {
+			searched += newer.stepWeight()
+		}
+	}
 	switch {
 	case byID && r.Wait != nil, len(r.Redo) > 0 && (!byID || r.Dead), (r.Restart != nil || r.Stopped) && (byID || by == nil):
 		err = reject(CodeInvalid)

@@ -184,6 +184,8 @@ func (s *speaker) commandFor(t *rapid.T, q *modelQueue, x *modelMessage) *fsmpb.
 		return s.taskCommand(t, queue)
 	case canBeReplaced && x.replacedBy == 0 && rarely(t, "replacement", 2):
 		return sendAll(queue, s.successor(t, queue, x))
+	case (x.replacedBy != 0 || x.waitsFor != 0) && rarely(t, "signal for a replaced job", 3):
+		return s.signal(t, queue, x)
 	case (x.wait != nil || x.source != "") && rarely(t, "task", 8):
 		return s.taskCommand(t, queue)
 	case x.replacedBy != 0 && rarely(t, "short retention", 12):

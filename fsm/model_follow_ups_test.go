@@ -166,7 +166,7 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate
 		}
-		if older != nil && older.hasSteps() && !isSecond && !to.isWorkflow() {
+		if older.blocksReplacement() && !isSecond && !to.isWorkflow() {
 			return i, &fsmpb.Error{Code: CodeKeyTaken}
 		}
 		keys[name] = true

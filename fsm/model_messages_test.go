@@ -47,7 +47,7 @@ func (m *model) send(by *modelCaller, q *modelQueue, messages []*fsmpb.NewMessag
 			continue
 		}
 		set, err := m.setToJoin(by, n.Set, parent)
-		if older != nil && older.hasSteps() && !q.isWorkflow() {
+		if older.blocksReplacement() && !q.isWorkflow() {
 			err = &fsmpb.Error{Code: CodeKeyTaken}
 		}
 		if err == nil {

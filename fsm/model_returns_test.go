@@ -55,6 +55,11 @@ func (m *model) returnOne(by *modelCaller, q *modelQueue, r *fsmpb.MessageReturn
 			read = x.weight()
 		}
 	}
+	if x != nil && x.receivedMS != 0 && r.Wait.GetKind() == signalEntry {
+		if next := q.sharingWith(x); next != nil {
+			read += next.weight() - len(next.content)
+		}
+	}
 	defer func() {
 		m.warnings = nil
 		if code != "busy" {

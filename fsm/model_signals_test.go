@@ -25,7 +25,7 @@ func (m *model) signalOnce(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessag
 	if first == nil || bytes.Equal(first.hash, k.RequestHash) {
 		return m.onceForKey(by.id, q, k, apply)
 	}
-	_, x, code := m.toSignal(q, c.Job)
+	_, x, code := m.toSignal(q, c)
 	m.note("the key of a signal is used for another job", x != nil && x.number != first.result.GetSignalled())
 	switch {
 	case code != "":
@@ -59,7 +59,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 	if c.Name == "" {
 		return coded(CodeInvalid), false
 	}
-	q, x, code := m.toSignal(named, c.Job)
+	q, x, code := m.toSignal(named, c)
 	if code != "" {
 		return coded(code), false
 	}
@@ -71,6 +71,7 @@ func (m *model) signal(by *modelCaller, named *modelQueue, c *fsmpb.SignalMessag
 	if c.Job.Key == "" && x.sender != by.id {
 		e.VoidIn = m.closedSources(by, fsmpb.Verb_MANAGE, x)
 	}
+	e.Shared = m.level >= 5 && x.waitsFor != 0 && c.Job.Key != ""
 	known := x.signalWith(c.IdempotencyKey)
 	reachesMore := slices.ContainsFunc(known.GetVoidIn(), func(in string) bool { return !slices.Contains(e.VoidIn, in) })
 	if known != nil && !reachesMore && known.VoidMs == 0 && (counts(known) || !counts(e)) {
@@ -132,14 +133,17 @@ func (m *model) newSignal(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessage
 }
 
 // toSignal finds a job in q or among its dead letters, or returns an error code.
-func (m *model) toSignal(q *modelQueue, r *fsmpb.Receipt) (*modelQueue, *modelMessage, string) {
+func (m *model) toSignal(q *modelQueue, c *fsmpb.SignalMessage) (*modelQueue, *modelMessage, string) {
+	r := c.Job
 	byKey := r.Key != ""
 	if byKey && q.settings.DeduplicatePerGroup != 0 && r.Group == "" {
 		return nil, nil, CodeInvalid
 	}
 	if x := m.unfinished(q, r); x != nil {
 		if running := q.find(x.waitsFor); running != nil && byKey && (running.hasSteps() || m.level >= 4) {
-			x = running
+			if !m.shares(running, x, c) {
+				x = running
+			}
 		}
 		return q, x, ""
 	}

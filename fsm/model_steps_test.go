@@ -222,6 +222,7 @@ func (m *model) beginWait(by *modelCaller, q *modelQueue, x *modelMessage, r *fs
 	})
 	m.note("a stop wins against a later signal", stops && !hasCome && slices.ContainsFunc(x.held, w.endsWith))
 	m.note("a new signal wins against a stop", hasCome && stops)
+	hasCome = hasCome || !stops && m.takeShared(q, x, w)
 	if w.kind == callEntry && !stops {
 		err := m.call(by, q, x, r.Wait)
 		if err.GetCode() == CodeQueueFull && r.Wait.Postpone {

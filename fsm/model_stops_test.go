@@ -38,7 +38,7 @@ func (m *model) stopMessage(by *modelCaller, named *modelQueue, c *fsmpb.SignalM
 	if len(c.Value) > 256 {
 		return coded(CodeInvalid), false
 	}
-	q, x, code := m.toSignal(named, c.Job)
+	q, x, code := m.toSignal(named, c)
 	isOwn := x != nil && x.sender == by.id && x.key != ""
 	if err := by.lacks(fsmpb.Verb_MANAGE, c.Queue); err != nil && c.Job.Key == "" && !isOwn {
 		return err, false

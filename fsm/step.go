@@ -93,6 +93,9 @@ func (s *state) appendStep(q *queue, m *message, e *fsmpb.Step) {
 	if m.entries++; e.Kind == fsmpb.StepKind_SIGNAL {
 		m.signals++
 		m.holdSignal()
+		if e.Shared {
+			m.shared++
+		}
 		if e.Sent > 0 {
 			m.hasSends, m.kept = true, true
 		}

@@ -53,7 +53,7 @@ func (s *state) onceForJob(by *caller, q *queue, c *fsmpb.SignalMessage, apply f
 	if first == nil || bytes.Equal(first.RequestHash, k.RequestHash) {
 		return s.once(by, q, k, apply)
 	}
-	in, m, err := s.toSignal(q, c.Job)
+	in, m, err := s.toSignal(q, c)
 	switch signalled := s.recall(answer{encoded: first.Result}, 0).GetSignalled(); {
 	case signalled == 0: // another kind of request has used it
 		return rejected(CodeKeyReused)
@@ -99,7 +99,7 @@ func (s *state) signal(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.
 	if !isValidStep(c.Name, c.Value) || !isID(c.Job) && !isKey(c.Job) {
 		return rejected(CodeInvalid)
 	}
-	q, m, err := s.toSignal(named, c.Job)
+	q, m, err := s.toSignal(named, c)
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
@@ -112,6 +112,7 @@ func (s *state) signal(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.
 	}
 	e := s.newSignal(by, named, q, c)
 	e.VoidIn = s.closedSources(by, verb, &m)
+	e.Shared = m.waitsFor != 0 && isKey(c.Job) && s.hasLevel(sharedSignalsLevel)
 	result := &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.number}}
 	switch known := s.stepNamed(q, &m, indexName(e)); {
 	case known == nil || known.VoidMs != 0 || known.HiddenMs != 0 && e.HiddenMs == 0:
@@ -173,13 +174,15 @@ func (m *message) isWokenBy(signal *fsmpb.Step) bool {
 }
 
 // toSignal finds a job that has not finished. It may be dead, also in the dead-letter queue, because a retry can still use the signal.
-func (s *state) toSignal(q *queue, r *fsmpb.Receipt) (*queue, message, *fsmpb.Error) {
+func (s *state) toSignal(q *queue, c *fsmpb.SignalMessage) (*queue, message, *fsmpb.Error) {
+	r := c.Job
 	if isKey(r) && q.rec.Settings.GetDeduplicatePerGroup() != 0 && r.Group == "" {
 		return nil, message{}, reject(CodeKeyWithoutGroup)
 	}
 	if m, ok := s.unfinished(q, r); ok {
 		older, ok := s.stored(q, m.waitsFor)
-		if ok && isKey(r) && (older.hasSteps() || s.hasLevel(WorkflowLevel)) { // the newer job waits for the end of this one
+		isForOlder := ok && isKey(r) && (older.hasSteps() || s.hasLevel(WorkflowLevel))
+		if isForOlder && !s.sharesSignal(q, &older, &m, c) { // the newer job waits for the end of this one
 			m = older
 		}
 		return q, m, nil

@@ -51,6 +51,7 @@ type control struct {
 	restarts   uint32
 	held       uint16 // its newest signals, which no run may see yet (see step_stop_order.go)
 	late       uint16 // those of them that came after its stop
+	shared     uint16 // its signals that an older job can take (see step_signal_shared.go)
 	stop       stopState
 
 	stoppable bool // a stop can end its wait
@@ -77,7 +78,7 @@ func (w *workflow) waitsForName(name string) bool {
 func (c *control) appendControl(b []byte) []byte {
 	hasSources := c.firstSource != "" || c.voidIn != ""
 	flags := uint64(c.stop) | bitIf(c.stoppable, 1<<2) | bitIf(c.timedOut, 1<<3) | bitIf(c.mustEnd, 1<<4) |
-		bitIf(c.hasSends, 1<<5) | bitIf(c.once, 1<<6) | bitIf(hasSources, 1<<7)
+		bitIf(c.hasSends, 1<<5) | bitIf(c.once, 1<<6) | bitIf(hasSources, 1<<7) | uint64(c.shared)<<8
 	for _, v := range [...]uint64{flags, uint64(c.deadlineMS), uint64(c.restarts), uint64(c.held), uint64(c.late)} {
 		b = binary.AppendUvarint(b, v)
 	}
@@ -96,7 +97,7 @@ func (c *control) cutControl(b []byte) (rest []byte, ok bool) {
 	has := func(bit int) bool { return v[0]&(1<<bit) != 0 }
 	*c = control{
 		stop: stopState(v[0] & 3), deadlineMS: int64(v[1]), restarts: uint32(v[2]),
-		held: uint16(v[3]), late: uint16(v[4]),
+		held: uint16(v[3]), late: uint16(v[4]), shared: uint16(v[0] >> 8),
 		stoppable: has(2), timedOut: has(3), mustEnd: has(4), hasSends: has(5), once: has(6),
 	}
 	if has(7) {

@@ -52,7 +52,7 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 	if len(c.Value) > MaxStopReasonBytes || !isID(c.Job) && !isKey(c.Job) {
 		return rejected(CodeInvalid)
 	}
-	q, m, err := s.toSignal(named, c.Job)
+	q, m, err := s.toSignal(named, c)
 	if forbidden := s.lacksManage(by, named, &m); forbidden != nil && isID(c.Job) {
 		if err != nil || s.content(q, m.number).Sender != by.id || s.content(q, m.number).Key == "" {
 			return &fsmpb.Result{Error: forbidden}

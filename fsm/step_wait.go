@@ -25,6 +25,8 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 		kind = noWait
 	case takesStop:
 		kind, isStopped = noWait, true
+	case w.Kind == fsmpb.StepKind_SIGNAL && s.takeSharedSignal(q, m, w):
+		kind = noWait
 	case kind == onChildren:
 		s.clearReusedSetOfChildren(q, m, w)
 		if err = s.call(by, q, m, w); m.open == 0 { // its failed children have succeeded after all

@@ -28,13 +28,14 @@ func (v *queueVerifier) steps(m *message) {
 		}
 		if e.Kind == fsmpb.StepKind_SIGNAL {
 			found.signals++
+			found.shared += uint16(bitIf(e.Shared, 1))
 			found.signalBytes += uint32(sizeOfStep(e))
 		} else {
 			found.stepBytes += uint32(sizeOfStep(e))
 		}
 	}
 	fits := found.signals == m.signals && found.signalBytes == m.signalBytes && found.stepBytes == m.stepBytes && found.buckets == m.buckets
-	v.must(fits && int(m.seen)+int(m.held) <= int(m.signals) && m.late <= m.held && m.cause <= m.entries, m, "has a state that does not fit its steps")
+	v.must(fits && found.shared == m.shared && int(m.seen)+int(m.held) <= int(m.signals) && m.late <= m.held && m.cause <= m.entries, m, "has a state that does not fit its steps")
 	for bucket, want := range names {
 		if want != nil {
 			v.must(v.has(&v.reached.steps, store.StepKey(v.id, m.number, store.NameSlot(bucket)), want), m, "has lost the names of its steps")

@@ -116,6 +116,7 @@ type Step struct {
 	Ends          StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"` // of a stop: SLEEP, SIGNAL, CALL or RESTART
 	VoidIn        []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`            // sources on which its author had no permission. See fsm/source_right.go
 	Sender        *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                   // of a signal that was a send: as in Message
+	Shared        bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                         // of a signal. See fsm/step_signal_shared.go
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +324,13 @@ func (x *Step) GetSender() uint64 {
 		return *x.Sender
 	}
 	return 0
+}
+
+func (x *Step) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
 }
 
 // Parent is the job that waits for a child.
@@ -941,7 +949,7 @@ var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xca\x06\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xe8\x06\n" +
 	"\x04Step\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x03R\x04kind\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x03R\x04name\x12\x1a\n" +
@@ -969,7 +977,8 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x04sent\x18\x16 \x01(\rB\x04\x88\xb5\x18\x04R\x04sent\x121\n" +
 	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x04R\x04ends\x12\x1d\n" +
 	"\avoid_in\x18\x18 \x03(\tB\x04\x88\xb5\x18\x05R\x06voidIn\x12!\n" +
-	"\x06sender\x18\x19 \x01(\x04B\x04\x88\xb5\x18\x05H\x01R\x06sender\x88\x01\x01B\r\n" +
+	"\x06sender\x18\x19 \x01(\x04B\x04\x88\xb5\x18\x05H\x01R\x06sender\x88\x01\x01\x12\x1c\n" +
+	"\x06shared\x18\x1a \x01(\bB\x04\x88\xb5\x18\x05R\x06sharedB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"x\n" +
 	"\x06Parent\x12\x1a\n" +

@@ -48,6 +48,18 @@ func (m *Step) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Shared {
+		i--
+		if m.Shared {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd0
+	}
 	if m.Sender != nil {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(*m.Sender))
 		i--
@@ -860,6 +872,9 @@ func (m *Step) SizeVT() (n int) {
 	}
 	if m.Sender != nil {
 		n += 2 + protohelpers.SizeOfVarint(uint64(*m.Sender))
+	}
+	if m.Shared {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1802,6 +1817,26 @@ func (m *Step) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.Sender = &v
+		case 26:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Shared", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Shared = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
