@@ -219,29 +219,40 @@ a new --deduplication-window applies to later sends. Only a new queue can get --
 }
 
 func newQueuePauseCommand() *cobra.Command {
-	return cli.NewAPICommand(&cobra.Command{
+	var many prefixFlags
+	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "pause QUEUE",
 		Short: "Pause a queue, so that consumers receive no messages",
 		Long: `Pause a queue, so that consumers receive no messages. Messages that are leased already can be finished, and producers can
 continue to send messages.`,
-		Example: "  fastqueue queue pause jobs",
-		Args:    cobra.ExactArgs(1),
+		Example: `  fastqueue queue pause jobs
+  fastqueue queue pause --prefix ads. --dry-run`,
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		if len(args) == 0 {
+			return many.setPaused(c, api, true, "Paused")
+		}
 		if _, err := api.UpdateQueue(c.Context(), args[0], client.QueueUpdate{Paused: new(true)}); err != nil {
 			return fmt.Errorf("pause queue %s: %w", args[0], err)
 		}
 		c.PrintErrf("Paused the queue %s. To continue: fastqueue queue resume %s\n", args[0], args[0])
 		return nil
 	})
+	many.add(c)
+	return c
 }
 
 func newQueueResumeCommand() *cobra.Command {
-	return cli.NewAPICommand(&cobra.Command{
-		Use:     "resume QUEUE",
-		Short:   "Resume a paused queue",
-		Example: "  fastqueue queue resume jobs",
-		Args:    cobra.ExactArgs(1),
+	var many prefixFlags
+	c := cli.NewAPICommand(&cobra.Command{
+		Use:   "resume QUEUE",
+		Short: "Resume a paused queue",
+		Example: `  fastqueue queue resume jobs
+  fastqueue queue resume --prefix ads.`,
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
+		if len(args) == 0 {
+			defer cli.NoteClusterPause(c, api)
+			return many.setPaused(c, api, false, "Resumed")
+		}
 		if _, err := api.UpdateQueue(c.Context(), args[0], client.QueueUpdate{Paused: new(false)}); err != nil {
 			return fmt.Errorf("resume queue %s: %w", args[0], err)
 		}
@@ -249,6 +260,8 @@ func newQueueResumeCommand() *cobra.Command {
 		cli.NoteClusterPause(c, api)
 		return nil
 	})
+	many.add(c)
+	return c
 }
 
 func newQueuePurgeCommand() *cobra.Command {
@@ -278,18 +291,27 @@ func newQueuePurgeCommand() *cobra.Command {
 
 func newQueueDeleteCommand() *cobra.Command {
 	var yes, ifEmpty bool
+	var many prefixFlags
 	c := cli.NewAPICommand(&cobra.Command{
 		Use:   "delete QUEUE",
 		Short: "Delete a queue and its messages",
+		Long: `Delete a queue and its messages.
+
+With --prefix, the command lists the queues and topics that it will delete, and asks you to type the prefix. Schedules and
+other queues that need one of them stay, and can no longer send to it.`,
 		Example: `  fastqueue queue delete jobs
   fastqueue queue delete jobs --yes
-  fastqueue queue delete jobs --if-empty`,
-		Args: cobra.ExactArgs(1),
+  fastqueue queue delete jobs --if-empty
+  fastqueue queue delete --prefix ads. --dry-run`,
 	}, nil, func(c *cobra.Command, api *client.Client, args []string) error {
 		remove := api.DeleteQueue
 		if ifEmpty {
 			remove = api.DeleteQueueIfEmpty
-		} else if !yes {
+		}
+		if len(args) == 0 {
+			return many.delete(c, api, yes || ifEmpty, func(name string) error { return remove(c.Context(), name) })
+		}
+		if !yes && !ifEmpty {
 			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
 				return err
 			}
@@ -301,6 +323,7 @@ func newQueueDeleteCommand() *cobra.Command {
 		return nil
 	})
 	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and do not ask for confirmation")
+	many.add(c)
 	cli.AddYesFlag(c, &yes)
 	return c
 }
