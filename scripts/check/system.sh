@@ -105,7 +105,7 @@ step_libraries() {
 
 # Runs the examples of the guides.
 step_manual() {
-  locked need openssl haproxy
+  locked need openssl haproxy jq
   need_libraries
   system_tests . "$own_step_names" systemtest/manual
 }
