@@ -18,7 +18,8 @@ import (
 	"github.com/fastqueue/fastqueue/systemtest/harness"
 )
 
-// TestSystemCeleryGuide runs all examples of docs/celery.md, with the queues and the key that it creates.
+// TestSystemCeleryGuide runs all examples of docs/celery.md and docs/celery-from-redis.md, with the
+// queues and the key that the first one creates.
 func TestSystemCeleryGuide(t *testing.T) {
 	t.Parallel()
 	guide := fixture.RepositoryFile(t, "docs/celery.md")
@@ -49,7 +50,16 @@ add.apply_async((1, 1), task_id="later", countdown=3600)
 add.apply_async((1, 2), task_id="done").get(60)
 add.apply_async((1, "x"), task_id="failed").get(60, propagate=False)
 add.app.control.revoke("revoked", reply=True, limit=1, timeout=60)`))
-	finish(t, s.start(t, s.dir, "sh", "-c", `"$0" -m celery --app shop --broker "$1" inspect revoked --json --timeout 60 -d old@shop >revoked.json`, celeryPython(t), redis))
+	steps := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(fixture.RepositoryFile(t, "docs/celery-from-redis.md"), -1)
+	if len(steps) != 4 {
+		t.Fatalf("the guide for the move has %d blocks of commands, want 4", len(steps))
+	}
+	step := func(commands string) string {
+		path := "PATH=" + filepath.Dir(celeryPython(t)) + ":" + os.Getenv("PATH")
+		return finish(t, s.start(t, s.dir, "env", path, "REDIS_URL="+redis, "sh", "-ec", commands))
+	}
+	// With a destination, the command ends at the first reply, so it can wait longer for a slow worker.
+	step(strings.Replace(steps[1][1], "--timeout 10", "--timeout 60 --destination old@shop", 1))
 	stop(t, old)
 	finish(t, onRedis("-c", `from shop import add
 add.apply_async((2, 2), task_id="zipped", compression="zlib", priority=6)
@@ -57,8 +67,11 @@ add.AsyncResult("revoked").forget()
 add.apply_async((3, 3), task_id="revoked")
 (add.s(1, 2) | add.s(3).set(task_id="chained")).delay()`))
 
-	finish(t, s.python("move_tasks.py", redis, "celery"))
-	finish(t, s.python("move_results.py", redis))
+	if got := step(steps[0][1]); !strings.Contains(got, "Tasks that would move: 4.") {
+		t.Errorf("the dry run printed %q", got)
+	}
+	step(steps[2][1])
+	step(steps[3][1])
 	s.write("settings.py", "") // the move has ended
 	moved := map[string]string{}
 	for _, m := range s.messages(t, "celery", client.Filter{}) {
@@ -80,11 +93,29 @@ print(*(repr(app.AsyncResult(id).get(60, propagate=False))[:9] for id in ("done"
 	stop(t, worker)
 }
 
-// startRedis returns the URL of a new server. Debian's redis-check-rdb is the server if it is called by that name.
-func (s *shop) startRedis() string {
+// TestSystemCeleryMove runs the library's tests that need Redis.
+func TestSystemCeleryMove(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	pipInstall(t, dir, released(t, wheelName)+"[celery]", "pytest", "redis",
+		"--constraint", repository+"/sdk/python/requirements-dev.txt",
+		"--constraint", repository+"/systemtest/libraries/testdata/celery_shop/requirements.txt")
+	linkRedis(t, dir)
+	must(t, os.Symlink(harness.Program(t), dir+"/fastqueue"))
+	must(t, os.CopyFS(dir+"/tests", os.DirFS(repository+"/sdk/python/redis_tests")))
+	run(t, dir, "env", "PATH="+dir+":"+os.Getenv("PATH"), "venv/bin/pytest", "--quiet", "tests")
+}
+
+// linkRedis puts redis-server into a folder. Debian's redis-check-rdb is the server if it is called by that name.
+func linkRedis(t *testing.T, dir string) {
 	binary, err := exec.LookPath("redis-check-rdb")
-	must(s.t, err)
-	must(s.t, os.Symlink(binary, s.dir+"/redis-server"))
+	must(t, err)
+	must(t, os.Symlink(binary, dir+"/redis-server"))
+}
+
+// startRedis returns the URL of a new server.
+func (s *shop) startRedis() string {
+	linkRedis(s.t, s.dir)
 	address, err := nodes.FreeAddress()
 	must(s.t, err)
 	host, port, _ := net.SplitHostPort(address)
