@@ -7,12 +7,13 @@
 #   scripts/compare/libraries/celery.sh chord --tasks 100000 --rounds 1
 #   scripts/compare/libraries/celery.sh worker                the rate of a worker that stores results, and the cost of a task
 #   scripts/compare/libraries/celery.sh idle                  what 100 idle workers cost the nodes of FastQueue
+#   scripts/compare/libraries/celery.sh move                  the CPU time and memory of a move from Redis
 #
 # Celery's source package and all other files are in a temporary folder. FASTQUEUE_PROGRAM names a program that is built already.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 tree=$here/../../..
-[[ ${1:-} =~ ^(tests|chord|worker|idle)$ ]] || { echo "usage: $0 tests|chord|worker|idle [OPTION...]" >&2; exit 2; }
+[[ ${1:-} =~ ^(tests|chord|worker|idle|move)$ ]] || { echo "usage: $0 tests|chord|worker|idle|move [OPTION...]" >&2; exit 2; }
 redis=$(command -v redis-server || command -v redis-check-rdb) || { echo "install redis-tools or redis-server" >&2; exit 1; }
 
 folder=$(mktemp -d --tmpdir="${TMPDIR:-/var/tmp}")
