@@ -20,14 +20,14 @@ from kombu.utils.url import maybe_sanitize_url
 
 from .._client import Queue
 from .._errors import AuthError, FastQueueError, InvalidError, NotFoundError, WaitTimeoutError, invalid, is_temporary
-from .._message import entry
+from .._message import MAX_MESSAGE_BYTES, entry
 from .._net._calls import Call
 from .._operations import wait_for
 from .._queue_settings import QueueSettings
 from . import _cluster, _room
 from ._chord_log import number_of
 from ._chords import ChordBackend
-from ._envelope import LONGEST_DELAY
+from ._envelope import LONGEST_DELAY, unescaped
 from ._waiting import Meta
 
 _QUEUE = "celery.results"  # the console and the alerts know this end of a name
@@ -115,6 +115,8 @@ class Backend(ChordBackend, BaseBackend):
         encoded = self.encode(value)
         attributes = {} if isinstance(encoded, str) else {"base64": "true"}
         body = encoded if isinstance(encoded, str) else base64.b64encode(encoded).decode()
+        if len(body) > MAX_MESSAGE_BYTES and self.content_type == "application/json":
+            body = unescaped(body)
         try:
             fields = entry(body, {"key": key, "attributes": attributes or None})
         except FastQueueError as error:

@@ -9,12 +9,12 @@ from urllib.parse import unquote, urlsplit
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import AuthError, FastQueueError, invalid
+from .._errors import AuthError, FastQueueError, InvalidError, invalid
 from .._net._calls import Api, log
 from .._operations import Sent
 from .._queue_settings import QueueSettings
 from .._settings import ClientOptions, Settings
-from . import _key_prefix
+from . import _envelope, _key_prefix
 
 SCHEMES = {"fastqueue": "http", "fastqueues": "https"}
 
@@ -23,6 +23,10 @@ _WORKER_RETRY_SECONDS = 120
 _CONNECT_SECONDS = 3  # then Celery logs the error, looks for a signal to stop, and tries again
 _LONGEST_NAME = 80
 _NOT_ALLOWED = re.compile(r"[^A-Za-z0-9_.-]")
+_LEASE_ADVICE = (
+    " Workers renew their leases while tasks run. So that an outage of the cluster starts no task twice, "
+    'set "lease_time" to twice the longest outage.'
+)
 
 _is_worker = False
 _warned: set[str] = set()
@@ -51,7 +55,8 @@ def _warn_once(text: str, *values: str) -> None:
 
 def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
     for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"}):
-        _warn_once('The transport option "%s" has no effect with FastQueue.', name)
+        advice = _LEASE_ADVICE if name == "visibility_timeout" and "lease_time" in known else ""
+        _warn_once('The transport option "%s" has no effect with FastQueue.%s', name, advice)
 
 
 def warn_of_ssl() -> None:
@@ -257,7 +262,12 @@ def send_if_exists(queue: Queue[str, str], entry: dict[str, Any]) -> bool:
 
 
 def _send(queue: Queue[str, str], entry: dict[str, Any]) -> Sent:
-    (sent,) = queue._api.run(queue._send_batch([entry]))
-    if isinstance(sent, FastQueueError):
-        raise sent
-    return sent
+    try:
+        (sent,) = queue._api.run(queue._send_batch([entry]))
+        if isinstance(sent, FastQueueError):
+            raise sent
+        return sent
+    except InvalidError as error:
+        if not (other := _envelope.after_rejection(entry, error)):
+            raise
+    return _send(queue, other)

@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import re
 import sys
 import threading
 from collections.abc import Callable
@@ -10,7 +11,6 @@ from functools import partial
 from typing import Any, cast
 
 from kombu import Message
-from kombu.utils import json
 
 from .._client import Queue
 from .._engine._gate import gate
@@ -21,6 +21,7 @@ from .._job import Job
 from .._net._calls import log
 from .._outcome import DELETE, UNUSED, Outcome, failure
 from .._reason import describe
+from .._shared_queue import delay_for_other_worker
 from .._worker import Assignment, Worker
 from . import _envelope, _room
 from ._prefetch import PrefetchSlots
@@ -28,6 +29,7 @@ from ._prefetch import PrefetchSlots
 _DEFAULT_PREFETCH = 1000  # for Celery's "no limit"
 _MAX_PREFETCH = 10_000  # the renewals of all leases must fit into the open writes of one stream
 _COPY_KEY = "failed:"  # marks the copy of a failed task. A body that an operator sends again has no key, so it runs
+_DJANGO_TASK = re.compile(r'\{"task": ?"[^"]+", ?"args": ?\[.*"id": ?"[0-9a-f]{20}"')
 
 
 class TaskMessage(Message):
@@ -138,12 +140,12 @@ class Consumer:
                 self._slots.resume()
 
     def next_message(self, channel: object) -> TaskMessage | None:
-        """Call it only if is_woken. A job that is no message of Celery becomes a dead letter."""
+        """Call it only if is_woken. A job that is neither from Celery nor from Django becomes a dead letter."""
         self.is_woken = False
         if (lease := self.slots.take(is_woken=True)) is None:
             return None
         try:
-            envelope = json.loads(lease.job._message["Body"])
+            envelope = _envelope.read(lease.job._message["Body"])
             message = TaskMessage(self, lease, envelope, channel)
         except Exception as error:
             self.finish(lease, end_of_foreign_message(lease.job, error))
@@ -195,6 +197,8 @@ class Consumer:
 
 
 def end_of_foreign_message(job: Job[Any], error: Exception) -> Outcome:
+    if _DJANGO_TASK.match(job._message["Body"]):
+        return Outcome(UNUSED.action, f',"DelaySeconds":{delay_for_other_worker(job.queue, "Django")}')
     log.error("Message %s in %s is dead, because it is not from Celery", job.id, job.queue)
     cause = f"{type(error).__name__}: {error}"
     return failure(f"invalid_payload: The message is not from Celery ({cause})", Dead=True)

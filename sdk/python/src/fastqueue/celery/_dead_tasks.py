@@ -10,7 +10,6 @@ from celery.app.task import Context
 from celery.exceptions import WorkerLostError
 from kombu import Message
 from kombu.serialization import prepare_accept_content
-from kombu.utils import json
 
 from .._client import Queue
 from .._errors import FastQueueError, NotFoundError
@@ -67,7 +66,7 @@ def fail_dead_tasks(app: Any, queue: Queue[str, str], seen: set[str]) -> set[str
 
 
 def _fail(app: Any, dead: dict[str, Any], death: str) -> None:
-    message = Message(accept=prepare_accept_content(app.conf.accept_content), **_envelope.unwrap(json.loads(dead["Body"])))
+    message = Message(accept=prepare_accept_content(app.conf.accept_content), **_envelope.unwrap(_envelope.read(dead["Body"])))
     request = Context(message.headers | message.decode()[2], delivery_info=message.delivery_info)
     if app.backend.get_state(request.id) not in states.READY_STATES and app.backend._claim(f"dead {death}"):
         error = WorkerLostError(f"The task is a dead letter, because its lease has expired in attempt {dead['Attempts']}.")

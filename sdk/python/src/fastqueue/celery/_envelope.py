@@ -1,19 +1,27 @@
-"""A message of kombu as the body of a job. The name and arguments of a task come first, for the console."""
+"""A message of kombu as the body of a job. The name and arguments of a task come first, for the console.
+
+The SQS interface serves the same queues, so jobs also have the fields that a worker with sqs:// needs.
+"""
 
 import base64
+import re
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from celery.utils.time import maybe_iso8601, maybe_make_aware
 from kombu.utils import json
 
-from .._message import entry
+from .._errors import InvalidError
+from .._message import MAX_MESSAGE_BYTES, entry, size
+from .._warnings import warn_once
 
 LONGEST_DELAY = 3650 * 86400
 HIGHEST_PRIORITY = 9
 
 _SHOWN = {"task": "task", "argsrepr": "args", "kwargsrepr": "kwargs", "id": "id"}  # headers, and their names in the body
+_ESCAPES = re.compile(r"(?:\\u[0-9a-f]{4}|\\\\)+")
+_BAD_GROUP = "A task is sent without its MessageGroupId, because a group must be printable text of up to 128 bytes."
 
 
 def wrap(message: Mapping[str, Any]) -> dict[str, Any]:
@@ -27,6 +35,21 @@ def wrap(message: Mapping[str, Any]) -> dict[str, Any]:
         envelope["base64"] = base64.b64encode(body.encode(errors="surrogatepass") if isinstance(body, str) else body).decode()
     kept = ("content-type", "content-encoding", "properties")
     return envelope | {name: message[name] for name in kept} | {"headers": headers}
+
+
+def read(text: str) -> dict[str, Any]:
+    """Returns the envelope in the body of a job, which can also come from sqs://."""
+    fields: dict[str, Any] = json.loads(base64.b64decode(text) if text.startswith("eyJ") else text)  # how base64 begins an object
+    properties = fields["properties"]
+    if fields.keys() & {"base64", *_SHOWN.values()}:  # without the copies for sqs://
+        fields["headers"] = {name: value for name, value in fields["headers"].items() if name not in _SHOWN}
+        if "base64" in fields:
+            fields.pop("body", None)
+    elif "delivery_tag" in properties:  # the format of kombu
+        is_base64 = properties.get("body_encoding") == "base64"
+        fields = wrap(fields | {"body": base64.b64decode(fields["body"]) if is_base64 else fields["body"]})
+    properties.pop("body_encoding", None)
+    return fields
 
 
 def unwrap(envelope: Mapping[str, Any]) -> dict[str, Any]:
@@ -44,7 +67,70 @@ def unwrap(envelope: Mapping[str, Any]) -> dict[str, Any]:
 def to_entry(envelope: Mapping[str, Any], priority: int, delay: int | None) -> dict[str, Any]:
     """The attributes let operators filter by the name or ID of a task."""
     attributes = {name: str(envelope[name]) for name in ("task", "id") if envelope.get(name)}
-    return entry(json.dumps(envelope, separators=(",", ":")), {"priority": priority or None, "delay": delay, "attributes": attributes})
+    body = _text_within(envelope, MAX_MESSAGE_BYTES - size({"MessageBody": "", "MessageAttributes": attributes}))
+    return entry(body, {"priority": priority or None, "delay": delay, "attributes": attributes, "group": _group_of(envelope)})
+
+
+def after_rejection(rejected: dict[str, Any], error: InvalidError) -> dict[str, Any] | None:
+    """Returns another entry for the same task, if the settings of its queue or an old cluster may accept that one."""
+    try:
+        envelope = read(rejected["MessageBody"])
+    except Exception:  # a result or the like
+        return None
+    other = dict(rejected)
+    if error.code == "message_too_long":
+        room = len(rejected["MessageBody"].encode()) - 1
+        if len((text := _text_within(envelope, room)).encode()) <= room:
+            other["MessageBody"] = text
+    elif "FIFO queue" in error.detail:  # like sqs://. The worker waits for an ETA itself
+        other = {"MessageGroupId": "default"} | {name: value for name, value in other.items() if name not in ("Priority", "DelaySeconds")}
+    elif "group" in error.detail.lower() and other.pop("MessageGroupId", None):
+        warn_once(f"{_BAD_GROUP} {error.detail}", _BAD_GROUP)
+    return None if other == rejected else other
+
+
+def _group_of(envelope: Mapping[str, Any]) -> str | None:
+    given = envelope["properties"].get("MessageGroupId")
+    group = "" if given is None else str(given)
+    if group.isprintable() and len(group.encode()) <= 128:
+        return group or None
+    warn_once(f"{_BAD_GROUP} It is {group[:200]!r}.", _BAD_GROUP)
+    return None
+
+
+def _text_within(envelope: Mapping[str, Any], room_bytes: int) -> str:
+    """Returns the first text that fits, or else the shortest."""
+    for text in _texts(dict(envelope)):
+        if len(text.encode()) <= room_bytes:
+            break
+    return text
+
+
+def _texts(envelope: dict[str, Any]) -> Iterator[str]:
+    """Yields ever shorter texts. Workers of 0.5 read a binary body only from "base64", and those with sqs:// only from "body"."""
+
+    def dumps(more: dict[str, Any], body_encoding: str | None) -> str:
+        properties = {name: value for name, value in envelope["properties"].items() if name != "body_encoding"}
+        properties |= {"body_encoding": body_encoding} if body_encoding else {}
+        return str(json.dumps(envelope | more | {"properties": properties}, separators=(",", ":")))
+
+    if "body" in envelope and envelope["headers"].get("compression"):  # sqs:// decompresses only bytes
+        envelope["base64"] = base64.b64encode(envelope.pop("body").encode()).decode()
+    encoding, body = ("base64", {"body": envelope["base64"]}) if "base64" in envelope else (None, {})
+    copies = body | {"headers": envelope["headers"] | {name: envelope[name] for name in ("task", "id") if name in envelope}}
+    yield dumps(copies, encoding)
+    if not encoding and (envelope["content-type"], envelope["content-encoding"]) == ("application/json", "utf-8"):
+        envelope["body"] = unescaped(envelope["body"])
+    yield unescaped(dumps(copies, encoding))
+    # A worker with sqs:// would delete a task without the copies. With an unknown encoding, it fails before that.
+    yield unescaped(dumps({"body": envelope.get("body", "-")}, "fastqueue"))
+    yield unescaped(dumps({}, None))
+
+
+def unescaped(text: str) -> str:
+    """Returns the same JSON with characters instead of escapes, of which "ж" needs 2 bytes instead of 6. Lone surrogates stay escaped."""
+    text = _ESCAPES.sub(lambda escapes: json.dumps(json.loads(f'"{escapes[0]}"'), ensure_ascii=False)[1:-1], text)
+    return text.encode(errors="backslashreplace").decode()
 
 
 def delay_of(envelope: Mapping[str, Any]) -> int | None:

@@ -24,7 +24,7 @@ _REJECTED = failure("rejected: Celery has rejected the message", Dead=True)
 
 
 def as_message(channel: object, received: dict[str, Any]) -> Message:
-    fields = _envelope.unwrap(json.loads(received["Body"]))
+    fields = _envelope.unwrap(_envelope.read(received["Body"]))
     return Message(channel=channel, delivery_tag=received["ReceiptHandle"], **fields)
 
 
@@ -41,16 +41,20 @@ class Fetched:
         return as_message(channel, received)
 
     def get(self, channel: object, queue: Queue[str, str], no_ack: bool) -> Message | None:
-        """Skips the messages that a consumer would make dead letters, and does the same to them."""
+        """Skips the messages that a consumer would return or make dead letters, and does the same to them."""
+        skipped = set[str]()
         while received := _receive(queue):
             job, tag = Job[str](queue.name, received), received["ReceiptHandle"]
             try:
                 message = as_message(channel, received)
-                outcome = end_of_copy(queue, job, json.loads(received["Body"]))
+                outcome = end_of_copy(queue, job, _envelope.read(received["Body"]))
             except Exception as error:
                 outcome = end_of_foreign_message(job, error)
             if outcome:
                 _settle(queue, tag, outcome)
+                if job.id in skipped:  # the returned messages are coming back
+                    break
+                skipped.add(job.id)
                 continue
             if not no_ack:
                 _act(queue, "ChangeMessageVisibility", ReceiptHandle=tag, VisibilityTimeout=_LEASE_SECONDS)

@@ -21,6 +21,7 @@ from .._errors import FastQueueError
 from .._job import Job
 from .._outcome import Failed, after_return
 from .._reason import decision_of
+from .._shared_queue import delay_for_other_worker
 from .._values._codec import Codec
 from ._backend import Backend
 from ._cluster import CRASHES
@@ -41,6 +42,8 @@ def handle(backend: Backend, queue_name: str, job: Job[Any]) -> object:
 
 
 def _begin(backend: Backend, queue_name: str, job: Job[Any]) -> TaskResult:
+    if isinstance(job.data, dict) and job.data.keys() >= {"content-type", "properties"}:
+        raise RetryAfter(delay_for_other_worker(job.queue, "Celery"))
     token = str(job.data.get("id", _NO_TOKEN)) if isinstance(job.data, dict) else _NO_TOKEN
     id = ResultId(queue_name, token, "" if job.key == token else job.id)
     try:
