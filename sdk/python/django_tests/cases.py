@@ -93,6 +93,12 @@ def wait_for_file(name):
 
 
 @task
+def read_when_there(name):
+    wait_for_file.call(name)
+    return int(Path(name).read_text())
+
+
+@task
 def had_connection():
     was_open = connection.connection is not None
     User.objects.count()

@@ -1,4 +1,5 @@
 import json
+import signal
 import subprocess
 from pathlib import Path
 
@@ -87,6 +88,49 @@ def test_task_that_kills_its_worker_ends(site, cases, has_limit):
     site.worker()
     assert (ended(result).status, result.errors[0].exception_class) == ("FAILED", JobFailedError)
     assert "lease_expired" in result.errors[0].traceback and notes(result.id).count("task_started RUNNING") == 3
+
+
+def pause_until_logged(cluster, worker, text):
+    try:
+        for node in cluster.nodes:
+            node.send_signal(signal.SIGSTOP)
+        assert any(text in line for line in worker.stderr)
+    finally:
+        for node in cluster.nodes:
+            node.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.parametrize(("text", "status"), [("7", "SUCCESSFUL"), ("no number", "FAILED")])
+def test_running_task_gets_its_new_lease_after_an_outage(site, cases, cluster, text, status):
+    site.queue.create(retry_delay=0)
+    worker = site.worker("--visibility-timeout", "4", stderr=subprocess.PIPE)
+    result = cases.read_when_there.enqueue(site.prefix)
+    eventually(lambda: "task_started RUNNING" in notes(result.id))
+    pause_until_logged(cluster, worker, "loses its slot")
+    eventually(lambda: result.refresh() or result.attempts > 1)
+    Path("text").write_text(text)
+    Path("text").rename(site.prefix)
+    assert ended(result).status == status
+    assert sorted(notes(result.id)) == ["task_enqueued READY", f"task_finished {status}", "task_started RUNNING"]
+    assert ended(cases.echo.enqueue("next")).return_value == "next"
+
+
+def test_async_task_that_an_outage_has_cancelled_runs_again(site, cases, cluster):
+    site.queue.create(retry_delay=0)
+    worker = site.worker("--visibility-timeout", "4", stderr=subprocess.PIPE)
+    result = cases.sleep_forever.enqueue()
+    eventually(lambda: "task_started RUNNING" in notes(result.id))
+    pause_until_logged(cluster, worker, "must end")
+    eventually(lambda: notes(result.id).count("task_started RUNNING") >= 2)
+
+
+def test_celery_task_stays_for_its_own_worker(site, cases):
+    envelope = {"task": "add", "args": "(1, 2)", "body": "[[1, 2], {}, {}]", "content-type": "application/json", "properties": {}}
+    job = site.queue.create().send(json.dumps(envelope))
+    worker = site.worker(stderr=subprocess.PIPE)
+    eventually(lambda: job.status().state in ("delayed", "dead"))
+    assert job.status().state != "dead" and not job.status().errors
+    assert any("has Celery tasks" in line for line in worker.stderr)
 
 
 def test_cancelled_task(site, cases):

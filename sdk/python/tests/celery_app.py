@@ -76,6 +76,17 @@ def make(prefix, **settings):
         while not os.path.exists(path):
             time.sleep(0.02)
 
+    @app.task(shared=False, name="until_then", bind=True, acks_late=True)
+    def until_then(self, path, how):
+        with open(path + ".runs", "a") as runs:
+            runs.write(str(self.request.retries))
+        while not os.path.exists(path):
+            time.sleep(0.02)
+        if how == "retry" and not self.request.retries:
+            raise self.retry(countdown=0)
+        if how == "fail":
+            raise ValueError("as asked")
+
     @app.task(shared=False, name="ends", acks_late=True)
     def ends(how):
         if how == "exit":

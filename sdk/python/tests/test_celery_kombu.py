@@ -1,10 +1,16 @@
 """Programs that take messages with kombu, without a worker of Celery."""
 
+import asyncio
+import sys
+from unittest.mock import Mock
+
 import pytest
 from celery import uuid
 from conftest import PATIENCE, eventually
 from kombu import Connection
 from test_celery import action, node  # noqa: F401
+
+from fastqueue import InvalidError
 
 # ruff: noqa: F811
 
@@ -54,3 +60,17 @@ def test_prefetch_count_above_1000(node, simple, stored):
     stored.send_many([message["Body"]] * 1000)
     simple.consumer.qos(prefetch_count=1001)
     assert [simple.get(timeout=PATIENCE).payload for _ in range(1001)] == ["x"] * 1001
+
+
+def test_eventlet_gets_a_warning_and_then_an_error_that_names_gevent(simple, warnings, monkeypatch):
+    """Its green threads share one thread, so the event loop of the first consumer is running when a second one starts."""
+    monkeypatch.setitem(sys.modules, "eventlet.patcher", Mock())
+    simple.put("first")
+    assert simple.get(timeout=PATIENCE).payload == "first"
+    assert warnings("--pool gevent")
+
+    async def consume():
+        simple.channel.basic_consume("second", False, print, "tag")
+
+    with pytest.raises(InvalidError, match="--pool gevent"):
+        asyncio.run(consume())

@@ -17,7 +17,7 @@ from celery.events.event import EVENT_EXCHANGE_NAME
 
 from .. import _clock as time
 from .._client import Queue
-from .._errors import FastQueueError, NotFoundError, UpgradeError, too_old
+from .._errors import FastQueueError, NotFoundError, UpgradeError, is_temporary, too_old
 from .._net._calls import Api, Call, log
 from . import _access, _cluster, _room
 from ._postponed import Postponed
@@ -34,13 +34,19 @@ _LOOK_SECONDS = 10  # between two looks for the listeners of events
 _BRIEF_SECONDS = 2  # for requests that nobody needs, and that would hold up the event loop
 
 _has_warned = False
-_commanded = -math.inf
+_commanded = _contacted = -math.inf
 
 
 def note_command() -> None:
     """A listener of events announces itself with a command, so workers look for listeners again."""
     global _commanded
     _commanded = time.monotonic()
+
+
+def note_contact() -> None:
+    """Learns that the cluster has responded to this process, so events need not wait any longer for the end of an outage."""
+    global _contacted
+    _contacted = time.monotonic()
 
 
 def warn_once(text: str) -> None:
@@ -98,6 +104,7 @@ class Bus:
         self._has_topics = False
         self._looked = -math.inf
         self._is_heard = False
+        self._outage: tuple[float, float] | None = None  # when the first and the latest event have failed
 
     def queue(self, name: str) -> Queue[str, str]:
         room = self._cluster.longest_name - len(_START)
@@ -214,8 +221,15 @@ class Bus:
         self.attempt(lambda: _room.send_or_wait(queue, _if_exists(queue, entry), is_shared_limit))
 
     def send_event(self, exchange: str, entry: dict[str, Any], is_heartbeat: bool) -> None:
-        """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them."""
+        """Events without a listener cost no write. In an outage, they are dropped, because the worker would wait for them.
+
+        Without a sign that the outage is over, the next attempt waits for as long as the outage has lasted, up to 10 seconds.
+        """
         topic, now = self.topic(exchange), time.monotonic()
+        first, latest = self._outage or (now, -math.inf)
+        if max(_contacted, _commanded) < latest and now < latest + min(latest - first, _LOOK_SECONDS):
+            return
+        self._outage = None
         api, deadline = topic._api, now + _BRIEF_SECONDS
         try:
             is_old = now - self._looked > (_LOOK_SECONDS if is_heartbeat or self._is_heard else 1)
@@ -231,5 +245,7 @@ class Bus:
                 self._explain(error)
             elif error.code != "queue_not_found":
                 log.info("An event was not sent: %s", error)
-            if error.status not in (400, 404, 413):
+            if is_temporary(error):
+                self._outage, self._looked = (first, time.monotonic()), -math.inf
+            elif error.status not in (400, 404, 413):
                 self._looked, self._is_heard = time.monotonic() + _LOOK_SECONDS, False

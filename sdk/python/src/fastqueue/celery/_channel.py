@@ -1,8 +1,10 @@
 """A channel of kombu: its consumers, and the messages that Celery has not acknowledged."""
 
+import asyncio
 import concurrent.futures
 import math
 import re
+import sys
 from collections import deque
 from collections.abc import Callable
 from functools import partial
@@ -11,13 +13,14 @@ from typing import Any
 from kombu import Message
 
 from .. import _clock as time
-from .._errors import FastQueueError, NotFoundError, UnavailableError
+from .._errors import FastQueueError, NotFoundError, UnavailableError, invalid
 from .._message import seconds
 from .._net._calls import log
 from .._outcome import UNUSED, failure
 from .._reason import describe
+from .._warnings import warn_once
 from . import _cluster, _revoked
-from ._bus import Private, note_command
+from ._bus import Private, note_command, note_contact
 from ._consumer import Consumer, TaskMessage
 from ._fetched import Fetched, as_message
 from ._listener import Listener, join
@@ -26,6 +29,7 @@ from ._routes import RoutingChannel
 
 _CLOSE_SECONDS = 10  # for the last acknowledgements
 _PUSH_SECONDS = 0.1  # for a message that is on its way to a consumer
+_EVENTLET = "FastQueue does not support eventlet: a worker gets no commands, and cannot serve a second queue. Use --pool gevent or threads."
 
 Callback = Callable[[Any], None]
 
@@ -78,6 +82,12 @@ class Channel(RoutingChannel):
 
     def _consume(self, queue: str, no_ack: bool, callback: Callback, consumer_tag: str) -> None:
         own, private = self._queue(queue), self._bus.privates.get(queue)
+        if (patcher := sys.modules.get("eventlet.patcher")) and patcher.is_monkey_patched("thread"):
+            warn_once(_EVENTLET)
+            if private and private.kind == "commands":
+                return
+            if asyncio._get_running_loop() and not (private and private.kind == "results"):  # green threads have one loop together
+                raise invalid(_EVENTLET)
         if private and private.kind != "tasks":
             self._listen(private, callback, consumer_tag)
             return
@@ -232,6 +242,7 @@ class Channel(RoutingChannel):
     def _deliver(self, message: TaskMessage, callback: Callback, no_ack: bool) -> None:
         self._held[message.delivery_tag] = message
         self.connection.delivered += 1
+        note_contact()
         if no_ack:
             self.basic_ack(message.delivery_tag)
         try:
@@ -264,6 +275,7 @@ class Channel(RoutingChannel):
     def forget(self, message: TaskMessage) -> None:
         """Makes room for another message, after a claim has failed."""
         self._held.pop(message.delivery_tag, None)
+        message.consumer.slots.finish(message.lease, None, takes_next=False)
         self._resume()
 
     def _resume(self) -> None:

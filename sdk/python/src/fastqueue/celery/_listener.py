@@ -17,6 +17,7 @@ from .._engine._gevent import start_real_thread
 from .._errors import FastQueueError
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream, Write
+from ._bus import note_contact
 
 _BUFFER = 200  # messages
 _LEASE = 30  # seconds, like the following
@@ -155,6 +156,8 @@ class Listener:
                 self.leave(None)
             now = time.monotonic()
             self._attentive_since = min(self.attentive_since(), now) if stream.is_subscribed() else math.inf
+            if self._attentive_since == now:  # it has just subscribed
+                note_contact()
             self._stepped = now
             stream.check(now)
             if now >= self._stopped:

@@ -7,18 +7,18 @@ from typing import Any
 
 from .. import _clock as time
 from .._engine._gate import gate
+from .._engine._lasting import LastingSlots
 from .._engine._lease import Lease
-from .._engine._slots import _SETTLE_TIME, Slots, _is_gone
+from .._engine._slots import _SETTLE_TIME, _is_gone
 from .._errors import FastQueueError
 from .._net._calls import log
-from .._outcome import DELETE, Outcome, not_begun
+from .._outcome import DELETE, not_begun
 from . import _cluster
 
-_MAX_ENDED_LATE = 1000
 _UNCONFIRMED = "Unconfirmed"  # replaces Confirm in a message, so that take does not confirm it
 
 
-class PrefetchSlots(Slots):
+class PrefetchSlots(LastingSlots):
     """A job that Celery has taken keeps its lease, but may begin only after `claim`.
 
     A renewal would make a last attempt count, so such a job returns to its queue after half of its lease.
@@ -30,7 +30,6 @@ class PrefetchSlots(Slots):
         # A task without acks_late begins after its delete. Otherwise a delete can share the log entry of the next result.
         self._is_patient = self._app is not None and all(task.acks_late for task in list(self._app.tasks.values()))
         super().__init__(*arguments)
-        self._ended_late: dict[str, tuple[Outcome, float]] = {}  # by ID, with the time until which it applies
         self._claims: set[Future[bool]] = set()
 
     @classmethod
@@ -62,20 +61,14 @@ class PrefetchSlots(Slots):
         return True
 
     def has_lost(self, lease: Lease) -> bool:
+        lease = self.latest(lease)
         return lease.leased == math.inf or time.monotonic() > lease.leased + self._visibility
 
-    def note_late_end(self, lease: Lease, outcome: Outcome) -> None:
-        """The next delivery of the job gets this outcome instead of a run. A dead job can be retried after one lease."""
-        with gate.lock:
-            self._ended_late[lease.job.id] = (outcome, math.inf if outcome is DELETE else time.monotonic() + self._visibility)
-            if len(self._ended_late) > _MAX_ENDED_LATE:
-                del self._ended_late[next(iter(self._ended_late))]
-
     def claim(self, lease: Lease, deletes: bool) -> Future[bool]:
-        """Reports whether the job may begin. If not, it needs no finish."""
+        """Reports whether the job may begin. If not, it needs no outcome."""
         claim: Future[bool] = Future()
         with gate.lock:
-            now = time.monotonic()
+            now, lease = time.monotonic(), self.latest(lease)
             is_lost = lease.is_over or self.has_lost(lease)
             if is_lost:
                 if not lease.is_over:
@@ -96,6 +89,8 @@ class PrefetchSlots(Slots):
                 done = partial(self._confirmed_at, now, lease, claim)
                 self._write(lease, "RenewLease", f',"VisibilityTimeout":{self._visibility}', now + self._visibility / 2, done)
                 return claim
+            else:
+                self.note_run(lease)
         claim.set_result(not is_lost)
         return claim
 
@@ -113,6 +108,7 @@ class PrefetchSlots(Slots):
             is_late = time.monotonic() > asked + self._visibility / 2
             if may_begin := not (error or is_late or lease.is_over or lease.leased == math.inf):
                 lease.leased, lease.renew_at = asked, asked + self._visibility / 2
+                self.note_run(lease)
             elif not lease.is_over:
                 self._settle(lease, None if error and _is_gone(error) else not_begun(lease.job))
         claim.set_result(may_begin)

@@ -79,10 +79,11 @@ class _Hooks:
 
     def on_success(self, ending: tuple[Any, Any, Any], **options: Any) -> None:
         """Celery calls it for a task that has raised an error, too."""
-        request = self._request
+        request, message = self._request, self._message
+        message.lease = message.consumer.slots.latest(message.lease)  # the slots forget it with the acknowledgement
         type(request).on_success(request, ending, **options)
         if self._acks_late:
-            self._message.consumer.end_late(self._message, has_succeeded=not ending[0])
+            message.consumer.end_late(message, has_succeeded=not ending[0])
 
     def on_failure(self, info: Any, *args: Any, **options: Any) -> Any:
         request, message = self._request, self._message

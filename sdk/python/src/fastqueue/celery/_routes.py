@@ -1,6 +1,7 @@
 """Exchanges, and the queues that a message goes to. Bindings come from declarations, Celery's task_queues and the cluster."""
 
 import re
+import sys
 from contextlib import suppress
 from typing import Any
 
@@ -10,11 +11,12 @@ from kombu.exceptions import OperationalError
 from kombu.transport import virtual
 
 from .._client import Queue
-from .._errors import AuthError, NotFoundError, QueueFullError, UnavailableError, invalid
+from .._errors import AuthError, FastQueueError, NotFoundError, QueueFullError, UnavailableError, invalid
 from .._net._calls import log
+from .._warnings import warn_once
 from . import _cluster, _envelope, _repeatable, _revoked, _room
 from ._bindings import Binding, Bindings
-from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus
+from ._bus import IDLE_SECONDS, LONGEST_IDLE, Bus, note_contact
 
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
@@ -25,6 +27,12 @@ def is_mailbox(exchange: str) -> bool:
 
 def is_for_replies(exchange: str) -> bool:
     return exchange.startswith("reply.") and is_mailbox(exchange)
+
+
+def _caller_gets_count() -> bool:
+    """Producers and workers declare their queues with kombu's Queue.declare, which passes the count only to on_declared."""
+    frame = sys._getframe(2).f_back  # above queue_declare of the channel, and that of the Queue
+    return not frame or frame.f_code.co_qualname != "Queue._create_queue" or bool(frame.f_locals["self"].on_declared)
 
 
 class RoutingChannel(virtual.Channel):
@@ -83,7 +91,14 @@ class RoutingChannel(virtual.Channel):
             if self._is_for_results(queue):
                 expires = (options.get("arguments") or {}).get("expires") or LONGEST_IDLE
                 self._declare_results(queue, min(max(int(expires), IDLE_SECONDS), LONGEST_IDLE))
-        return virtual.base.queue_declare_ok_t(queue, 0, 0)
+        return virtual.base.queue_declare_ok_t(queue, self._size_or_0(queue) if queue and _caller_gets_count() else 0, 0)
+
+    def _size_or_0(self, queue: str) -> int:
+        try:
+            return self._size(queue)
+        except FastQueueError as error:
+            warn_once(f"The length of the queue {queue} is reported as 0, because it cannot be read: {error}", (queue, error.code))
+            return 0
 
     def _declare_results(self, queue: str, idle: int) -> None:
         try:
@@ -138,6 +153,8 @@ class RoutingChannel(virtual.Channel):
         if self._client.transport_options.get("redis_priorities"):
             priority = -priority
         entry = _envelope.to_entry(envelope, priority, _envelope.delay_of(envelope))
+        if message["properties"].get("MessageDeduplicationId"):
+            warn_once("MessageDeduplicationId has no effect with fastqueue://, so each task that you send runs.")
         _repeatable.add_key(entry, envelope.get("task"))
         try:
             self._route(message, entry, exchange or "", routing_key)
@@ -190,7 +207,9 @@ class RoutingChannel(virtual.Channel):
         def send(more: dict[str, str]) -> bool:
             return _cluster.send(queue, entry | more, {}) if creates else _cluster.send_if_exists(queue, entry | more)
 
-        return _room.send_or_wait(queue, send, _room.is_sent_by_celery)
+        exists = _room.send_or_wait(queue, send, _room.is_sent_by_celery)
+        note_contact()
+        return exists
 
     def _has_queue(self, queue: str, **_: Any) -> bool:
         with suppress(NotFoundError):

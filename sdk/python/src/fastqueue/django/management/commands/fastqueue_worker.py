@@ -15,6 +15,7 @@ from fastqueue.django._backend import Backend
 from fastqueue.django._cluster import KEY_SECONDS
 from fastqueue.django._handler import handle
 from fastqueue.django._late_queue import Create, run_all
+from fastqueue.django._slots import TaskSlots
 
 
 class Command(BaseCommand):
@@ -59,6 +60,9 @@ class Command(BaseCommand):
                 if error.code != "limit_reached" or len(late) == len(names):
                     raise
                 self.stderr.write(f"The queue {queue.name} will be created when there is room: {error}")
+        for one in (worker, *late):
+            for assignment in one._assignments:
+                assignment.slots = TaskSlots
         if options["verbosity"]:
             task_finished.connect(self._print)
             self._say(f"Waiting for tasks in {', '.join(names)}")
