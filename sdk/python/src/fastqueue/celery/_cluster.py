@@ -56,7 +56,7 @@ def _warn_once(text: str, *values: str) -> None:
 def warn_of_options(options: Mapping[str, Any], known: set[str]) -> None:
     for name in sorted(options.keys() - known - ClientOptions.__annotations__.keys() - {"global_keyprefix"}):
         advice = _LEASE_ADVICE if name == "visibility_timeout" and "lease_time" in known else ""
-        _warn_once('The transport option "%s" has no effect with FastQueue.%s', name, advice)
+        _warn_once('The transport option "%s" has no effect with FastQueue.' + advice, name)
 
 
 def warn_of_ssl() -> None:
