@@ -102,6 +102,13 @@ def test_binary_task_without_room_for_its_copy_is_sent_and_no_sqs_worker_takes_i
         as_sqs_worker_reads(body)
 
 
+def test_large_binary_task_is_stored_once(node):
+    prefix, data = uuid(), os.urandom(30_000)
+    with make(prefix) as app:
+        app.tasks["add"].apply_async((data, b""), serializer="pickle", argsrepr="()")
+    assert len(stored_body(node, f"{prefix}.celery")) < len(base64.b64encode(data)) + 3000
+
+
 def test_text_beyond_ascii_counts_with_its_bytes_in_utf_8(app, node):
     text = "ж" * 480_000 + '😀 \\u0436 \\ж " \n \ud800'
     assert app.tasks["add"].delay(text, "!").get(PATIENCE) == text + "!"

@@ -19,6 +19,7 @@ from .._warnings import warn_once
 LONGEST_DELAY = 3650 * 86400
 HIGHEST_PRIORITY = 9
 
+_LONGEST_COPY = 4096  # of a binary body. A larger copy would nearly double what a backlog takes of its quota
 _SHOWN = {"task": "task", "argsrepr": "args", "kwargsrepr": "kwargs", "id": "id"}  # headers, and their names in the body
 _ESCAPES = re.compile(r"(?:\\u[0-9a-f]{4}|\\\\)+")
 _BAD_GROUP = "A task is sent without its MessageGroupId, because a group must be printable text of up to 128 bytes."
@@ -118,10 +119,11 @@ def _texts(envelope: dict[str, Any]) -> Iterator[str]:
         envelope["base64"] = base64.b64encode(envelope.pop("body").encode()).decode()
     encoding, body = ("base64", {"body": envelope["base64"]}) if "base64" in envelope else (None, {})
     copies = body | {"headers": envelope["headers"] | {name: envelope[name] for name in ("task", "id") if name in envelope}}
-    yield dumps(copies, encoding)
-    if not encoding and (envelope["content-type"], envelope["content-encoding"]) == ("application/json", "utf-8"):
-        envelope["body"] = unescaped(envelope["body"])
-    yield unescaped(dumps(copies, encoding))
+    if len(envelope.get("base64", "")) <= _LONGEST_COPY:
+        yield dumps(copies, encoding)
+        if not encoding and (envelope["content-type"], envelope["content-encoding"]) == ("application/json", "utf-8"):
+            envelope["body"] = unescaped(envelope["body"])
+        yield unescaped(dumps(copies, encoding))
     # A worker with sqs:// would delete a task without the copies. With an unknown encoding, it fails before that.
     yield unescaped(dumps({"body": envelope.get("body", "-")}, "fastqueue"))
     yield unescaped(dumps({}, None))
