@@ -56,13 +56,20 @@ class Cluster:
         self.urls = ["http://" + _free_address() for _ in range(3)]
         self.nodes = [self.start(i) for i in range(3)]
 
-    def start(self, i):
+    def start(self, i, reserve="1MiB"):
         flags = ["--data-dir", f"node{i}", "--http-addr", self.urls[i].removeprefix("http://"), "--cluster-addr", self._peers[i]]
-        flags += ["--peers", ",".join(self._peers), "--disk-reserve", "1MiB", "--segment-bytes", "4MiB"]
+        flags += ["--peers", ",".join(self._peers), "--disk-reserve", reserve, "--segment-bytes", "4MiB"]
         secrets = {"FASTQUEUE_ADMIN_PASSWORD": "password of the tests", "FASTQUEUE_JOIN_TOKEN": "join-token-of-the-tests-0123456789"}
         with (self._folder / f"node{i}.log").open("a") as log:
             env = {"PATH": os.environ["PATH"], "FASTQUEUE_CONFIG": os.devnull, **secrets}
             return subprocess.Popen(["fastqueue", "serve", *flags], cwd=self._folder, env=env, stdout=log, stderr=log)
+
+    def restart(self, reserve):
+        for i, node in enumerate(self.nodes):
+            node.kill()
+            node.wait()
+            self.nodes[i] = self.start(i, reserve)
+        eventually(lambda: all(http(url + "/readyz") for url in self.urls))
 
     def key(self, *rights):
         login = {"username": "admin", "password": "password of the tests"}

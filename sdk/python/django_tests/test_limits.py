@@ -4,9 +4,9 @@ import json
 import urllib.request
 
 import pytest
-from conftest import PATIENCE, ended, http, notes
+from conftest import PATIENCE, ended, eventually, http, notes
 
-from fastqueue import QueueFullError
+from fastqueue import FastQueueError, QueueFullError
 
 
 @pytest.fixture
@@ -31,6 +31,32 @@ def test_retries_results_and_failures_need_no_room(site, cases, set_quota):
         cases.echo.enqueue()
     site.worker(max_attempts=2)
     assert [ended(result).status for result in results] == ["SUCCESSFUL", "FAILED", "SUCCESSFUL"]
+
+
+def test_tasks_end_on_low_disks(site, cases, cluster):
+    """Low disks delete results, so the queue shows what has become of the tasks."""
+
+    def is_rejected():
+        try:
+            cases.echo.enqueue()
+        except FastQueueError as error:
+            return error.code == "disk_low"
+        return False
+
+    with site.using(max_attempts=2):
+        cases.flaky.enqueue(1)
+        cases.echo.enqueue("x" * 100_000, notes=site.prefix)
+        failing = cases.flaky.enqueue(2)
+    try:
+        cluster.restart("1000000GiB")  # no disk is that large
+        eventually(is_rejected)
+        site.worker(max_attempts=2)
+        assert ended(failing).status == "FAILED"
+        eventually(lambda: site.queue.details()["message_count"] == 1)
+        assert notes(site.prefix) == ["x" * 100_000]
+    finally:
+        cluster.restart("1MiB")
+        eventually(lambda: not is_rejected())
 
 
 def test_worker_drains_a_backlog_above_max_bytes(site, cases, set_quota):
