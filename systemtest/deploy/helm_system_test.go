@@ -220,6 +220,7 @@ func checkCertificate(t *testing.T, secret map[string]string, names ...string) {
 			t.Error(err)
 		}
 	}
+	fixture.VerifyStrictly(t, fixture.SecretFile(t, "ca.pem", secret["ca.crt"]), fixture.SecretFile(t, "tls.pem", secret["tls.crt"]))
 }
 
 // TestSystemKubernetesTemplates renders the chart without a cluster, as Argo CD does.

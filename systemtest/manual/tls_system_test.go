@@ -50,6 +50,25 @@ func TestSystemDocumentedCertificates(t *testing.T) {
 	}
 	verify("tls.pem", "tls.key", "n3", x509.ExtKeyUsageServerAuth)
 	verify("worker.pem", "worker.pem", "", x509.ExtKeyUsageClientAuth)
+	fixture.VerifyStrictly(t, filepath.Join(dir, "ca.pem"), filepath.Join(dir, "tls.pem"))
+	fixture.VerifyStrictly(t, filepath.Join(dir, "ca.pem"), filepath.Join(dir, "worker.pem"))
+}
+
+// TestSystemRepairedAuthority follows the reference with an authority that has no key usage.
+func TestSystemRepairedAuthority(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	old := regexp.MustCompile(`-addext keyUsage=\S+`).ReplaceAllString(documentedCertificates(t), "")
+	_, repair, _ := strings.Cut(fixture.RepositoryFile(t, "docs/security-reference.md"), "\nopenssl req")
+	repair, _, _ = strings.Cut(repair, "```")
+	script := exec.Command("sh", "-ec", old+`
+		if openssl verify -x509_strict -CAfile ca.pem tls.pem; then exit 1; fi
+		openssl req`+repair)
+	script.Dir = dir
+	if out, err := script.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	fixture.VerifyStrictly(t, filepath.Join(dir, "ca.pem"), filepath.Join(dir, "tls.pem"))
 }
 
 // TestSystemProductionPage follows "Start three nodes" in docs/production.md, with a folder and loopback ports for each machine.
