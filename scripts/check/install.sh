@@ -40,6 +40,14 @@ need_kubernetes() {
   export PATH=$prefix/bin:$PATH
 }
 
+need_traefik() {
+  local prefix=$CHECK_CACHE/traefik
+  export PATH=$PATH:$prefix/bin
+  ! command -v traefik >/dev/null || return 0
+  command -v micromamba >/dev/null || { echo "install Traefik 3.4 or newer, or micromamba, which then installs it" >&2; return 1; }
+  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge traefik=3.7
+}
+
 # The tests start their own PostgreSQL. Without this setting, Debian's package would create a database and start a server.
 need_postgresql() {
   local sudo=() setting=/etc/postgresql-common/createcluster.d/fastqueue-check.conf

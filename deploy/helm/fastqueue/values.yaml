@@ -54,9 +54,9 @@ tls:
     issuerRef: {}
     # In addition to the names of the Services.
     dnsNames: []
-  # The key of the certificate authority in the Secret, for the Job of "config" and for Prometheus. Empty: a public authority.
+  # The key of the certificate authority in the Secret, for the Job of "config", Prometheus and Traefik. Empty: a public authority.
   caKey: ca.crt
-  # A name in the certificate, for Prometheus. Default: the name of the Service.
+  # A name in the certificate, for Prometheus and Traefik. Default: the name of the Service.
   serverName: ""
 
 clusterDomain: cluster.local
@@ -71,9 +71,11 @@ networkPolicy:
   # The networks of the nodes at the other site, such as 10.8.0.0/16.
   otherSites: []
 
-# The controller must pass WebSockets, and use HTTPS to the nodes. The chart has the annotations for ingress-nginx.
 ingress:
   enabled: false
+  # The chart configures "traefik" (3.4 or newer, with its CRDs) and "nginx" (ingress-nginx). With "other", make your
+  # controller pass WebSockets and use HTTPS to the nodes, as in docs/load-balancers.md.
+  controller: nginx
   host: ""
   className: ""
   # The certificate for the host. Default: that of the controller.

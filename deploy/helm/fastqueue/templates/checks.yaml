@@ -23,6 +23,9 @@
 {{- if and $v.ingress.enabled (not $v.trustedProxies) }}
 {{- fail "an Ingress needs trustedProxies, the network of the controller's pods: otherwise one client's wrong passwords block all logins" }}
 {{- end }}
+{{- if and $v.ingress.enabled (eq (toString $v.ingress.controller) "traefik") $v.tls.enabled $v.tls.caKey (not (has $v.tls.caKey (list "ca.crt" "tls.ca"))) }}
+{{- fail "Traefik reads the authority only from the key ca.crt or tls.ca of a Secret: change tls.caKey" }}
+{{- end }}
 {{- if and $v.backups.to $v.backups.existingClaim }}
 {{- fail "set either backups.to or backups.existingClaim" }}
 {{- end }}

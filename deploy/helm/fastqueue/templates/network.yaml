@@ -1,5 +1,14 @@
 {{- $name := include "fastqueue.name" . -}}
 {{- $standby := include "fastqueue.isStandby" . -}}
+{{- /* "helm upgrade --reuse-values" from version 0.5 has no controller. */ -}}
+{{- $controller := and .Values.ingress.enabled (not $standby) (.Values.ingress.controller | default "nginx") | toString -}}
+{{- $traefikWithTLS := and (eq $controller "traefik") .Values.tls.enabled -}}
+{{- $serviceAnnotations := dict -}}
+{{- if $traefikWithTLS -}}
+{{- $serviceAnnotations = dict
+  "traefik.ingress.kubernetes.io/service.serversscheme" "https"
+  "traefik.ingress.kubernetes.io/service.serverstransport" (printf "%s-%s@kubernetescrd" .Release.Namespace $name) -}}
+{{- end -}}
 {{- if not $standby -}}
 apiVersion: v1
 kind: Service
@@ -7,7 +16,7 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "fastqueue.labels" . | nindent 4 }}
-  {{- with .Values.service.annotations }}
+  {{- with mergeOverwrite $serviceAnnotations (.Values.service.annotations | default dict) }}
   annotations: {{ toJson . }}
   {{- end }}
 spec:
@@ -59,11 +68,16 @@ spec:
         - {port: cluster}
 {{- end }}
 {{- if and .Values.ingress.enabled (not $standby) }}
+{{- $annotations := dict }}
+{{- if eq $controller "traefik" }}
+{{- $annotations = dict "traefik.ingress.kubernetes.io/router.tls" "true" }}
+{{- else if eq $controller "nginx" }}
 {{- /* A request can take 90 seconds. The nodes limit its size themselves. */}}
-{{- $nginx := dict
+{{- $annotations = dict
   "nginx.ingress.kubernetes.io/backend-protocol" (include "fastqueue.scheme" . | upper)
   "nginx.ingress.kubernetes.io/proxy-read-timeout" "100"
   "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
+{{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
@@ -72,7 +86,7 @@ metadata:
   labels:
     {{- include "fastqueue.labels" . | nindent 4 }}
   annotations:
-    {{- mergeOverwrite $nginx .Values.ingress.annotations | toYaml | nindent 4 }}
+    {{- mergeOverwrite $annotations .Values.ingress.annotations | toYaml | nindent 4 }}
 spec:
   {{- with .Values.ingress.className }}
   ingressClassName: {{ quote . }}
@@ -90,4 +104,20 @@ spec:
             pathType: Prefix
             backend:
               service: {name: {{ $name }}, port: {name: http}}
+{{- end }}
+{{- if $traefikWithTLS }}
+---
+# Traefik connects to the addresses of the pods, so it needs the name in their certificate.
+apiVersion: traefik.io/v1alpha1
+kind: ServersTransport
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "fastqueue.labels" . | nindent 4 }}
+spec:
+  serverName: {{ .Values.tls.serverName | default $name | quote }}
+  {{- if .Values.tls.caKey }}
+  rootCAs:
+    - secret: {{ include "fastqueue.tlsSecret" . }}
+  {{- end }}
 {{- end }}
