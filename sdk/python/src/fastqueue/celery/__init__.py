@@ -3,6 +3,8 @@
 import fastqueue.celery
 app = Celery("shop", broker="fastqueue://127.0.0.1:9080", backend="fastqueue://127.0.0.1:9080")
 
+If you cannot add the import, set the environment variable CELERY_LOADER=fastqueue.celery:Loader.
+
 broker_transport_options and result_backend_transport_options take fastqueue.ClientOptions. In workers and beat,
 the default of `retry_timeout` is 120. Both take `global_keyprefix`, which begins the names of their queues.
 The broker warns of options that have no effect, and also takes these:
@@ -26,12 +28,13 @@ from ._chords import count_chords
 from ._cluster import SCHEMES, become_worker
 from ._dead_tasks import watch_dead_tasks
 from ._key_prefix import watch_old_queues
+from ._loader import Loader
 from ._prefetch import PrefetchSlots
 from ._request import watch
 from ._time_limit import finish_work, note_start, note_worker_limits
 from ._transport import Transport
 
-__all__ = ["Backend", "Transport"]
+__all__ = ["Backend", "Loader", "Transport"]
 
 TRANSPORT_ALIASES.update(dict.fromkeys(SCHEMES, "fastqueue.celery:Transport"))
 BACKEND_ALIASES.update(dict.fromkeys(SCHEMES, "fastqueue.celery:Backend"))
