@@ -4,7 +4,7 @@
 #   scripts/check.sh                    the quick steps
 #   scripts/check.sh slow               the slow steps; some need root
 #   scripts/check.sh all                both
-#   scripts/check.sh nightly            both, and fuzzing and the build for macOS
+#   scripts/check.sh nightly            both, and Airflow, fuzzing and the build for macOS
 #   scripts/check.sh changed [COMMIT]   the steps that the changes since a commit need
 #   scripts/check.sh vet race           only these two steps
 #   scripts/check.sh contract:java      one step, for one library
@@ -30,8 +30,9 @@ static_steps=(gofmt shellcheck imports seeds layout determinism generated licens
 quick_steps=("${static_steps[@]}" test system race java python typescript)
 slow_steps=(alone contract system_slow compatibility libraries race_slow java_slow deploy
   kubernetes sdk release spring console relay django manual seeded_bugs model)
-# These run only at night or by name: fuzzing has no seed, and macos compiles everything again.
-nightly_steps=(fuzz macos)
+# These run only at night or by name: airflow installs some 150 packages, fuzzing has no seed,
+# and macos compiles everything again.
+nightly_steps=(airflow fuzz macos)
 
 # These steps keep all CPUs busy, and their nodes have real timeouts. So they run first and in turn,
 # and only the static steps run at the same time.

@@ -237,6 +237,10 @@ expected[links]='SECURITY\.md.*mistake\.md'
 mistake_links() { echo '[A page](mistake.md)' >>SECURITY.md; }
 expected[macos]='undefined: syscall\.Fdatasync'
 mistake_macos() { printf 'package main\n\nimport "syscall"\n\nvar _ = syscall.Fdatasync\n' >cmd/fastqueue/mistake.go; }
+# Airflow then does not know the URL scheme.
+cases+=(airflow)
+expected[airflow]='No such transport: fastqueue'
+mistake_airflow() { sed -i '/^export CELERY_LOADER=/d' docs/celery-applications.md; }
 # The known inputs pass, so only a search finds the mistake.
 mistake_fuzz() {
   delete_tests

@@ -65,6 +65,9 @@ jobs:
         with: {go-version: 1.26.x, check-latest: true}
       - uses: actions/setup-node@v4
         with: {node-version: lts/*}
+      - if: matrix.step == 'airflow'
+        uses: actions/setup-python@v5
+        with: {python-version: '3.11'} # the version for which Airflow's dependencies are pinned
       - uses: mamba-org/setup-micromamba@v2 # for the S3 server of the tests
       # Some tests mount file systems and create network namespaces, which needs root.
       - run: |

@@ -116,6 +116,14 @@ func TestPathWithoutRuleRunsEverything(t *testing.T) {
 	}
 }
 
+func TestAirflowRunsOnlyAtNight(t *testing.T) {
+	r := newRepository(t)
+	r.write("systemtest/a_test.go", "//go:build system\nfunc TestSystemAirflow(t *testing.T) {}\n")
+	r.replaceSteps(`step_sdk() { system_tests . "$own_step_names"; }`)
+	r.fails("check sdk", "no system test matches")
+	r.ok("[[ $(check --list nightly) == *airflow* && $(check --list all) != *airflow* ]]")
+}
+
 func TestMovedFileCountsInBothPlaces(t *testing.T) {
 	r := newRepository(t)
 	r.ok("git switch -c work && git mv fsm/old.go systemtest/relay && commit")

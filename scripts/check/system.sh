@@ -11,7 +11,7 @@ tests_that_run_alone() {
 }
 
 # Tests with these names or in these folders have a step of their own.
-named_step_tests='^TestSystem(Quick|Kubernetes|Relay|Spring|Release$)'
+named_step_tests='^TestSystem(Quick|Airflow|Kubernetes|Relay|Spring|Release$)'
 alone_tests="^\$$(tests_that_run_alone || true)"
 own_step_names="$named_step_tests|$alone_tests"
 own_step_folders=(httpd/console systemtest/{compatibility,contract,deploy,libraries,manual,producers})
@@ -152,6 +152,7 @@ step_spring() {
 step_kubernetes() {
   locked need openssl
   locked need_kubernetes
+  locked need_traefik
   need_libraries
   system_tests '^TestSystemKubernetes' '^$'
 }
@@ -160,6 +161,26 @@ step_kubernetes() {
 step_relay() {
   locked need_postgresql
   system_tests '^TestSystemRelay' '^$'
+}
+
+# Runs a DAG with Apache Airflow and docs/celery-applications.md, and kills the leader.
+step_airflow() {
+  local pins=systemtest/libraries/testdata/airflow/requirements.txt lock
+  locked need_python
+  locked need_postgresql
+  CHECK_AIRFLOW=$CHECK_CACHE/airflow/$({ python3 -VV && command -v python3 && cat "$pins"; } | cksum | tr ' ' -)
+  export CHECK_AIRFLOW
+  mkdir -p "$CHECK_AIRFLOW"
+  # The test installs this checkout's library there, so other clones wait until the step ends.
+  exec {lock}<"$CHECK_CACHE/airflow"
+  flock "$lock"
+  if [[ ! -e $CHECK_AIRFLOW/installed ]]; then
+    python3 -m venv --clear "$CHECK_AIRFLOW"
+    "$CHECK_AIRFLOW/bin/pip" install --quiet --disable-pip-version-check --no-compile --no-deps --requirement "$pins"
+    "$CHECK_AIRFLOW/bin/pip" check # fails if a dependency has no pin
+    touch "$CHECK_AIRFLOW/installed"
+  fi
+  system_tests '^TestSystemAirflow' '^$' {lock}<&-
 }
 
 step_sdk() {
