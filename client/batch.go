@@ -201,13 +201,17 @@ type batchSuccess struct {
 
 // batch carries out an operation for all entries with one request.
 func (c *Client) batch(ctx context.Context, o operation, key string, entries []entry) ([]EntryResult, error) {
+	return c.doBatch(ctx, o, new(o.call(key, batchBody(o.action, entries), nil)), len(entries))
+}
+
+// doBatch carries out the request of a batch with n entries.
+func (c *Client) doBatch(ctx context.Context, o operation, r *call, n int) ([]EntryResult, error) {
 	var response batchResponse
-	r := o.call(key, batchBody(o.action, entries), &response)
-	r.expect = `"Successful"`
-	if err := c.carryOut(ctx, &r); err != nil {
+	r.out, r.expect = &response, `"Successful"`
+	if err := c.carryOut(ctx, r); err != nil {
 		return nil, err
 	}
-	results := response.results(len(entries))
+	results := response.results(n)
 	switch o.action {
 	case sendMessage:
 		if r.unsure() && !slices.ContainsFunc(results, func(e EntryResult) bool { return e.Err == nil }) {

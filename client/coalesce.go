@@ -13,9 +13,15 @@ import (
 // attributes, which never need less space in JSON.
 const maxBatchBytes = 1 << 20
 
+// longestLineWait limits how long calls wait for a batch, because the requests before it may hang.
+const longestLineWait = 250 * time.Millisecond
+
+// errGoAlone is the result of a call whose batch has had no effect, and that needs its own request.
+var errGoAlone = errors.New("the batch was rejected")
+
 // coalescer combines concurrent calls into batches, because a request costs far more than a
-// message. There is no timer: the next request begins as soon as none is in flight, or if at least
-// as many calls wait as are in flight. So a few callers do not wait for each other.
+// message. The next request begins as soon as none is in flight, if at least as many calls wait as
+// are in flight, or after longestLineWait. So a few callers do not wait for each other.
 type coalescer struct {
 	send func(context.Context, operation, []entry) []EntryResult
 
@@ -27,7 +33,8 @@ type coalescer struct {
 type line struct {
 	inFlight int // calls
 	waiting  []*waiter
-	starting bool // a goroutine is about to take the next batch
+	starting bool        // a goroutine is about to take the next batch
+	timer    *time.Timer // ends the wait for the next batch; nil: not set
 }
 
 // waiter is a call that waits for the result of a batch.
@@ -85,6 +92,18 @@ func (s *coalescer) advance(o operation, l *line) {
 		go s.run(o, l)
 	case l.inFlight == 0:
 		delete(s.lines, o)
+	case len(l.waiting) > 0 && l.timer == nil:
+		l.timer = time.AfterFunc(longestLineWait, func() { s.endWait(o, l) })
+	}
+}
+
+// endWait starts a request for the calls that wait, however few they are.
+func (s *coalescer) endWait(o operation, l *line) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !l.starting && len(l.waiting) > 0 {
+		l.starting = true
+		go s.run(o, l)
 	}
 }
 
@@ -92,6 +111,10 @@ func (s *coalescer) advance(o operation, l *line) {
 func (s *coalescer) take(o operation, l *line) *batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if l.timer != nil {
+		l.timer.Stop()
+		l.timer = nil
+	}
 	b := l.nextBatch()
 	if b != nil {
 		l.inFlight += len(b.waiters)
@@ -177,36 +200,61 @@ func (c *Client) combine(ctx context.Context, o operation, e entry) EntryResult 
 		defer c.calls.leave(o, 1)
 		return c.single(ctx, o, "", e)
 	}
+	r := c.calls.await(w)
+	if r.Err == errGoAlone {
+		return c.single(ctx, o, "", e)
+	}
+	return r
+}
+
+// await returns the result of a call, or its error if its context ends first.
+func (s *coalescer) await(w *waiter) EntryResult {
 	select {
 	case r := <-w.result:
 		return r
-	case <-ctx.Done():
+	case <-w.ctx.Done():
 	}
 	select {
 	case r := <-w.result:
 		return r
 	default:
-		return EntryResult{Err: c.calls.abandon(w)}
+		return EntryResult{Err: s.abandon(w)}
 	}
 }
 
 // each carries out an operation for all entries, and returns their results. If the cluster rejects
 // the request because of one entry, each half is sent again. So only invalid entries fail.
+// After a proxy's rejection, each call gets errGoAlone, because the halves could be retried for long.
 func (c *Client) each(ctx context.Context, o operation, entries []entry) []EntryResult {
 	if len(entries) == 1 {
 		return []EntryResult{c.single(ctx, o, "", entries[0])}
 	}
-	results, err := c.batch(ctx, o, "", entries)
+	r := o.call("", batchBody(o.action, entries), nil)
+	r.shared = true
+	results, err := c.doBatch(ctx, o, &r, len(entries))
 	switch half := len(entries) / 2; {
 	case isInvalid(err), isTooNew(err):
 		return append(c.each(ctx, o, entries[:half]), c.each(ctx, o, entries[half:])...)
 	case err != nil:
+		if r.goesAlone(err) {
+			err = errGoAlone
+		}
 		results = make([]EntryResult, len(entries))
 		for i := range results {
 			results[i].Err = copyOf(err)
 		}
 	}
 	return results
+}
+
+// goesAlone reports whether a proxy may have rejected a shared request for its size or for one of
+// its entries, as a firewall does, and no attempt has had an effect.
+func (r *call) goesAlone(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || !r.shared || !r.doubt.IsZero() {
+		return false
+	}
+	return e.foreign && e.Status >= 300 && !meansLater(e.Status) || e.Status == http.StatusForbidden
 }
 
 // isInvalid reports whether the cluster has rejected the content of a request.

@@ -34,6 +34,7 @@ type call struct {
 	key          string                // Idempotency-Key; empty: none
 	keyHeader    string                // replaces Idempotency-Key if not empty
 	isSend       bool                  // only the key prevents a second effect
+	shared       bool                  // it combines several calls, which go alone after a rejection
 	urgent       bool                  // it does not queue behind other calls
 	inLane       bool                  // one of the lanes counts it
 	features     string                // the header FastQueue-Features; empty: none
@@ -215,7 +216,7 @@ func mayGoElsewhere(ctx context.Context, r *call, err error) bool {
 	if !errors.As(err, &e) || ctx.Err() != nil || !r.lastTry.IsZero() && time.Now().After(r.lastTry) {
 		return false
 	}
-	if !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
+	if r.goesAlone(e) || !isUnavailable(e) && e.Code != CodeBusy && !isWrongAddress(e) {
 		return false
 	}
 	if r.doubt.IsZero() {

@@ -24,17 +24,18 @@ type library struct {
 	name       string
 	command    []string
 	usesStream bool
+	combines   bool // sends that overlap share requests
 }
 
 const python, pythonDriver = "../../sdk/python/.venv/bin/python", "../../sdk/python/tests/contract_producer.py"
 
 var libraries = []library{
-	{name: "go-http", command: []string{os.Args[0], "-driver", "http"}},
+	{name: "go-http", command: []string{os.Args[0], "-driver", "http"}, combines: true},
 	{name: "go-stream", command: []string{os.Args[0], "-driver", "stream"}, usesStream: true},
 	{name: "python", command: []string{python, pythonDriver, "thread"}},
-	{name: "asyncio", command: []string{python, pythonDriver, "async"}},
-	{name: "typescript", command: []string{"node", "../../sdk/typescript/test/contract-producer.mjs"}},
-	{name: "java", command: []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractProducer"}},
+	{name: "asyncio", command: []string{python, pythonDriver, "async"}, combines: true},
+	{name: "typescript", command: []string{"node", "../../sdk/typescript/test/contract-producer.mjs"}, combines: true},
+	{name: "java", command: []string{"java", "@../../sdk/java/client/target/programs.args", "com.github.fastqueue.ContractProducer"}, combines: true},
 }
 
 var asDriver = flag.String("driver", "", "be the driver of the Go client, with http or stream")

@@ -34,6 +34,11 @@ func TestSystemProducerContract(t *testing.T) {
 	run("size", sizeIsThatOfTheNode)
 	run("connections", connectionsAreBounded)
 	run("line in an outage", lineFailsTogether)
+	run("batch gets 403", rejectedBatchGoesAlone(403))
+	run("batch gets a redirect", rejectedBatchGoesAlone(302))
+	run("batch with a blocked send", blockedSendWaitsAlone)
+	run("batch that may be stored", storedBatchStaysTogether)
+	run("send behind hanging ones", sendPassesHangingOnes)
 }
 
 // scene is one rule for one library: a queue, an API key, a proxy and a driver.

@@ -88,7 +88,9 @@ class Scene:
 
 
 @pytest.fixture
-def scene(fastqueue_node: Any, queue: Queue[Any, Any]) -> Iterator[Scene]:
+def scene(fastqueue_node: Any, queue: Queue[Any, Any], monkeypatch: pytest.MonkeyPatch) -> Iterator[Scene]:
+    """Sends stay in the line for as long as a test needs. systemtest/producers checks that they leave."""
+    monkeypatch.setattr("fastqueue._net._combiner._LONGEST_WAIT", 2 * PATIENCE, raising=False)
     with asyncio.Runner() as runner:
         scene = Scene(runner, fastqueue_node.url, queue)
         with closing(scene.server):
@@ -193,8 +195,55 @@ def test_cancelled_send_leaves_a_frozen_node(scene: Scene, cancelled: int) -> No
     assert not scene.errors(scene.burst(1))
     for send in sends:
         send.cancel()
-    scene.until(lambda: not any("run_async" in repr(task) for task in asyncio.all_tasks()))
+    scene.until(lambda: not any("_Line" in repr(task) for task in asyncio.all_tasks()))
     assert len(scene.stored()) == 1
+
+
+def shared_requests(sends: list[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
+    """Returns the library's own tasks, as a graceful shutdown finds them."""
+    tasks = [task for task in asyncio.all_tasks(sends[0].get_loop()) if task not in sends and "Scene." not in repr(task)]
+    assert tasks
+    return tasks
+
+
+@pytest.mark.parametrize("gives_up", [False, True])
+def test_shutdown_that_awaits_all_tasks_gets_no_error_of_a_batch(scene: Scene, gives_up: bool) -> None:
+    scene.open.clear()
+    sends = [*scene.burst(7), scene.start(7, priority=99)]
+    scene.until(lambda: sum(scene.sizes) == 8)
+    shutdown = asyncio.gather(*shared_requests(sends))
+    if gives_up:
+        for send in sends:
+            send.cancel()
+    else:
+        scene.open.set()
+    scene.run(shutdown)
+    assert len(scene.errors(sends)) == (0 if gives_up else 1)
+
+
+@pytest.mark.parametrize("actions", [[], ["", "403"], ["lose", "403"]])
+def test_shutdown_that_cancels_other_tasks_fails_no_send(scene: Scene, actions: list[str]) -> None:
+    scene.batch_actions = actions
+    scene.open.clear()
+    sends = scene.burst(16)
+    scene.until(lambda: sum(scene.sizes) == 16)
+    for task in shared_requests(sends):
+        task.cancel()
+    scene.open.set()
+    assert not scene.errors(sends)
+    assert scene.sizes.count(1) == 4
+    assert scene.stored() == {send.result().id: i for i, send in enumerate(sends)}
+
+
+def test_line_leaves_hanging_requests_during_an_outage(scene: Scene, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("fastqueue._net._combiner._LONGEST_WAIT", 0.25, raising=False)
+    scene.open.clear()
+    sends = scene.burst(6)
+    scene.run(asyncio.sleep(0))
+    scene.client._api.hears_node = False
+    scene.until(lambda: sum(scene.sizes) == 6)
+    scene.open.set()
+    assert not scene.errors(sends)
 
 
 @pytest.mark.usefixtures("fastqueue_client")

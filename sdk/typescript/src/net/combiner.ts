@@ -1,12 +1,16 @@
 // Sends that overlap share a request, which costs far more than a message. docs/producers.md has the rule.
 
+import { clearTimeout, setTimeout } from "../clock.js";
 import { FastQueueError, InvalidError, UnavailableError, UpgradeError } from "../errors.js";
 import { type Entry, sizeOf } from "../message.js";
 import type { Http } from "./http.js";
 import { laneWidth } from "./lane.js";
+import { isRejection } from "./response.js";
 import { requestSend, type SendResponse } from "./send-request.js";
 
 const freeRequests = 4;
+/** The requests before a line may hang. */
+const longestWaitMs = 250;
 const maxSends = 100;
 const maxSendBytes = 16 << 10;
 /** JSON can need six bytes for one, and many proxies take only 1 MB. */
@@ -28,6 +32,7 @@ interface Line {
   waiting: Send[];
   requests: number;
   sendsInFlight: number;
+  timer?: NodeJS.Timeout | undefined;
 }
 
 /** Combines the sends of one client. */
@@ -58,7 +63,7 @@ export class Combiner {
     if (!Array.isArray(turn)) return turn;
     try {
       const entries = turn.map((send) => send.entry);
-      const request = requestSend(this.#http, path, entries);
+      const request = requestSend(this.#http, path, entries, turn.length > 1);
       if (turn.length === 1) return await request;
       const shares = await request.then(split).catch((error) => turn.map(() => shareOfError(error)));
       for (const [i, send] of turn.entries()) send.wake(shares[i] ?? unconfirmed());
@@ -68,17 +73,27 @@ export class Combiner {
     }
   }
 
-  #advance(line: Line): void {
+  #advance(line: Line, isOverdue = false): void {
     const { hearsNode } = this.#http;
     while (line.waiting.length > 0) {
       const isFree = line.requests < (hearsNode ? freeRequests : laneWidth);
       const isCrowded = hearsNode && line.waiting.length >= Math.min(line.sendsInFlight, maxSends);
-      if (!isFree && !isCrowded) return;
+      if (!isFree && !isCrowded && !(hearsNode && isOverdue)) {
+        line.timer ??= setTimeout(() => this.#endWait(line), longestWaitMs);
+        return;
+      }
       const batch = takeBatch(line.waiting, hearsNode ? maxSends : 1);
       line.requests++;
       line.sendsInFlight += batch.length;
       batch[0]?.wake(batch);
     }
+    clearTimeout(line.timer);
+    line.timer = undefined;
+  }
+
+  #endWait(line: Line): void {
+    line.timer = undefined;
+    this.#advance(line, true);
   }
 
   #leave(line: Line, sends: number): void {
@@ -117,10 +132,11 @@ function split({ Successful, Failed, hasDoubt }: SendResponse): Share[] {
 /** One entry can cause the rejection of a whole request, and the other sends must not get its error. */
 function shareOfError(error: unknown): Share {
   if (!(error instanceof FastQueueError)) return Object.assign(unconfirmed(), { cause: error });
-  const isRejection = error.status && !(error instanceof UnavailableError);
+  const isFinal = error.status && !(error instanceof UnavailableError);
+  if ((isFinal || isRejection(error.status)) && error.outcome === "not_applied") return "alone";
   // Every node rejects invalid content, so no attempt has stored it.
-  if (isRejection && (error.outcome === "not_applied" || error.code === "invalid")) return "alone";
-  if (isRejection && (error instanceof InvalidError || error instanceof UpgradeError)) return unconfirmed();
+  if (isFinal && error.code === "invalid") return "alone";
+  if (isFinal && (error instanceof InvalidError || error instanceof UpgradeError)) return unconfirmed();
   const copy = new (error.constructor as typeof FastQueueError)({ ...error, detail: "" });
   return Object.assign(copy, { message: error.message, stack: error.stack });
 }

@@ -7,7 +7,7 @@ import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError,
 import { Credential, type Settings } from "../settings.js";
 import { isSameCaller } from "./caller.js";
 import { Lane, laneWidth } from "./lane.js";
-import { asOutage, backoff, networkFailure, readObject, responseFailure } from "./response.js";
+import { asOutage, backoff, isRejection, networkFailure, readObject, responseFailure } from "./response.js";
 
 /** Nodes remember an idempotency key for at least two minutes. */
 const longestRepeatMs = 90_000;
@@ -24,6 +24,8 @@ export interface Call {
   keyHeader?: "Return-Idempotency-Key";
   /** Replaces the random one. */
   idempotencyKey?: string | undefined;
+  /** Several sends share it. It is not retried after a rejection, unless an earlier attempt may have had an effect. */
+  isShared?: boolean;
   /** Is called after an attempt that may have had an effect. */
   onDoubt?: () => void;
   /** The seconds for which the node may wait. */
@@ -133,6 +135,7 @@ export class Http {
           i--; // the file has just changed, so the same node gets another attempt
           continue;
         }
+        if (call.isShared && !hasDoubt && isRejection(failure.status)) throw errorOf(failure);
         if (!isTemporary(failure) && !isWrongAddress(failure)) throw errorOf(failure);
         this.#leave(node);
         retryUntil = Math.min(retryUntil, performance.now() + retryMs);

@@ -74,6 +74,11 @@ export function asOutage(url: string, failure: Failure): Failure {
   return { ...failure, code: "unavailable", detail, outcome: failure.outcome ?? "unknown" };
 }
 
+/** Reports whether the content of a request can be the cause, as at a firewall. 408 and 429 only ask for patience. */
+export function isRejection(status = 0): boolean {
+  return status >= 300 && status < 500 && status !== 408 && status !== 429;
+}
+
 export function notFastQueue(url: string): Failure {
   const detail = `${url} does not respond like FastQueue. Check FASTQUEUE_URL or the option url: its port, and http:// or https://.`;
   return { code: "bad_response", detail };

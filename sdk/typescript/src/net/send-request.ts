@@ -10,11 +10,11 @@ export interface SendResponse {
 }
 
 /** A single message is a batch, too, because older nodes reject unknown fields only in a batch. */
-export async function requestSend(http: Http, path: string, entries: Entry[]): Promise<SendResponse> {
+export async function requestSend(http: Http, path: string, entries: Entry[], isShared = false): Promise<SendResponse> {
   const body = { Action: "SendMessageBatch", Entries: entries.map((entry, i) => ({ Id: String(i), ...entry })) };
   let hasDoubt = false;
   const onDoubt = () => (hasDoubt = true);
-  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, onDoubt } as const;
+  const call = { method: "POST", path, body, expect: "Successful", hasIdempotencyKey: true, isShared, onDoubt } as const;
   const { Successful, Failed } = await http.call<SendResponse>(call);
   return { Successful, Failed: Failed ?? [], hasDoubt };
 }

@@ -12,6 +12,7 @@ import os
 import random
 from collections.abc import Generator
 from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from .. import _clock as time
@@ -45,6 +46,23 @@ def pause_after(error: FastQueueError, failures: int) -> float:
     return (error.retry_after or min(0.05 * 2.0 ** min(failures, 10), 1)) * random.uniform(0.5, 1.5)
 
 
+def is_rejection(error: FastQueueError) -> bool:
+    """Reports whether the content of a request can be the cause, as at a firewall. 408 and 429 only ask for patience."""
+    return 300 <= error.status < 500 and error.status not in (408, 429)
+
+
+@dataclass(slots=True)
+class Shared:
+    """The state of a request for several sends, with which another task can continue it."""
+
+    key: str = field(default_factory=lambda: os.urandom(16).hex())
+    authorization: str = ""  # of an attempt that may have had an effect
+    forgotten: float = math.inf  # when the cluster may have forgotten that attempt
+
+    def doubt(self, authorization: str, began: float) -> None:
+        self.authorization, self.forgotten = authorization, min(self.forgotten, began + _LONGEST_DOUBT)
+
+
 class Api:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -76,18 +94,20 @@ class Api:
         expect: str = "",
         wait: float = 0,
         deadline: float = math.inf,
+        shared: Shared | None = None,
     ) -> Call[Any]:
         """Makes a request at any node that can do it, and returns the JSON of the response.
 
         The effect is "none", "repeatable", "once" (not repeated after an unknown outcome) or "keyed" (an idempotency key makes it safe).
         expect is a field that every success of a node has.
+        A shared request is not retried after a rejection, unless an earlier attempt may have had an effect.
         """
         try:
             body = b"" if fields is None else json.dumps(fields, separators=(",", ":"), allow_nan=False).encode()
         except (TypeError, ValueError) as cause:
             raise invalid(f"An option has a value that is not valid: {cause}") from None
         lanes: Lanes = yield None
-        attempts = self._attempts(method, path, body, effect, idempotency_key, expect, wait, deadline)
+        attempts = self._attempts(method, path, body, effect, idempotency_key, expect, wait, deadline, shared)
         if wait:  # wait_for has entered the other lane
             return (yield from attempts)
         if not lanes.calls.try_enter():
@@ -114,12 +134,23 @@ class Api:
         raise UnavailableError(detail, code="no_response")
 
     def _attempts(
-        self, method: str, path: str, body: bytes, effect: str, own_key: str | None, expect: str, wait: float, deadline: float
+        self,
+        method: str,
+        path: str,
+        body: bytes,
+        effect: str,
+        own_key: str | None,
+        expect: str,
+        wait: float,
+        deadline: float,
+        shared: Shared | None,
     ) -> Call[Any]:
         settings = self.settings
         key = [("Idempotency-Key", own_key or os.urandom(16).hex())] if effect == "keyed" else []
-        give_up, forgotten, doubt, rounds = math.inf, math.inf, False, 0
-        authorization, was_rejected = "", False
+        authorization, forgotten = (shared.authorization, shared.forgotten) if shared else ("", math.inf)
+        if time.monotonic() > forgotten:
+            raise UnavailableError("No node has confirmed the request in time.", code="no_response", outcome="unknown")
+        give_up, doubt, rounds, was_rejected = forgotten, forgotten < math.inf, 0, False
         while True:
             errors: list[FastQueueError] = []
             while len(errors) < len(settings.addresses):
@@ -131,6 +162,8 @@ class Api:
                     response = yield Request(address, method, path, [("Authorization", authorization), *key], body, timeout)
                 except GeneratorExit:  # the caller has given up, maybe on a frozen node
                     self.leave_node(node)
+                    if shared:
+                        shared.doubt(authorization, began)
                     raise
                 self.hears_node = isinstance(response, NodeResponse)
                 if isinstance(response, FastQueueError):
@@ -149,6 +182,8 @@ class Api:
                 if effect != "none" and error.outcome == "unknown" and not doubt:
                     doubt, forgotten = True, began + _LONGEST_DOUBT
                     give_up = min(give_up, forgotten)
+                    if shared:
+                        shared.doubt(authorization, began)
                 error.outcome = "unknown" if doubt else "not_applied"
                 if doubt and effect == "once":
                     raise error
@@ -157,7 +192,8 @@ class Api:
                     if self._authorization(authorization, keeps_caller=doubt and bool(key)) != authorization:
                         continue  # its file has just changed
                 is_of_address = error.code in ("bad_response", "certificate") and error.status not in TOO_LARGE
-                if not (is_temporary(error) or is_of_address):
+                goes_alone = shared and not doubt and is_rejection(error)
+                if goes_alone or not (is_temporary(error) or is_of_address):
                     raise error
                 errors.append(error)
                 self._node = (node + 1) % len(settings.addresses)

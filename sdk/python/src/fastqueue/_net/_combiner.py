@@ -3,29 +3,34 @@
 import asyncio
 import contextvars
 import copy
+import math
 from collections import deque
 from dataclasses import dataclass
 from typing import Any
 
 from .._errors import FastQueueError, InvalidError, UnavailableError, UpgradeError
 from .._message import size
-from ._calls import IN_DOUBT, Api, Call
+from ._calls import IN_DOUBT, Api, Call, Shared, is_rejection
 from ._lanes import WIDTH, Lanes, Turn
 
 Fields = dict[str, Any]
 # What a shared request means for one send. With None, nothing is stored, and the send needs a request of its own.
 _Share = Fields | FastQueueError | None
+# It returns its error, because an application can await all tasks of its event loop.
+_Request = asyncio.Task[Fields | BaseException]
 
 _FREE_REQUESTS = 4
+_LONGEST_WAIT = 0.25  # seconds in the line, because the requests before it may hang
 _MAX_SENDS = 100
 _MAX_SEND_BYTES = 16 << 10
 _MAX_BATCH_BYTES = 120 << 10  # JSON can need six bytes for one, and many proxies take only 1 MB
 
 
-def request_send(api: Api, queue: str, entries: list[Fields]) -> Call[Fields]:
+def request_send(api: Api, queue: str, entries: list[Fields], shared: Shared | None = None) -> Call[Fields]:
     """Single messages are batches, too, because old nodes reject unknown fields only there."""
     fields = {"Action": "SendMessageBatch", "Entries": [{"Id": str(i), **one} for i, one in enumerate(entries)]}
-    return api.request("POST", f"/v1/queue/{queue}", fields, effect="keyed", expect="Successful")
+    key = shared.key if shared else None
+    return api.request("POST", f"/v1/queue/{queue}", fields, effect="keyed", idempotency_key=key, expect="Successful", shared=shared)
 
 
 def send_combined(api: Api, queue: str, entry: Fields) -> Call[Fields]:
@@ -49,7 +54,7 @@ class _Send:
     entry: Fields
     size_bytes: int
     share: asyncio.Future[_Share]
-    request: asyncio.Task[Fields] | None = None
+    request: _Request | None = None
 
 
 class _Line:
@@ -60,7 +65,8 @@ class _Line:
         self._node, self._queue = name
         self._loop = asyncio.get_running_loop()
         self._waiting: deque[_Send] = deque()
-        self._batches: dict[asyncio.Task[Fields], list[_Send]] = {}
+        self._batches: dict[_Request, list[_Send]] = {}
+        self._timer: asyncio.TimerHandle | None = None
         self._requests = 0
         self._sends_in_flight = 0
 
@@ -104,13 +110,24 @@ class _Line:
         if not self._requests:
             del self._lines[self._node, self._queue]
 
-    def _advance(self) -> None:
+    def _advance(self, *, is_overdue: bool = False) -> None:
         while self._waiting and self._api.hears_node:
             is_crowded = len(self._waiting) >= min(self._sends_in_flight, _MAX_SENDS)
-            if self._requests >= _FREE_REQUESTS and not is_crowded:
-                return
+            if self._requests >= _FREE_REQUESTS and not is_crowded and not is_overdue:
+                break
             if batch := self._take_batch():
-                self._start(batch)
+                self._start(batch, Shared())
+        if self._waiting and not self._timer:
+            self._timer = self._loop.call_later(_LONGEST_WAIT, self._end_wait)
+        elif self._timer and not self._waiting:
+            self._timer.cancel()
+            self._timer = None
+
+    def _end_wait(self) -> None:
+        self._timer = None
+        while self._waiting and not self._api.hears_node and self._requests < WIDTH:
+            _settle(self._waiting.popleft(), None)
+        self._advance(is_overdue=True)
 
     def _take_batch(self) -> list[_Send]:
         batch: list[_Send] = []
@@ -122,23 +139,36 @@ class _Line:
                 room -= send.size_bytes
         return batch
 
-    def _start(self, batch: list[_Send]) -> None:
+    def _start(self, batch: list[_Send], shared: Shared) -> None:
         """The request has its own task and context, so that it does not end with one of its callers."""
-        call = request_send(self._api, self._queue, [send.entry for send in batch])
-        request = self._loop.create_task(self._api.run_async(call), context=contextvars.Context())
-        request.add_done_callback(self._finish)
+        request = self._loop.create_task(self._request(batch, shared), context=contextvars.Context())
+        request.add_done_callback(lambda _: self._finish(request, shared))
         self._batches[request] = batch
         self._enter(len(batch))
         for send in batch:
             send.request = request
 
-    def _finish(self, request: asyncio.Task[Fields]) -> None:
+    async def _request(self, batch: list[_Send], shared: Shared) -> Fields | BaseException:
+        try:
+            return await self._api.run_async(request_send(self._api, self._queue, [send.entry for send in batch], shared))
+        except (Exception, asyncio.CancelledError) as error:
+            return error
+
+    def _finish(self, request: _Request, shared: Shared) -> None:
         batch = self._batches.pop(request)
         try:
-            shares = _split(request.result())
+            response = request.result()
+            if isinstance(response, BaseException):
+                raise response
+            shares = _split(response)
             for i, send in enumerate(batch):
                 _settle(send, shares[str(i)])
-        except (Exception, asyncio.CancelledError) as error:
+        except asyncio.CancelledError:  # an application can cancel all tasks but its senders
+            if not all(send.share.done() for send in batch):
+                self._start(batch, shared)
+        except Exception as error:
+            if isinstance(error, FastQueueError) and shared.forgotten < math.inf:
+                error.outcome = "unknown"  # also if this task has made no attempt
             for send in batch:
                 _settle(send, _share_of_error(error))
         finally:
@@ -163,11 +193,13 @@ def _split(response: Fields) -> dict[str, Fields]:
 def _share_of_error(error: BaseException) -> _Share:
     """One entry can cause the rejection of a whole request, and the other sends must not get its error."""
     if isinstance(error, FastQueueError):
-        is_rejection = error.status and not isinstance(error, UnavailableError)
-        # Every node rejects invalid content, so no attempt has stored it.
-        if is_rejection and (error.outcome == "not_applied" or error.code == "invalid"):
+        is_final = error.status and not isinstance(error, UnavailableError)
+        if (is_final or is_rejection(error)) and error.outcome == "not_applied":
             return None
-        if not (is_rejection and isinstance(error, InvalidError | UpgradeError)):
+        # Every node rejects invalid content, so no attempt has stored it.
+        if is_final and error.code == "invalid":
+            return None
+        if not (is_final and isinstance(error, InvalidError | UpgradeError)):
             return copy.copy(error)
     detail = "No node has confirmed the request that this send shared with others."
     unconfirmed = UnavailableError(detail, code="no_response", outcome="unknown")

@@ -19,6 +19,9 @@ final class Call {
   /** Whether an attempt without a response may have had an effect. */
   boolean isInDoubt;
 
+  /** Several sends share the request, so it is not retried after a rejection. */
+  boolean isShared;
+
   private final Api api;
   private final Settings settings;
   private final String key;
@@ -84,7 +87,8 @@ final class Call {
             continue; // its file has just changed
           }
         }
-        if (!error.isTemporary() && !Errors.isOfAddress(error)) {
+        boolean goesAlone = isShared && Errors.isRejection(error);
+        if (goesAlone || (!error.isTemporary() && !Errors.isOfAddress(error))) {
           throw error;
         }
         errors.add(error);

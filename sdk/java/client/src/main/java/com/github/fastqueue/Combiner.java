@@ -8,6 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Lets sends that overlap share a request, which costs far more than a message. docs/producers.md
@@ -56,6 +57,9 @@ final class Combiner {
     Throwable error;
   }
 
+  /** How long a send stays in its line, because the requests before it may hang. */
+  long longestWaitMillis = 250;
+
   private final Api api;
   private final Map<Target, Line> lines = new HashMap<>();
 
@@ -78,7 +82,11 @@ final class Combiner {
   private Result share(Send send) {
     join(send);
     try {
-      send.turn.await();
+      while (!send.turn.await(longestWaitMillis, TimeUnit.MILLISECONDS)) {
+        if (!endWait(send)) {
+          send.turn.await();
+        }
+      }
     } catch (InterruptedException e) { // the caller has given up, maybe on a frozen node
       api.leaveNode(send.target.node());
       throw Errors.interrupted(e).inDoubt(abandon(send));
@@ -98,6 +106,9 @@ final class Combiner {
     try {
       if (batch.request == null) {
         batch.request = new SendRequest(api, send.target.path(), batch.messages);
+        if (isShared) {
+          batch.request.share();
+        }
       }
       batch.results = batch.request.run();
     } catch (FastQueueException e) {
@@ -117,15 +128,15 @@ final class Combiner {
   /** One message can cause the rejection of a request, and the others must not get its error. */
   private static Result shareOfError(Throwable cause) {
     if (cause instanceof FastQueueException error) {
-      boolean isRejection = error.status > 0 && !(error instanceof FastQueueException.Unavailable);
+      boolean isFinal = error.status > 0 && !(error instanceof FastQueueException.Unavailable);
       // Every node rejects invalid content, so no attempt has stored it.
-      if (isRejection && (!error.isInDoubt() || error.is("invalid"))) {
+      if (Errors.isRejection(error) || (isFinal && (!error.isInDoubt() || error.is("invalid")))) {
         return null;
       }
       boolean isOfContent =
           error instanceof FastQueueException.Invalid
               || error instanceof FastQueueException.Upgrade;
-      if (!isRejection || !isOfContent) {
+      if (!isFinal || !isOfContent) {
         throw Errors.copy(error);
       }
     }
@@ -138,7 +149,16 @@ final class Combiner {
   private synchronized void join(Send send) {
     Line line = lines.computeIfAbsent(send.target, target -> new Line());
     line.waiting.add(send);
-    advance(line);
+    advance(line, false);
+  }
+
+  /** Lets the line of a send leave. Returns false if the send has already left it. */
+  private synchronized boolean endWait(Send send) {
+    boolean isInLine = send.batch == null && send.turn.getCount() > 0;
+    if (isInLine) {
+      advance(lines.get(send.target), true);
+    }
+    return isInLine;
   }
 
   /** Ends a send before its batch, and reports whether it is part of one. */
@@ -168,19 +188,19 @@ final class Combiner {
     if (!api.hearsNode) {
       wakeAll(line.waiting); // the lane of calls limits how long they wait in an outage
     }
-    advance(line);
+    advance(line, false);
     if (line.requests == 0) {
       lines.remove(target);
     }
   }
 
-  private void advance(Line line) {
+  private void advance(Line line, boolean isOverdue) {
     boolean hearsNode = api.hearsNode;
     while (!line.waiting.isEmpty()) {
       boolean isFree = line.requests < (hearsNode ? FREE_REQUESTS : Api.LANE_WIDTH);
       boolean isCrowded =
           hearsNode && line.waiting.size() >= Math.min(line.sendsInFlight, MAX_SENDS);
-      if (!isFree && !isCrowded) {
+      if (!isFree && !isCrowded && !(hearsNode && isOverdue)) {
         return;
       }
       Batch batch = takeBatch(line.waiting, hearsNode ? MAX_SENDS : 1);

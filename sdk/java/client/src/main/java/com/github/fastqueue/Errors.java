@@ -206,6 +206,15 @@ final class Errors {
     return new FastQueueException.Invalid("bad_response", detail);
   }
 
+  /**
+   * Reports whether the content of a request can be the cause, as at a firewall, and no attempt has
+   * had an effect. 408 and 429 only ask for patience.
+   */
+  static boolean isRejection(FastQueueException error) {
+    int status = error.status;
+    return status >= 300 && status < 500 && status != 408 && status != 429 && !error.isInDoubt();
+  }
+
   /** Reports whether another address could respond in another way. */
   static boolean isOfAddress(FastQueueException error) {
     return (error.is("bad_response") || error.is("certificate"))

@@ -37,6 +37,11 @@ final class SendRequest {
     this.size = messages.size();
   }
 
+  /** Marks a request whose messages belong to several sends. */
+  void share() {
+    call.isShared = true;
+  }
+
   /**
    * Returns the results in the order of the messages. After an interrupt, another thread can call
    * it again, and continues with the same idempotency key.

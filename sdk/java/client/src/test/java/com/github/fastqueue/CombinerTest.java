@@ -232,6 +232,8 @@ class CombinerTest {
   private void connect(String moreUrls) {
     String url = "http://127.0.0.1:" + proxy.getAddress().getPort() + moreUrls;
     client = FastQueue.create(o -> o.url(url).apiKey(node.apiKey()).timeout(PATIENCE));
+    // Sends stay in the line for as long as a test needs. systemtest/producers checks the limit.
+    client.combiner.longestWaitMillis = 2 * PATIENCE.toMillis();
     client.textQueue("jobs").details();
   }
 
