@@ -31,9 +31,9 @@ func CallWithin[T any](ctx context.Context, d Delivery, name, queue string, chil
 // CallMany is Call for up to MaxChildren messages. It waits until all children have ended, and returns their results in
 // order. If some have failed, it returns the other results, too, and the error joins a *ChildFailedError for each.
 //
-// Every run must give the same messages, so compute them in a step. From version 0.5, their order can differ. If a list
-// changes otherwise, results go by position. The worker then warns of another count or of a body that has shifted, and
-// in a queue with the setting Workflow, such a shift makes the job dead.
+// Every run must give the same messages, so compute them in a step. If their order differs, the results follow it, and
+// the worker warns. If a list changes otherwise, results go by position. The worker then warns of another count or of a
+// body that has shifted, and in a queue with the setting Workflow, such a shift makes the job dead.
 func CallMany[T any](ctx context.Context, d Delivery, name, queue string, children []Message) ([]T, error) {
 	return CallManyWithin[T](ctx, d, name, queue, children, Forever)
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 )
 
 // adviceForItems is the remedy for a call whose items change between runs.
@@ -25,6 +26,13 @@ func (f *flow) matchItems(call *StepEntry, items []Message) ([]int, error) {
 	if len(call.Hashes) > 0 {
 		hashes := hashItems(items)
 		if positions := savedPositions(call.Hashes, hashes); positions != nil {
+			// A correct program can get this warning, so it comes once for a queue, whatever its
+			// calls are named.
+			if !slices.IsSorted(positions) {
+				f.warn("order", "", "call %q has its items in another order than in an earlier run, "+
+					"and its results follow the new order. A step that is named by position can then "+
+					"repeat or skip an item, so sort the items", call.Name)
+			}
 			return positions, nil
 		}
 		if i := shiftedItem(call.Hashes, hashes); i >= 0 {

@@ -10,12 +10,16 @@ import (
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
 )
 
-const listAdvice = "save the list in a step"
+const (
+	listAdvice  = "save the list in a step"
+	orderAdvice = "sort the items"
+)
 
 func TestSystemWorkerStepsCalls(t *testing.T) {
 	t.Parallel()
 	runLibraryChecks(t,
 		check{name: "the items change", run: itemsChange},
+		check{name: "the items have another order", run: orderChanges},
 		check{name: "a shifted item in a workflow queue", run: shiftedItemIsInvalid},
 		check{name: "a repeated call needs no records", run: repeatedCallNeedsNoRecords},
 		check{name: "a parent without room frees its slot", run: parentIsPostponed},
@@ -58,6 +62,21 @@ func itemsChange(s *scene) {
 	s.warns(w, "shifted", "shifted", listAdvice)
 	s.warns(w, "emptied", "emptied", listAdvice)
 	s.logsLines(w, 2, listAdvice)
+	s.warns(w, "rotated", "rotated", orderAdvice)
+}
+
+// The calls have different names, as those that are named after an order or a page.
+func orderChanges(s *scene) {
+	w := s.changeItems(true, map[string][]string{
+		"same":     {"a result 1", "b result 2", "c fail boom"},
+		"turned-1": {"c fail boom", "a result 1", "b result 2"},
+		"turned-2": {"b result 2", "a result 1", "c fail boom"},
+	})
+	for _, job := range []string{"same", "turned-1", "turned-2"} {
+		s.ends(job, 0)
+	}
+	within(s.T, nodes.Timeout, "the worker warns", func() bool { return linesWith(w, "turned-", orderAdvice) > 0 })
+	s.logsLines(w, 1, orderAdvice)
 }
 
 func shiftedItemIsInvalid(s *scene) {

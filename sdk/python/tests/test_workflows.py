@@ -40,6 +40,28 @@ def test_items_change_between_runs(later, results, warns, warnings):
     assert len(warnings("save the list in a step")) == warns
 
 
+@pytest.mark.parametrize(
+    ("later", "problem"),
+    [
+        (lambda: list("ab"), None),
+        (lambda: iter("ab"), None),
+        (lambda: list("xy"), None),
+        (lambda: list("ba"), "another order"),
+        (lambda: iter("ba"), "another order"),
+        (lambda: (item for item in "xy"), "yielded other items"),
+        (lambda: map(str.upper, "ab"), "yielded other items"),
+    ],
+)
+def test_replay_warns_once_of_another_order_or_of_dropped_items(later, problem, warnings):
+    def handle(job):
+        for name in "page-1", "page-2":
+            job.call_many(name, "children", later() if job.has(name) else list("ab"))
+
+    for _ in range(2):
+        assert testing.run(handle, 1, children={"page-1": [1, 2], "page-2": [3, 4]}).error is None
+    assert [problem in line and '"page-1"' in line for line in warnings()] == ([True] if problem else [])
+
+
 def test_reordered_items_keep_their_results_through_a_retry(queue, children):
     users = ["ада", "bob", "eve"]
 

@@ -17,9 +17,20 @@ export interface Match {
   change?: string;
   /** A known item would get the result of another one. */
   isShifted?: boolean;
+  /** What is harmless in some programs, and repeats or loses work in others. */
+  risk?: keyof typeof risks;
 }
 
 const advice = "Each run must give the same items, so save the list in a step.";
+
+export const risks = {
+  order:
+    "It has its items in another order than in an earlier run, and its results follow the new order. " +
+    "A step that is named by position can then repeat or skip an item, so sort the items.",
+  iterator:
+    "Each run reads its iterator, which has yielded other items than those that were sent. " +
+    "They are dropped, so if reading them has an effect, make the list in a step.",
+};
 
 export function checkChildren(children: Items, options: SendOptions, freeEntries: number): Message<unknown>[] {
   const all = Symbol.iterator in Object(children) ? [...children] : [undefined];
@@ -49,16 +60,17 @@ export function matchItems({ Children, Hashes = [] }: WireEntry, children: Items
   const items = unlessThrown(() => [...children]);
   if (!items || !Children) return {};
   const hasSameCount = items.length === Children.length;
-  if (hasSameCount && items.length === 1) return {};
+  const isIterator = "next" in Object(children);
+  if (hasSameCount && items.length === 1 && !isIterator) return {};
   const plain = payload.withoutSchema(); // a schema never changes the text
   const hashAll = () => items.map(({ data }) => hashOf(plain.encode(data) as string));
   const hashes = Hashes.length > 0 ? unlessThrown(hashAll) : undefined;
   const order = hasSameCount && hashes && orderOf(hashes, Hashes);
-  if (order) return { order };
+  if (order) return order.some((index, i) => index !== i) ? { order, risk: "order" } : { order };
 
   const shifted = hashes ? firstShifted(hashes, Hashes) : -1;
   const isShifted = shifted >= 0;
-  if (hasSameCount && !isShifted) return {};
+  if (hasSameCount && !isShifted) return isIterator && hashes ? { risk: "iterator" } : {};
   const what = hasSameCount
     ? `Its list has changed, and item ${shifted} had another position when the call was made.`
     : `It has ${items.length} items, but had ${Children.length} when the call was made.`;

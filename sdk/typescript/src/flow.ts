@@ -1,6 +1,6 @@
 // The rules of durable steps, which are the same in a worker, a child process and a test.
 
-import { checkChildren, matchItems } from "./call-items.js";
+import { checkChildren, matchItems, risks } from "./call-items.js";
 import { checkNumber, checkOptions, checkStepName, longestTimer } from "./check.js";
 import { nextTurn } from "./clock.js";
 import type { Restart, ReturnFields, StepOutcome, Wait } from "./engine/protocol.js";
@@ -191,9 +191,9 @@ export class Flow {
   }
 
   /** The worker logs each kind of warning once for a queue and a name. */
-  #warn(kind: string, noun: Noun, name: string, text: string): void {
+  #warn(kind: string, noun: Noun, name: string, text: string, once?: string): void {
     const label = labelOf(noun, name);
-    this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${label}: ${text}`, once: `${kind} ${label}` });
+    this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${label}: ${text}`, once: once ?? `${kind} ${label}` });
   }
 
   #warnIfLate(noun: Noun, name: string): void {
@@ -381,7 +381,9 @@ export class Flow {
 
   /** Returns the stored index of each item if the items are the same, and reports a changed list. */
   #match(call: WireEntry, children: Iterable<Message<unknown>>, target: Destination): number[] | undefined {
-    const { order, change, isShifted } = matchItems(call, children, target.payload);
+    const { order, change, isShifted, risk } = matchItems(call, children, target.payload);
+    // A correct program can get this warning, so it comes once for a queue, whatever its calls are named.
+    if (risk) this.#warn(risk, "call", call.Name, risks[risk], risk);
     if (!change) return order;
     if (isShifted && this.#host.message.Workflow) throw invalid(change);
     const setting = isShifted ? " With the queue setting workflow, such a job is dead instead." : "";

@@ -52,6 +52,24 @@ test("a call keeps its progress, and its items match the hashes of the node", as
 });
 
 test.for([
+  ["a", (items) => items.values(), 0],
+  ["x", (items) => items, 0],
+  ["x", (items) => items.values(), 1],
+  ["xy", (items) => items.values(), 1],
+])("a replay warns once if an iterator yields other items: %#", async ([later, wrap, warnings], t) => {
+  const [parents, children] = [await newQueue(), await newQueue()];
+  const itemsOf = (text) => wrap([...text].map((data) => ({ data })));
+  const { logs, stop } = startWorker(t, parents, async (job) => {
+    for (const name of ["page-1", "page-2"])
+      await job.callMany(name, children, itemsOf(job.has(name) ? later : "ab".slice(0, later.length)));
+  });
+  startWorker(t, children, (job) => job.data);
+  await (await parents.send(0)).result();
+  await stop();
+  t.expect(logs.filter((line) => /page-/.test(line))).toEqual(Array(warnings).fill(t.expect.stringMatching(/page-1.*yielded other items/)));
+});
+
+test.for([
   [false, "children_postponed"],
   [true, "waits for room"],
 ])("with untilEmpty %s, a call to a full queue logs %s", async ([untilEmpty, text], t) => {

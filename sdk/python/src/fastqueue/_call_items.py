@@ -2,7 +2,7 @@
 
 import hashlib
 from collections import defaultdict, deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from ._errors import invalid
@@ -36,7 +36,7 @@ def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec) 
         hashes = [item_hash(payloads.encode(one.data)) for one in messages if "Hashes" in call]
     except Exception:
         hashes = []
-    return match_hashes(flow, call, len(messages), hashes)
+    return match_hashes(flow, call, len(messages), hashes, is_iterator=isinstance(items, Iterator))
 
 
 def _has_shifted(recorded: Sequence[str], hashes: Sequence[str]) -> bool:
@@ -46,13 +46,16 @@ def _has_shifted(recorded: Sequence[str], hashes: Sequence[str]) -> bool:
     return any(old != new and (new in known or old in appended) for old, new in pairs)
 
 
-def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str]) -> list[int] | None:
+def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str], *, is_iterator: bool = False) -> list[int] | None:
     """Returns the present position of each recorded item, or None to match them by position.
 
-    It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass.
+    It reports a list that has changed. Payloads that merely differ, as by a timestamp, pass, unless an iterator may have used them up.
+    A correct program can get the warnings of an order or an iterator, so each comes once for a queue, whatever its calls are named.
     """
     name, recorded = call["Name"], call.get("Hashes") or []
     if hashes != recorded and sorted(hashes) == sorted(recorded):
+        problem = f'call "{name}" has its items in another order than in an earlier run, and its results follow the new order'
+        flow.warn("order", "", f"{problem}. A step that is named by position can then repeat or skip an item, so sort the items")
         positions: dict[str, deque[int]] = defaultdict(deque)
         for position, one in enumerate(hashes):
             positions[one].append(position)
@@ -66,4 +69,7 @@ def match_hashes(flow: Flow, call: Entry, count: int, hashes: Sequence[str]) -> 
     elif count_before and count != count_before:
         problem = f'call "{name}" has {count} items, but had {count_before} in an earlier run'
         flow.warn("items", name, f"{problem}. {_ADVICE}")
+    elif is_iterator and hashes and hashes != recorded:
+        problem = f'each run reads the iterator of call "{name}", and it has yielded other items than those that were sent'
+        flow.warn("iterator", "", f"{problem}. They are dropped, so if reading them has an effect, make the list in a step")
     return None

@@ -397,7 +397,7 @@ class Job(Generic[In]):
         """Like `call`, for up to 500 children with the same SendOptions. It waits for all, and returns their results in order.
 
         By default, it raises the first ChildFailed. With `return_errors`, those stand in the list instead.
-        Every run must give the same items, in any order. If they can change, save the list in a step.
+        Every run reads the items, and must give the same ones in the same order. If they can change, save the list in a step.
         `timeout` and `stoppable` apply to the whole call.
         """
         results = _waits.call(self._steps(), name, queue, items, options, timeout, stoppable)

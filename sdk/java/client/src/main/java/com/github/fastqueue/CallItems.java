@@ -62,6 +62,8 @@ final class CallItems {
       }
       StepWarnings.changedItems(
           flow.job, name, problem + ". With the queue setting workflow, such a job is dead");
+    } else if (!positions.isEmpty() && !present.equals(recorded)) {
+      StepWarnings.changedOrder(flow.job, name);
     } else if (count != recordedCount) {
       String problem = "call \"%s\" has %s items, but had %s".formatted(name, count, recordedCount);
       StepWarnings.changedItems(flow.job, name, problem + ADVICE);

@@ -412,8 +412,8 @@ public final class Job {
 
   /**
    * Calls up to 500 children, waits for all, and returns their results in order or throws the first
-   * {@link ChildFailed}. Every run must give the same items, in any order. If they can change, as
-   * the rows of a query can, save the list in a step.
+   * {@link ChildFailed}. Every run must give the same items in the same order. If they can change,
+   * as the rows of a query can, save the list in a step.
    */
   public <I, O> List<O> callMany(String name, JobQueue<I, O> to, Collection<? extends I> items) {
     return callMany(name, to, items, c -> {});

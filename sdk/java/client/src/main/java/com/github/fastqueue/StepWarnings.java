@@ -15,6 +15,15 @@ final class StepWarnings {
     warn(job, "items", name, text);
   }
 
+  /** A correct program can get it, so it comes once for a queue, whatever its calls are named. */
+  static void changedOrder(Job job, String name) {
+    String text =
+        "call \"%s\" has its items in another order than in an earlier run,"
+            + " and its results follow the new order. A step that is named by position"
+            + " can then repeat or skip an item, so sort the items";
+    warn(job, "order", "", text.formatted(name));
+  }
+
   /** Warns if a step, wait or call takes a record that the handler of another queue has saved. */
   static void checkOrigin(Job job, String noun, Fields entry) {
     String origin = entry.text("SavedIn");
