@@ -19,6 +19,7 @@ from ._settings import check_names
 from ._status import StepEntry
 from ._step import Step
 from ._test_steps import Rehearsal, Signals
+from ._threads import to_thread
 from ._values._codec import Codec
 from ._work_options import count
 
@@ -230,4 +231,4 @@ def run(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> R
 
 async def run_async(handler: Handler[In, Out], data: In, **options: Unpack[RunOptions]) -> Run:
     """Like run, with the same RunOptions. An async handler runs in the current event loop."""
-    return await asyncio.to_thread(_run, handler, data, options, waiting_in(asyncio.get_running_loop()))
+    return await to_thread(_run, handler, data, options, waiting_in(asyncio.get_running_loop()))

@@ -14,6 +14,7 @@ from .._endings import DRAINED
 from .._forks import EndsForks
 from .._job import Job
 from .._outcome import Outcome, after_error, after_return
+from .._threads import to_thread
 from ._awaiting import UNFINISHED, finished
 from ._event_loop import run_job
 from ._gate import gate
@@ -154,7 +155,7 @@ class TaskRunner:
                 try:
                     return ended or after_return(job, value, self._handling.results)
                 except BlockingIOError:  # see Codec.can_drop
-                    return await asyncio.to_thread(after_return, job, value, self._handling.results)
+                    return await to_thread(after_return, job, value, self._handling.results)
         except BaseException as error:
             if isinstance(error, asyncio.CancelledError) and task.cancelling():
                 job._cause = job._cause or DRAINED  # the event loop is shutting down

@@ -17,6 +17,7 @@ from .. import _clock as time
 from .._errors import FastQueueError, invalid
 from .._settings import Address, Settings
 from ._lanes import WIDTH, Lanes
+from ._socket import open_connection
 
 _MAX_IDLE = 2 * WIDTH  # connections to one node
 _IDLE_SECONDS = 30  # a NAT forgets connections without a word, and so does a function that was frozen
@@ -223,7 +224,7 @@ class AsyncConnections:
             async with asyncio.timeout(request.timeout):
                 if connection is None:
                     async with asyncio.timeout(self._settings.timeout):
-                        connection = await asyncio.open_connection(address.host, address.port, ssl=tls)
+                        connection = await open_connection(address.host, address.port, tls)
                 reader, writer = connection
                 was_sent = True
                 writer.write(exchange.bytes)

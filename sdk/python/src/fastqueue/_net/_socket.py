@@ -3,9 +3,12 @@
 import asyncio
 import os
 import socket
+import ssl
 import weakref
 
 from websockets.asyncio.client import ClientConnection
+
+from .._threads import to_thread
 
 _LONGEST_PING = 127  # bytes
 
@@ -28,7 +31,7 @@ async def open_socket(host: str, port: int) -> socket.socket:
     try:  # this needs no thread
         found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     except socket.gaierror:
-        found = await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+        found = await to_thread(socket.getaddrinfo, host, port, socket.AF_UNSPEC, socket.SOCK_STREAM)
     for family, kind, protocol, _, address in found:
         try:
             _sockets.add(opened := socket.socket(family, kind, protocol))
@@ -42,6 +45,14 @@ async def open_socket(host: str, port: int) -> socket.socket:
         except OSError as caught:
             error = caught
     raise error
+
+
+async def open_connection(host: str, port: int, tls: ssl.SSLContext | None) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """Like that of asyncio, which cannot look up a host name once the main thread has ended."""
+    try:
+        return await asyncio.open_connection(host, port, ssl=tls)
+    except RuntimeError:
+        return await asyncio.open_connection(sock=await open_socket(host, port), ssl=tls, server_hostname=host if tls else None)
 
 
 def _leave_to_parent() -> None:
