@@ -20,6 +20,7 @@ func TestSystemPostWaitsForTheApplication(t *testing.T) {
 	runChecks(t,
 		check{name: "an outage uses no attempt", run: outageUsesNoAttempt, applies: withPosts},
 		check{name: "jobs that are always rejected die alone", run: rejectedJobsDieAlone, applies: withPosts},
+		check{name: "one attempt is logged", run: singleAttemptIsLogged, applies: withPosts},
 		check{name: "Retry-After", run: retryAfterIsObeyed, applies: withPosts},
 		check{name: "a response that never ends", run: endlessResponseRunsOnce, applies: withPosts},
 	)
@@ -45,6 +46,24 @@ func outageUsesNoAttempt(s *scene) {
 	}
 	s.start(options{slots: slots})
 	s.leaves(0)
+}
+
+const singleAttemptWarning = "the queue has one attempt"
+
+func singleAttemptIsLogged(s *scene) {
+	s.create(client.QueueSettings{MaxAttempts: 1})
+	w := s.start(options{})
+	within(s.T, nodes.Timeout, "the worker warns before any job", func() bool {
+		return linesWith(w, singleAttemptWarning, s.queue) > 0
+	})
+	_, err := s.admin.UpdateQueue(s.Context(), s.queue, client.QueueUpdate{MaxAttempts: new(int64(2))})
+	must(s.T, err)
+	must(s.T, w.Signal(syscall.SIGTERM))
+	s.stops(nodes.Timeout, w)
+	w = s.start(options{})
+	s.send("job ok")
+	s.leaves(0)
+	s.logsLines(w, 0, singleAttemptWarning)
 }
 
 func rejectedJobsDieAlone(s *scene) {

@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/fastqueue/cli"
+	"github.com/fastqueue/fastqueue/fsm"
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
 
 // deleteOptions are the flags of the delete command.
@@ -74,7 +77,32 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 		return fmt.Errorf("delete from %s: %w", queue, err)
 	}
 	printStarted(c, api, t)
+	if o.filter.Error != "" {
+		printSpared(c, api, queue, o.filter)
+	}
 	return nil
+}
+
+// printSpared tells how many messages a peek with the filter shows, although a delete leaves them
+// (see fsm.FailuresMatch). It counts for up to five seconds, and only if the caller may peek.
+func printSpared(c *cobra.Command, api *client.Client, queue string, f client.Filter) {
+	ctx, cancel := context.WithTimeout(c.Context(), 5*time.Second)
+	defer cancel()
+	spared, bound := 0, ""
+	for m, err := range api.Peek(ctx, queue, f) {
+		if err != nil {
+			bound = "at least "
+		} else if n := len(m.Failures); n > 0 {
+			newest := []*fsmpb.Failure{{Error: m.Failures[n-1].Error}}
+			if !fsm.FailuresMatch(newest, f.Error, true) {
+				spared++
+			}
+		}
+	}
+	if spared > 0 {
+		c.PrintErrf("Matching messages that stay: %s%d. They have this error only in a step, a child job or an outer exception. "+
+			"To delete them, give their IDs, or the beginning of the error that \"fastqueue peek\" shows.\n", bound, spared)
+	}
 }
 
 // forEach calls do for all messages at the same time, so that the client combines the requests.

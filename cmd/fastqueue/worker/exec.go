@@ -75,6 +75,11 @@ func (o *receiveOptions) work(c *cobra.Command, api *client.Client, queue string
 	if o.target != nil {
 		p := &poster{target: o.target, log: failures.add, hurry: r.hurry, isSharedStop: r.hasJustStopped,
 			settings: func(ctx context.Context) (client.QueueDetails, error) { return api.Queue(ctx, queue) }}
+		ctx, cancel := context.WithCancel(c.Context())
+		var warning sync.WaitGroup
+		defer warning.Wait()
+		defer cancel()
+		warning.Go(func() { p.warnOfSingleAttempt(ctx) })
 		run, jobs = p.run, "requests"
 		wanted.Throttle = func() int { return p.outage.slots(time.Now(), o.concurrency) }
 	}

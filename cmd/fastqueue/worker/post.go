@@ -184,6 +184,15 @@ func (p *poster) finish(ctx context.Context, d *client.Delivery, response *http.
 	return nil
 }
 
+// warnOfSingleAttempt says what an outage does to a queue with one attempt, if the worker may read
+// the settings.
+func (p *poster) warnOfSingleAttempt(ctx context.Context) {
+	if q, err := p.settings(ctx); err == nil && q.MaxAttempts == 1 {
+		p.log(fmt.Sprintf("the queue has one attempt, so each job that gets a 500 or times out is dead, even if all jobs fail. "+
+			"To keep the backlog through such an outage: fastqueue queue update %s --max-attempts 2", q.Name))
+	}
+}
+
 // queue returns the settings of the queue, or none if no node responds soon.
 func (p *poster) queue(ctx context.Context) client.QueueDetails {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settingsTime)
