@@ -18,11 +18,13 @@ import (
 // admittedBreaks has the test for each line that the upgrade guide marks as "Breaking:" in the
 // upgrades from version 0.4 and later. The key is a part of that line.
 var admittedBreaks = map[string]string{
-	"on its source queue":     "TestSystemBreakOfWritesToDeadLetters",
-	"sender of its payload":   "TestSystemBreakOfReadingASuccessor",
-	"disk reserve":            "TestSystemBreakOnAFullDisk",
-	"plain `Lifecycle` beans": "TestSystemBreakOfJavaLifecycleBeans",
-	"with `max_attempts` 1":   "TestSystemBreakOfWebhooksWithOneAttempt",
+	"on its source queue":         "TestSystemBreakOfWritesToDeadLetters",
+	"sender of its payload":       "TestSystemBreakOfReadingASuccessor",
+	"disk reserve":                "TestSystemBreakOnAFullDisk",
+	"plain `Lifecycle` beans":     "TestSystemBreakOfJavaLifecycleBeans",
+	"with `max_attempts` 1":       "TestSystemBreakOfWebhooksWithOneAttempt",
+	"reads its items in each run": "TestSystemBreakOfPythonCallItems",
+	"times keep their offset":     "TestSystemBreakOfJavaTimes",
 }
 
 func TestSystemQuickAdmittedBreaksHaveTests(t *testing.T) {
@@ -105,15 +107,49 @@ func TestSystemBreakOfJavaLifecycleBeans(t *testing.T) {
 	showBreak(t, expectFailures(t), release.Level3, startLifecycleBeans)
 }
 
-func startLifecycleBeans(t *testing.T, source, binary string) (failures []string) {
+// runSpringProgram returns the output of a program in testdata, which starts its own node.
+func runSpringProgram(t *testing.T, source, binary, file string) string {
 	classPath := slices.DeleteFunc(javaStarter.dependencies(t, source), onlyForBoot4.MatchString)
 	classPath = append(classPath, javaStarter.jar(t, source))
-	out := outputOf(t, javaCommand(t, "-Dfastqueue.program="+binary,
-		"-cp", strings.Join(classPath, ":"), "testdata/LifecycleBeans.java"))
+	return outputOf(t, javaCommand(t, "-Dfastqueue.program="+binary,
+		"-cp", strings.Join(classPath, ":"), "testdata/"+file))
+}
+
+func startLifecycleBeans(t *testing.T, source, binary string) (failures []string) {
+	out := runSpringProgram(t, source, binary, "LifecycleBeans.java")
 	for _, bean := range []string{"PlainBean", "SmartBean"} {
 		if !strings.Contains(out, bean+" has started\n") {
 			failures = append(failures, bean+" has not started")
 		}
 	}
 	return failures
+}
+
+func TestSystemBreakOfJavaTimes(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level3, func(t *testing.T, source, binary string) []string {
+		out := runSpringProgram(t, source, binary, "BookingDate.java")
+		_, rest, _ := strings.Cut(out, "booked on ")
+		if date, _, _ := strings.Cut(rest, "\n"); date != "2026-12-31" {
+			return []string{"the date is " + date}
+		}
+		return nil
+	})
+}
+
+func TestSystemBreakOfPythonCallItems(t *testing.T) {
+	t.Parallel()
+	showBreak(t, expectFailures(t), release.Level3, func(t *testing.T, source, binary string) []string {
+		c := newCluster(t, binary, 1)
+		must(t, c.Open(t.Context()))
+		key := get(c.admin().CreateAPIKey(t.Context(), "calls", []string{"manage *"}, 0))(t)
+		out := outputOf(t, c.withKey(python(t, source, "testdata/call_items.py"), key))
+		var failures []string
+		for line := range strings.Lines(out) {
+			if failure, ok := strings.CutPrefix(line, "failure: "); ok {
+				failures = append(failures, strings.TrimSpace(failure))
+			}
+		}
+		return failures
+	})
 }

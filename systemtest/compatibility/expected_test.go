@@ -63,6 +63,12 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemReleasedPythonTests", release.Level2,
 		"test_bad_input.py: test_wrong_message[1-{'priority': 10}-Priority]",
 		irreparable, "The error began with the field Priority, and now with the option priority."},
+	{"TestSystemReleasedPythonTests", release.Level4,
+		"test_combiner.py: test_cancelled_send_",
+		dependsOnTiming, lineLeaves},
+	{"TestSystemReleasedJavaClientTests", release.Level4,
+		"CombinerTest.java: ",
+		dependsOnTiming, lineLeaves},
 	{"TestSystemReleasedCeleryTests", release.Level2,
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
@@ -99,6 +105,15 @@ var expectedFailures = []expectedFailure{
 	{"TestSystemBreakOfWebhooksWithOneAttempt", release.Level3,
 		"each failed request has killed a job",
 		irreparable, "Since 0.5, one attempt means one run, even if all jobs fail."},
+	{"TestSystemBreakOfPythonCallItems", release.Level3,
+		"steps that are named by position have paid ada ada",
+		irreparable, itemsOfEachRun},
+	{"TestSystemBreakOfPythonCallItems", release.Level3,
+		"a generator has lost the rows 2 3",
+		irreparable, itemsOfEachRun},
+	{"TestSystemBreakOfJavaTimes", release.Level3,
+		"the date is 2027-01-01",
+		irreparable, "An application for 0.5 may rely on the offset of the sender."},
 
 	// Helm values and alerts
 	{
@@ -134,6 +149,9 @@ const (
 		"client of 0.4 tries its other addresses."
 	handlerRunsOnce = "The test creates a missing follow-up queue only in the third run of its " +
 		"handler. The worker waits for the queue instead of repeating finished work."
+	itemsOfEachRun = "A program for 0.5 may pair the items of each run with the results."
+	lineLeaves     = "The tests hold requests, and expect later sends to wait for them. Those sends now " +
+		"leave after 250 ms, which a busy machine can need for the test's next step."
 	streamFirst = "From version 0.3 the client opens a stream in the background, so a mock that " +
 		"counts requests sees one more if the handshake arrives in time."
 	shorterRetries = "A send with an unknown outcome is retried for only 90 seconds, because a busy " +
