@@ -33,8 +33,8 @@ type coalescer struct {
 type line struct {
 	inFlight int // calls
 	waiting  []*waiter
-	starting bool        // a goroutine is about to take the next batch
-	timer    *time.Timer // ends the wait for the next batch; nil: not set
+	starting bool // a goroutine is about to take the next batch
+	hasTimer bool // endWait will run. Batches do not reset it, because a timer for each costs CPU time
 }
 
 // waiter is a call that waits for the result of a batch.
@@ -92,8 +92,9 @@ func (s *coalescer) advance(o operation, l *line) {
 		go s.run(o, l)
 	case l.inFlight == 0:
 		delete(s.lines, o)
-	case len(l.waiting) > 0 && l.timer == nil:
-		l.timer = time.AfterFunc(longestLineWait, func() { s.endWait(o, l) })
+	case len(l.waiting) > 0 && !l.hasTimer:
+		l.hasTimer = true
+		time.AfterFunc(longestLineWait, func() { s.endWait(o, l) })
 	}
 }
 
@@ -101,6 +102,7 @@ func (s *coalescer) advance(o operation, l *line) {
 func (s *coalescer) endWait(o operation, l *line) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	l.hasTimer = false
 	if !l.starting && len(l.waiting) > 0 {
 		l.starting = true
 		go s.run(o, l)
@@ -111,10 +113,6 @@ func (s *coalescer) endWait(o operation, l *line) {
 func (s *coalescer) take(o operation, l *line) *batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l.timer != nil {
-		l.timer.Stop()
-		l.timer = nil
-	}
 	b := l.nextBatch()
 	if b != nil {
 		l.inFlight += len(b.waiters)
