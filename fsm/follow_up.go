@@ -265,6 +265,9 @@ func (s *state) followUpExists(by *caller, q *queue, n *fsmpb.NewMessage, parent
 	default:
 		older := s.openJob(q, one.text, room.ending)
 		exists, err = older != nil, irreplaceable(q, older, n)
+		if exists && replaces(n) && !q.isWorkflow() && room.ending != 0 && parent.sharesWith(older) {
+			err = &fsmpb.Error{Code: CodeKeyHasSteps, Holder: older.number} // it has those signals by then
+		}
 	}
 	room.keys[one] = !exists || replaces(n)
 	return exists, err

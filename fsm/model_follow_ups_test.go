@@ -166,7 +166,8 @@ func (m *model) cannotSend(by *modelCaller, q *modelQueue, x, ending *modelMessa
 		if first != 0 && !isSecond || isSecond && !isReplacement(f.Message) {
 			continue // a duplicate
 		}
-		if older.blocksReplacement() && !isSecond && !to.isWorkflow() {
+		getsSignals := older != nil && ending != nil && to.sharingWith(older) == ending
+		if (older.blocksReplacement() || getsSignals) && !isSecond && !to.isWorkflow() {
 			return i, &fsmpb.Error{Code: CodeKeyTaken}
 		}
 		keys[name] = true

@@ -34,6 +34,8 @@ func (m *model) signalOnce(by *modelCaller, q *modelQueue, c *fsmpb.SignalMessag
 		return m.onceForKey(by.id, q, ofRequest, apply)
 	case x.number == first.result.GetSignalled():
 		return coded(CodeKeyReused)
+	case m.level >= 5 && c.Job.Key != "" && slices.Contains([]uint64{x.replacedBy, x.waitsFor}, first.result.GetSignalled()):
+		return coded(CodeKeyReused)
 	}
 	return m.onceForKey(by.id, q, ofRequest, func() (*fsmpb.Result, bool) {
 		result := m.onceForKey(by.id, q, with(encodeID(x.number)), apply)

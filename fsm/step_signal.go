@@ -63,6 +63,8 @@ func (s *state) onceForJob(by *caller, q *queue, c *fsmpb.SignalMessage, apply f
 		return s.once(by, q, ofRequest, apply) // the entry decides
 	case signalled == m.number:
 		return rejected(CodeKeyReused)
+	case isKey(c.Job) && s.hasLevel(sharedSignalsLevel) && (signalled == m.replacedBy || signalled == m.waitsFor):
+		return rejected(CodeKeyReused) // the key names both jobs
 	}
 	return s.once(by, q, ofRequest, func() (*fsmpb.Result, bool) {
 		result := s.once(by, q, under(binary.BigEndian.AppendUint64(nil, m.number)), apply)

@@ -34,13 +34,16 @@ func (s *state) sharesSignal(q *queue, older, newer *message, c *fsmpb.SignalMes
 // all entries of this one.
 func (m *message) hasOnlySharedSignals() bool { return m.waitsFor != 0 && m.entries == m.shared }
 
+// sharesWith reports whether a replacement has signals that an older job can take.
+func (m *message) sharesWith(older *message) bool { return m.waitsFor == older.number && m.shared > 0 }
+
 // sharingReplacement returns the replacement of a job, if that has signals which the job can take.
 func (s *state) sharingReplacement(q *queue, older *message) (message, bool) {
 	if older.replacedBy == 0 {
 		return message{}, false
 	}
 	newer, ok := s.stored(q, older.replacedBy)
-	return newer, ok && newer.waitsFor == older.number && newer.shared > 0
+	return newer, ok && newer.sharesWith(older)
 }
 
 // signalsOf returns the entries of a replacement that has never run.
