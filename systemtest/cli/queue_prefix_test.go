@@ -41,8 +41,11 @@ func TestQueueCommandsTakeAPrefix(t *testing.T) {
 			t.Errorf("the preview of %s is\n%s", verb, preview)
 		}
 	}
-	if got := s.Run("yes\n", "queue", "delete", "--prefix", "ads."); got.Code != 2 || !strings.Contains(got.Stdout, "ads.b") {
-		t.Errorf("without a confirmation: %+v", got)
+	for _, flag := range []string{"--if-empty=false", "--if-empty"} {
+		got := s.Run("yes\n", "queue", "delete", "--prefix", "ads.", flag)
+		if got.Code != 2 || !strings.Contains(got.Stdout, "ads.b") || !strings.Contains(got.Stderr, "cluster at http://127.0.0.1") {
+			t.Errorf("without a confirmation: %+v", got)
+		}
 	}
 	s.Refused(3, "ads.", "queue", "delete", "ads.", "--yes") // a name is never a prefix
 	wantQueues(all)
@@ -60,7 +63,7 @@ func TestQueueCommandsTakeAPrefix(t *testing.T) {
 	}
 	wantQueues("ads.a-topic ads.b ads.c* ads.temporary adsl")
 
-	if got := s.Run("", "queue", "delete", "--prefix", "ads.", "--if-empty"); got.Code != 7 {
+	if got := s.Run("", "queue", "delete", "--prefix", "ads.", "--if-empty", "--yes"); got.Code != 7 {
 		t.Errorf("with a queue that is not empty: %+v", got)
 	}
 	wantQueues("ads.a-topic ads.b adsl")

@@ -129,7 +129,9 @@ func (p *prefixFlags) delete(c *cobra.Command, api *client.Client, isConfirmed b
 		return err
 	}
 	if !isConfirmed && !p.dryRun {
-		if err := cli.Confirm(c, "delete "+counted(queues)+" with all messages", p.prefix); err != nil {
+		urls, _ := c.Flags().GetStringSlice("url") // every command for the API has this flag
+		what := fmt.Sprintf("delete %s with all messages in the cluster at %s", counted(queues), strings.Join(urls, ", "))
+		if err := cli.Confirm(c, what, p.prefix); err != nil {
 			return err
 		}
 	}

@@ -309,7 +309,7 @@ other queues that need one of them stay, and can no longer send to it.`,
 			remove = api.DeleteQueueIfEmpty
 		}
 		if len(args) == 0 {
-			return many.delete(c, api, yes || ifEmpty, func(name string) error { return remove(c.Context(), name) })
+			return many.delete(c, api, yes, func(name string) error { return remove(c.Context(), name) })
 		}
 		if !yes && !ifEmpty {
 			if err := cli.Confirm(c, "delete the queue "+args[0]+" with all its messages", args[0]); err != nil {
@@ -322,7 +322,7 @@ other queues that need one of them stay, and can no longer send to it.`,
 		c.PrintErrf("Deleted the queue %s.\n", args[0])
 		return nil
 	})
-	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and do not ask for confirmation")
+	c.Flags().BoolVar(&ifEmpty, "if-empty", false, "delete the queue only if it has no messages, and ask for confirmation only with --prefix")
 	many.add(c)
 	cli.AddYesFlag(c, &yes)
 	return c
