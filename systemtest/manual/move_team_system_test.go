@@ -27,8 +27,9 @@ func TestSystemMoveATeamGuide(t *testing.T) {
 fastqueue queue create TEAM.mails --topics TEAM.events
 fastqueue queue create TEAM.orders --workflow --keep-finished 1h
 fastqueue schedule create TEAM.report --queue TEAM.mails --cron "0 0 29 2 *" --body report
+fastqueue queue create TEAM.held && fastqueue queue pause TEAM.held
 fastqueue send TEAM.mails later --delay 1h`, "TEAM", team))
-		keys[team] = strings.TrimSpace(p.OK("auth", "api-key", "create", team, "--can", "manage "+team+".*"))
+		keys[team] = strings.TrimSpace(p.OK("auth", "api-key", "create", team+"-cron", "--can", "manage "+team+".*"))
 	}
 	as := func(team string, n *harness.Node) *client.Client {
 		return old.MustNewClient(client.Config{URLs: []string{n.URL()}, APIKey: keys[team]})
@@ -90,6 +91,9 @@ fastqueue send TEAM.mails later --delay 1h`, "TEAM", team))
 		mails, err := as(team, n).Queue(ctx, team+".mails")
 		if must(t, err); mails.Ready != 1 || mails.Delayed != 1 || mails.Paused || mails.NeededBy.Schedules != 1 {
 			t.Errorf("%s.mails is %+v", team, mails)
+		}
+		if held, err := as(team, n).Queue(ctx, team+".held"); err != nil || !held.Paused {
+			t.Errorf("%s.held is %+v, %v", team, held, err)
 		}
 		other := map[string]string{"ads": "billing", "billing": "ads"}[team]
 		if lists := p.OK("queue", "list", "--url", n.URL()) + p.OK("schedule", "list", "--url", n.URL()); strings.Contains(lists, other) {
