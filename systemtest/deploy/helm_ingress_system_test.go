@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -53,7 +54,9 @@ spec: {controller: traefik.io/ingress-controller}`))
 	roots.AppendCertsFromPEM([]byte(harness.ReadText(t, public)))
 	outside := &http.Client{Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: roots},
-		Dial:            func(network, _ string) (net.Conn, error) { return net.Dial(network, address) },
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, address)
+		},
 	}}
 	responds := func(want int) func() error {
 		return func() error {
