@@ -19,6 +19,7 @@ def test_copies_states_and_groups(shop, settings):
     old.backend.store_result("failed", KeyError("x"), "FAILURE", "the traceback")
     old.backend.store_result("running", {"step": 2}, "PROGRESS")
     old.GroupResult("group", [old.AsyncResult("done")]).save()
+    shop.redis.set(old.backend.get_key_for_group("finished-chord", ".c"), "done")  # as Celery 5.7 leaves it
     before = shop.snapshot()
 
     assert "Results that would move: 4." in shop.run("move-results", shop.url, "--dry-run")
@@ -51,6 +52,7 @@ def test_reports_what_stays_and_copies_the_rest(shop):
     for flags in (["--dry-run"], []):
         output = shop.run("move-results", shop.url, *flags, code=1)
         assert '"celery-task-meta-huge" stays' in output and '"celery-task-meta-broken" stays' in output
+        assert 'File "' not in output
         assert output.count("has not finished") == 1 and "another global_keyprefix" in output
     assert [new.AsyncResult(f"id{number}").result for number in range(300)] == list(range(300))
 

@@ -63,6 +63,14 @@ def test_keeps_order_priority_and_eta_with_the_options_of_redis(shop):
     assert list(shop.redis.scan_iter(_type="list")) == [b"shop_mail:2"]
 
 
+def test_fails_if_a_named_queue_has_a_list_for_other_priority_steps(shop):
+    shop.settings["broker_transport_options"] = {"priority_steps": list(range(10))}
+    shop.send("a", priority=5)
+    assert "priority_steps" in shop.move(settings={"broker_transport_options": {}}, code=1)
+    assert "celery to celery" in shop.move()
+    assert shop.receive_all() == ["a"]
+
+
 def test_warns_that_priorities_are_reversed(shop):
     shop.send("a", priority=6)
     assert "redis_priorities" in shop.move()

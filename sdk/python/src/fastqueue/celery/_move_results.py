@@ -12,7 +12,7 @@ from celery.exceptions import ImproperlyConfigured
 from kombu.exceptions import EncodeError
 
 from .._errors import InvalidError
-from .._reason import describe
+from .._reason import headline
 from ._backend import Backend, _key
 from ._move_report import BAD_URL, Report, shown
 
@@ -50,14 +50,14 @@ def move(app: Any, redis_url: str, report: Report) -> None:
         while page := list(islice(keys, _PAGE)):
             for key, outcome in zip(page, threads.map(copy, page), strict=True):
                 if isinstance(outcome, Exception):
-                    report.problem(f"The result {shown(key)} stays in Redis. {describe(outcome)}")
+                    report.problem(f"The result {shown(key)} stays in Redis. {headline(outcome)}")
                 else:
                     report.moved += outcome
             advance(len(page))
 
 
 def _is_result(old: Any, key: bytes) -> bool:
-    is_group = key.startswith(old.group_keyprefix) and not key.endswith((b".s", b".t"))  # these count the tasks of a chord
+    is_group = key.startswith(old.group_keyprefix) and not key.endswith((b".s", b".t", b".c"))  # these belong to a chord
     return is_group or key.startswith(old.task_keyprefix)
 
 

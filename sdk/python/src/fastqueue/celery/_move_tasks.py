@@ -11,7 +11,7 @@ from kombu.utils import json
 from .._client import Queue
 from .._errors import FastQueueError, InvalidError, NotFoundError, QueueFullError
 from .._operations import _batches
-from .._reason import describe
+from .._reason import headline
 from . import _cluster
 from ._channel import Channel
 from ._move_report import Report, shown
@@ -49,7 +49,11 @@ def move(app: Any, redis_url: str, queues: list[str], revoked: set[str], takes_u
         report.note('Some tasks have a priority. FastQueue runs 9 first, unless you set the transport option "redis_priorities".')
     own_keys = {key for queue in queues for tasks in old.lists_of(queue) for key in tasks.keys}
     for key, length in old.all_lists():
-        if key not in own_keys:
+        if key in own_keys:
+            continue
+        if any(old.is_for_priority(queue, key) for queue in queues):
+            report.problem(f'The list {shown(key)} stays in Redis (length {length}). Set "priority_steps" and "sep" as its producer did.')
+        else:
             report.note(f"The list {shown(key)} stays in Redis (length {length}). If it has tasks, name its queue.")
 
 
@@ -69,7 +73,7 @@ class _Mover:
             try:
                 queue, priority, task = self._old.read_unacked(record)
             except (ValueError, TypeError) as error:
-                self._report.problem(f"The unacknowledged task with the tag {shown(tag)} stays in Redis. {describe(error)}")
+                self._report.problem(f"The unacknowledged task with the tag {shown(tag)} stays in Redis. {headline(error)}")
                 continue
             if not takes_them or queue not in queues:
                 left[queue] += 1
@@ -83,7 +87,7 @@ class _Mover:
 
     def move_queue(self, queue: str) -> None:
         lists = self._old.lists_of(queue)
-        with self._report.progress(queue, sum(tasks.length() for tasks in lists)) as advance:
+        with self._report.progress(f"{queue} to {self._cluster.queue(queue).name}", sum(tasks.length() for tasks in lists)) as advance:
             for tasks in lists:
                 (self._check_list if self._report.is_dry_run else self._move_list)(queue, tasks, advance)
         if not self._report.is_dry_run and (left := sum(tasks.length() for tasks in lists)):
@@ -158,7 +162,7 @@ class _Mover:
             name = "The task {task}[{id}]".format_map(json.loads(task)["headers"])
         except Exception:
             name = f"An unreadable message of {len(task)} bytes"
-        reason = str(error) if isinstance(error, FastQueueError) else describe(error)
+        reason = str(error) if isinstance(error, FastQueueError) else headline(error)
         self._report.problem(f"{name} stays in the queue {queue} in Redis. {reason}")
 
 

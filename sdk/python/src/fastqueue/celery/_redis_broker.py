@@ -105,6 +105,11 @@ class RedisBroker:
         names = dict.fromkeys(self.channel._q_for_pri(queue, step) for step in self.channel.priority_steps)
         return [TaskList(self._client, self._key(name)) for name in names]
 
+    def is_for_priority(self, queue: str, key: bytes) -> bool:
+        """Reports whether a list has the name of a queue's list for any priority step, with our separator or kombu's default."""
+        separators = b"|".join(re.escape(one.encode()) for one in (self.channel.sep, type(self.channel).sep))
+        return bool(re.fullmatch(re.escape(self._key(queue)) + b"(%s)[0-9]+" % separators, key))
+
     def all_lists(self) -> Iterator[tuple[bytes, int]]:
         for key in self._client.scan_iter(count=1000, _type="list"):
             yield key, self._client.llen(key)
