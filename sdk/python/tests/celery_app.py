@@ -87,6 +87,22 @@ def make(prefix, **settings):
         if how == "fail":
             raise ValueError("as asked")
 
+    @app.task(shared=False, name="outlasts_retry", bind=True, acks_late=True)
+    def outlasts_retry(self, path):
+        if self.request.retries:
+            return open(path, "a").close()
+        try:
+            raise self.retry(countdown=0)
+        finally:
+            while not os.path.exists(path):
+                time.sleep(0.02)
+
+    @app.task(shared=False, name="group_of_retry", bind=True)
+    def group_of_retry(self):
+        if not self.request.retries:
+            raise self.retry(countdown=0)
+        return self.request.properties.get("MessageGroupId")
+
     @app.task(shared=False, name="ends", acks_late=True)
     def ends(how):
         if how == "exit":

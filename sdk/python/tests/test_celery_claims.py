@@ -69,3 +69,12 @@ def test_task_in_the_pipe_of_a_process_is_not_sent_again_by_a_stop(node, tmp_pat
         os.kill(child, signal.SIGKILL)  # it would wait 30 s for Celery to read its result
         process.wait(PATIENCE)
     assert queue.details()["message_count"] == 0
+
+
+def test_task_is_acknowledged_although_its_retry_arrives_before_it_ends(node, tmp_path):
+    """Celery keeps one request for each ID, and the pool of threads keeps none."""
+    queue = node.client().queue("overtaken.celery").create()
+    with make("overtaken") as app, worker(node, "overtaken", "--pool", "threads", "--concurrency", "2"):
+        app.tasks["outlasts_retry"].delay(str(tmp_path / "retried"))
+        eventually((tmp_path / "retried").exists)
+        eventually(lambda: queue.details()["message_count"] == 0)

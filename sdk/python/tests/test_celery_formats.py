@@ -102,6 +102,14 @@ def test_binary_task_without_room_for_its_copy_is_sent_and_no_sqs_worker_takes_i
         as_sqs_worker_reads(body)
 
 
+def test_message_of_0_5_with_properties_from_another_broker_is_read(app, node):
+    properties = {"delivery_tag": "1", "body_encoding": "base64", "delivery_info": {}}
+    envelope = {"body": '{"a": 1}', "content-type": "application/json", "content-encoding": "utf-8", "headers": {}}
+    node.client().queue("mixed.forwarded").create().send(envelope | {"properties": properties})
+    with app.connection() as connection:
+        assert connection.default_channel.basic_get("forwarded", no_ack=True).payload == {"a": 1}
+
+
 def test_large_binary_task_is_stored_once(node):
     prefix, data = uuid(), os.urandom(30_000)
     with make(prefix) as app:

@@ -53,6 +53,7 @@ def test_fifo_queue_takes_retries_countdowns_and_dead_letters(node):
     queue = node.client().queue("fifo.celery").create(fifo=True)
     with make("fifo") as app, worker(node, "fifo", "--concurrency", "1"):
         assert app.tasks["third_time"].apply_async(MessageGroupId="a").get(PATIENCE) == 2
+        assert app.tasks["group_of_retry"].apply_async(MessageGroupId="a").get(PATIENCE) == "a"
         assert app.tasks["add"].apply_async((1, 2), countdown=1.5, priority=3).get(PATIENCE) == 3
         app.tasks["add"].apply_async((1, "x"), MessageGroupId="a")
         eventually(lambda: queue.details()["dead"] == 1)
@@ -70,6 +71,12 @@ def test_declaration_reports_the_length_of_a_queue(node, key_with):
         assert reported == [3]
     with make("length", broker_transport_options={"api_key": key_with("send other")}) as app, app.connection() as connection:
         assert connection.default_channel.queue_declare("celery").message_count == 0
+
+
+def test_mailbox_of_a_worker_gets_no_warning_about_its_length(node, key_with, warnings):
+    with make("mailbox", broker_transport_options={"api_key": key_with("send other")}) as app, app.connection() as connection:
+        Queue("host.celery.pidbox", channel=connection.default_channel, auto_delete=True, on_declared=lambda *_: None).declare()
+    assert not warnings("length")
 
 
 def test_send_does_not_ask_for_the_length(node):

@@ -88,6 +88,15 @@ def test_task_outlasts_two_outages_and_is_claimed_again_as_under_a_rate_limit(pl
     assert (played.deleted(), played.slots.held, played.slots.room()[0]) == (["third"], 1, 4)
 
 
+def test_task_that_outlasts_two_outages_frees_its_thread_once(played):
+    assert played.slots.claim(played.deliver("first"), deletes=False).result()
+    for receipt in ("second", "third"):
+        played.expire()
+        played.slots.check(time.monotonic() + 60)
+        assert played.deliver(receipt) is None
+    assert played.slots.runner.abandon.call_count == 1
+
+
 def test_delivery_that_overtakes_the_acknowledgement_does_not_run(played):
     lease = played.deliver("first")
     assert played.slots.claim(lease, deletes=False).result()

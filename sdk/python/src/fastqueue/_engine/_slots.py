@@ -363,8 +363,9 @@ class Slots:
                 self._is_stalled |= lease in self._confirmed
                 self._return_unbegun(lease)
         elif now > lease.give_up_at and not lease.kill:
-            job._is_abandoned = True
-            self.runner.abandon()
+            if not job._is_abandoned:  # a job that has got a new lease can lose that one, too
+                job._is_abandoned = True
+                self.runner.abandon()
             self._note(job, f"has not returned, and loses its slot: {job._cause}", is_failure=job._cause == TIME_LIMIT)
             hung = job._decided or failure(f"{TIME_LIMIT}, and has not returned", Dead=job._is_final)
             self._settle(lease, {TIME_LIMIT: hung, DRAINED: job._decided or UNUSED}.get(job._cause or ""))

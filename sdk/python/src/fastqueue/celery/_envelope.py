@@ -21,6 +21,7 @@ HIGHEST_PRIORITY = 9
 
 _LONGEST_COPY = 4096  # of a binary body. A larger copy would nearly double what a backlog takes of its quota
 _SHOWN = {"task": "task", "argsrepr": "args", "kwargsrepr": "kwargs", "id": "id"}  # headers, and their names in the body
+_BASE64 = re.compile(r"[A-Za-z0-9+/]*={0,2}")
 _ESCAPES = re.compile(r"(?:\\u[0-9a-f]{4}|\\\\)+")
 _BAD_GROUP = "A task is sent without its MessageGroupId, because a group must be printable text of up to 128 bytes."
 
@@ -47,7 +48,7 @@ def read(text: str) -> dict[str, Any]:
         if "base64" in fields:
             fields.pop("body", None)
     elif "delivery_tag" in properties:  # the format of kombu
-        is_base64 = properties.get("body_encoding") == "base64"
+        is_base64 = properties.get("body_encoding") == "base64" and _BASE64.fullmatch(fields["body"])  # 0.5 can keep a foreign property
         fields = wrap(fields | {"body": base64.b64decode(fields["body"]) if is_base64 else fields["body"]})
     properties.pop("body_encoding", None)
     return fields

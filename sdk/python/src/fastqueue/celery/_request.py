@@ -2,7 +2,6 @@
 
 import sys
 import time
-import weakref
 from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any
@@ -37,14 +36,10 @@ class _Hooks:
 
     def __init__(self, request: Any, message: TaskMessage, consumer: Any) -> None:
         self.has_children = bool(consumer.pool.uses_semaphore)
-        self._weak = weakref.ref(request)  # a cycle would keep every task's arguments until the next collection
+        self._request = request  # Celery forgets it when a retry or another task with the same ID arrives
         self._message = message
         self._consumer = consumer
         self._acks_late = bool(request.task.acks_late)
-
-    @property
-    def _request(self) -> Any:
-        return self._weak()
 
     def execute_using_pool(self, pool: Any, **options: Any) -> None:
         """The task keeps its slot of the pool during the claim, and the event loop goes on."""
@@ -84,6 +79,8 @@ class _Hooks:
         type(request).on_success(request, ending, **options)
         if self._acks_late:
             message.consumer.end_late(message, has_succeeded=not ending[0])
+        for name in ("on_accepted", "on_success", "on_failure", "execute_using_pool"):
+            vars(request).pop(name, None)  # the cycle would keep every task's arguments until the next collection
 
     def on_failure(self, info: Any, *args: Any, **options: Any) -> Any:
         request, message = self._request, self._message

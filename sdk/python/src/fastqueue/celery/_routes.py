@@ -5,7 +5,7 @@ import sys
 from contextlib import suppress
 from typing import Any
 
-from celery._state import _get_active_apps
+from celery._state import _get_active_apps, get_current_worker_task
 from celery.events.event import EVENT_EXCHANGE_NAME
 from kombu.exceptions import OperationalError
 from kombu.transport import virtual
@@ -33,6 +33,14 @@ def _caller_gets_count() -> bool:
     """Producers and workers declare their queues with kombu's Queue.declare, which passes the count only to on_declared."""
     frame = sys._getframe(2).f_back  # above queue_declare of the channel, and that of the Queue
     return not frame or frame.f_code.co_qualname != "Queue._create_queue" or bool(frame.f_locals["self"].on_declared)
+
+
+def _inherit_group(message: dict[str, Any]) -> None:
+    """Keeps a retry in the group of its task. In a FIFO queue, the retries of all groups would otherwise block each other."""
+    task = get_current_worker_task()
+    is_retry = task is not None and task.request.id == message["headers"].get("id")
+    if is_retry and (group := (task.request.properties or {}).get("MessageGroupId")) is not None:
+        message["properties"].setdefault("MessageGroupId", group)
 
 
 class RoutingChannel(virtual.Channel):
@@ -91,7 +99,8 @@ class RoutingChannel(virtual.Channel):
             if self._is_for_results(queue):
                 expires = (options.get("arguments") or {}).get("expires") or LONGEST_IDLE
                 self._declare_results(queue, min(max(int(expires), IDLE_SECONDS), LONGEST_IDLE))
-        return virtual.base.queue_declare_ok_t(queue, self._size_or_0(queue) if queue and _caller_gets_count() else 0, 0)
+        count = self._size_or_0(queue) if queue and not is_mailbox(queue) and _caller_gets_count() else 0
+        return virtual.base.queue_declare_ok_t(queue, count, 0)
 
     def _size_or_0(self, queue: str) -> int:
         try:
@@ -149,6 +158,7 @@ class RoutingChannel(virtual.Channel):
 
     def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
         message["properties"]["delivery_info"].update(exchange=exchange, routing_key=routing_key)
+        _inherit_group(message)
         envelope, priority = _envelope.wrap(message), self._get_message_priority(message)
         if self._client.transport_options.get("redis_priorities"):
             priority = -priority
