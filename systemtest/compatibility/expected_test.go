@@ -73,6 +73,9 @@ var expectedFailures = []expectedFailure{
 		"test_celery.py: test_what_cannot_work_says_so",
 		intended, "The test expects an error from remote control, which now works."},
 
+	{"TestSystemReleasedTypeScriptTests", release.Level4,
+		"step-rules.test.mjs: items get their own results, and a changed list is reported",
+		intended, "The test expects an empty log for items in another order, which now get a warning."},
 	{"TestSystemReleasedTypeScriptTests", release.Level2,
 		"bad-input.test.mjs: an address that is not FastQueue",
 		intended, "A send that got a foreign response may have run, so its outcome is unknown."},

@@ -79,7 +79,7 @@ test("items get their own results, and a changed list is reported", async ({ exp
   const advice = expect.stringContaining("save the list in a step");
   const Steps = called("aba");
   for (const [letters, Result, log] of [
-    ["baa", '"102"', ""],
+    ["baa", '"102"', expect.stringContaining("in another order")],
     ["axy", '"012"', ""],
     [["b", 1n, "a"], '"012"', ""],
     ["abab", '"012"', advice],
