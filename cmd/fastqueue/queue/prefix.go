@@ -99,7 +99,7 @@ func (p *prefixFlags) setPaused(c *cobra.Command, api *client.Client, paused boo
 }
 
 // forEach changes the queues in turn, and reports that as done, such as "Paused". A queue that rejects
-// the change holds up no other one, but an unavailable cluster ends the command.
+// the change does not stop the remaining queues. If the cluster is unavailable, forEach stops.
 func (p *prefixFlags) forEach(c *cobra.Command, queues []client.QueueDetails, done string, change func(name string) error) error {
 	if p.dryRun {
 		c.PrintErrf("This dry run has changed nothing. The command would %s %s.\n", c.Name(), counted(queues))
