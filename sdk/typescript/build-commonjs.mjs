@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { buildSync } from "esbuild";
 
 buildSync({
-  entryPoints: ["dist/*.js", ...["net", "values", "engine", "children", "app"].map((folder) => `dist/${folder}/*.js`)],
+  entryPoints: ["dist/*.js", ...["net", "values", "steps", "engine", "children", "app"].map((folder) => `dist/${folder}/*.js`)],
   outdir: "dist/commonjs",
   format: "cjs",
   platform: "node",

@@ -1,7 +1,7 @@
 import { checkIdempotencyKey, checkOptions, checkStepName, checkText } from "./check.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import type { Http } from "./net/http.js";
-import { entriesOf, type StepEntry, type WireEntry } from "./step-entry.js";
+import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
 import { Codec } from "./values/codec.js";
 import { checkWorker, type WaitOptions, waitFor } from "./wait.js";
 import { logWarnings, type Warn, type WireWarning } from "./warnings.js";

@@ -1,7 +1,7 @@
 import { checkNumber } from "./check.js";
 import type { SetCounts } from "./job-set.js";
 import type { SendOptions } from "./message.js";
-import type { SignalOptions, Steps } from "./step.js";
+import type { SignalOptions, Steps } from "./steps/step.js";
 
 /** One attempt of a job, as its handler gets it. */
 export interface Job<In = unknown> extends Steps {

@@ -1,9 +1,9 @@
-import { hashOf } from "./call-items.js";
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
 import type { Restart, ReturnFields, StepWrite, Try } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
-import type { WireEntry } from "./step-entry.js";
+import { hashOf } from "./steps/call-items.js";
+import type { WireEntry } from "./steps/step-entry.js";
 import { describeSent, type TestSend } from "./test-send.js";
 import { timedOut } from "./timed-out.js";
 import { Codec } from "./values/codec.js";

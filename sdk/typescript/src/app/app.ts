@@ -3,7 +3,7 @@ import { invalid, UnavailableError } from "../errors.js";
 import type { WorkflowJob } from "../job.js";
 import { isModule, type Module } from "../module.js";
 import { snakeCase } from "../net/http.js";
-import type { Saved } from "../step.js";
+import type { Saved } from "../steps/step.js";
 import { planOf } from "../work-options.js";
 import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";

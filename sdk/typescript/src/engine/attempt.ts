@@ -1,14 +1,14 @@
 import { AsyncResource } from "node:async_hooks";
-import { unreadSignals } from "../entries.js";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
-import { Flow } from "../flow.js";
 import { GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "../job.js";
 import { noteFollowUp, type SetCounts } from "../job-set.js";
 import type { SendOptions } from "../message.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
-import type { End } from "../run-end.js";
-import { failuresIn, isStop } from "../step-errors.js";
+import { unreadSignals } from "../steps/entries.js";
+import { Flow } from "../steps/flow.js";
+import type { End } from "../steps/run-end.js";
+import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
 import { verdictOf } from "../verdict.js";

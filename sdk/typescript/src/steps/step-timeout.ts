@@ -1,10 +1,10 @@
-import { onAbort } from "./abort.js";
-import { clearTimeout, performance, setTimeout } from "./clock.js";
-import { FastQueueError } from "./errors.js";
-import { GiveUp, RetryAfter } from "./job.js";
-import { reasonOf } from "./reason.js";
+import { onAbort } from "../abort.js";
+import { clearTimeout, performance, setTimeout } from "../clock.js";
+import { FastQueueError } from "../errors.js";
+import { GiveUp, RetryAfter } from "../job.js";
+import { reasonOf } from "../reason.js";
+import { verdictOf } from "../verdict.js";
 import { RunEnded } from "./step-errors.js";
-import { verdictOf } from "./verdict.js";
 
 /** The timeout of one try of a step. It only tells the function, and the step awaits its end. */
 export class StepTimeout {

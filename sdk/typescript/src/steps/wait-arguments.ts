@@ -1,8 +1,8 @@
 // Checks the arguments of waits and calls.
 
 import { inspect } from "node:util";
-import { checkStepName } from "./check.js";
-import { invalid } from "./errors.js";
+import { checkStepName } from "../check.js";
+import { invalid } from "../errors.js";
 
 const longestWait = 315_360_000;
 const maxNames = 16;

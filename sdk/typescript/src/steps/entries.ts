@@ -1,5 +1,5 @@
-import type { Pushed, ReturnFields, StepOutcome } from "./engine/protocol.js";
-import { invalid } from "./errors.js";
+import { invalid } from "../errors.js";
+import type { Pushed, ReturnFields, StepOutcome } from "../run-protocol.js";
 import type { WireEntry } from "./step-entry.js";
 
 /** Signals and stops count for neither limit. */

@@ -1,5 +1,5 @@
-import { type Failure, FastQueueError } from "./errors.js";
-import { membersOf } from "./reason.js";
+import { type Failure, FastQueueError } from "../errors.js";
+import { membersOf } from "../reason.js";
 
 /** A step has failed its last attempt. Every later run gets this error, too, so the step's own error is not kept. */
 export class StepFailedError extends FastQueueError {

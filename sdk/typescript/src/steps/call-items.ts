@@ -1,12 +1,12 @@
 // Checks the items of a call, and matches them with those of the run that has made the call.
 
 import { createHash } from "node:crypto";
+import { invalid } from "../errors.js";
+import type { Message, SendOptions } from "../message.js";
+import { maxOutgoing } from "../outgoing.js";
+import type { Codec } from "../values/codec.js";
 import { fewerChildren } from "./entries.js";
-import { invalid } from "./errors.js";
-import type { Message, SendOptions } from "./message.js";
-import { maxOutgoing } from "./outgoing.js";
 import type { WireEntry } from "./step-entry.js";
-import type { Codec } from "./values/codec.js";
 
 type Items = Iterable<Message<unknown>>;
 

@@ -1,5 +1,5 @@
-import type { Pushed, StepWrite } from "./engine/protocol.js";
-import type { Job } from "./job.js";
+import type { Job } from "../job.js";
+import type { Pushed, StepWrite } from "../run-protocol.js";
 
 /** The reasons of attempts in which a step could not save its failure. */
 const cutOff = /time limit|^lease_expired|^process_died/;

@@ -1,18 +1,18 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "./engine/protocol.js";
+import { type FastQueueError, toError } from "../errors.js";
+import { GiveUp, type Job } from "../job.js";
+import { collectFollowUps, type FollowUp } from "../outgoing.js";
+import { reasonOf } from "../reason.js";
+import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
+import type { Trace } from "../trace.js";
+import type { Codec } from "../values/codec.js";
+import { verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
-import { type FastQueueError, toError } from "./errors.js";
-import { GiveUp, type Job } from "./job.js";
-import { collectFollowUps, type FollowUp } from "./outgoing.js";
-import { reasonOf } from "./reason.js";
 import { type End, Severity, severityOf, stopping } from "./run-end.js";
 import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
-import type { Trace } from "./trace.js";
 import { Tries } from "./tries.js";
-import type { Codec } from "./values/codec.js";
-import { verdictOf } from "./verdict.js";
 
 /** What a step needs of its attempt. */
 export interface StepHost {

@@ -1,4 +1,4 @@
-import { untyped } from "./values/json.js";
+import { untyped } from "../values/json.js";
 
 /** An entry of a job with steps. The list of entries only grows, and ends with the job or its restart. */
 export interface StepEntry {

@@ -1,4 +1,4 @@
-import { nextTurn } from "./clock.js";
+import { nextTurn } from "../clock.js";
 
 interface Step {
   readonly name: string;

@@ -1,6 +1,6 @@
-import type { ReturnFields } from "./engine/protocol.js";
-import { GiveUp, RetryAfter } from "./job.js";
-import { verdictOf } from "./verdict.js";
+import { GiveUp, RetryAfter } from "../job.js";
+import type { ReturnFields } from "../run-protocol.js";
+import { verdictOf } from "../verdict.js";
 
 /** Why a run cannot go on: an error that takes the place of the handler's, or a return that is no failure. */
 export type End = { error: unknown; step?: string; blame?: ReturnFields } | { fields: ReturnFields };

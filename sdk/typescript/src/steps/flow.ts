@@ -1,13 +1,15 @@
 // The rules of durable steps, which are the same in a worker, a child process and a test.
 
+import { checkNumber, checkOptions, checkStepName, longestTimer } from "../check.js";
+import { nextTurn } from "../clock.js";
+import { InvalidError, invalid, tooOld } from "../errors.js";
+import { type Message, toEntry } from "../message.js";
+import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "../outgoing.js";
+import type { Restart, ReturnFields, StepOutcome, Wait } from "../run-protocol.js";
+import { Codec, type Schema } from "../values/codec.js";
+import { Watched } from "../watched.js";
 import { checkChildren, matchItems, risks } from "./call-items.js";
-import { checkNumber, checkOptions, checkStepName, longestTimer } from "./check.js";
-import { nextTurn } from "./clock.js";
-import type { Restart, ReturnFields, StepOutcome, Wait } from "./engine/protocol.js";
 import { Entries, fewerChildren, unreadSignals } from "./entries.js";
-import { InvalidError, invalid, tooOld } from "./errors.js";
-import { type Message, toEntry } from "./message.js";
-import { collectFollowUps, type Destination, destinationOf, type FollowUp, fitTogether, toOutgoing } from "./outgoing.js";
 import { ReplayOrder } from "./replay-order.js";
 import { awaitUpgrade, type End, invalidStep, isWait, notAwaited, Severity, severityOf } from "./run-end.js";
 import { Siblings } from "./siblings.js";
@@ -15,9 +17,7 @@ import type { CallManyOptions, CallOptions, SignalOptions, StepOptions, StopOpti
 import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./step-errors.js";
 import { type RunningStep, type StepHost, StepRunner } from "./step-runner.js";
-import { Codec, type Schema } from "./values/codec.js";
 import { callSeconds, checkNames, checkStoppable, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
-import { Watched } from "./watched.js";
 
 const awaitAll = "Await all branches first, for example with Promise.allSettled.";
 

@@ -1,0 +1,102 @@
+// What one run of a job gets from its worker, and what it asks the worker to write.
+
+import type { Failure } from "./errors.js";
+import type { Entry } from "./message.js";
+import type { WireEntry } from "./steps/step-entry.js";
+
+/** A job as a node pushes it. */
+export interface Pushed {
+  MessageId: string;
+  ReceiptHandle: string;
+  Body: string;
+  Attributes?: Record<string, string | { StringValue?: string; BinaryValue?: string }>;
+  SystemAttributes: Record<string, string | undefined>;
+  Topic?: string;
+  Confirm?: boolean;
+  Alone?: boolean;
+  Failures?: { Error?: string; Worker?: string; Received: string; Failed: string }[];
+  Steps?: WireEntry[];
+  /** Of its frame. It is 0 without a limit, and undefined if the cluster has no steps. */
+  MaxAttempts?: number;
+  /** The setting of the queue, from its frame. It is undefined below level 4. */
+  Workflow?: boolean;
+  Tries?: Try[];
+  /** One of its attempts has failed in a worker that did not count tries. */
+  Uncounted?: boolean;
+}
+
+/** The value or the last failure of a step. */
+export interface StepOutcome {
+  Name: string;
+  Value?: string;
+  Error?: string;
+}
+
+/** How often an unsaved step has begun, and a last failure that could not be saved yet. */
+export interface Try {
+  Name: string;
+  Count: number;
+  Error?: string;
+}
+
+export type StepWrite = { Step: StepOutcome; Send?: { Queue: string }[] } | { Try: Try; Send?: never };
+
+/** Why a step was not saved. With "stopping", the job returns without using an attempt. */
+export type Unsaved = Failure | "stopping" | Rejection;
+
+/** The error of a job whose write the cluster has rejected. */
+export interface Rejection {
+  Error: string;
+  Dead?: true;
+}
+
+/** What a running job asks of its worker. A child process needs the last two for the schemas of the queue. */
+export type Call =
+  | { type: "progress"; text: string }
+  | { type: "log"; text: string; once?: string }
+  | { type: "isStopping" }
+  /** The function of a step with a timeout begins, or has ended if ms is undefined. */
+  | { type: "stepTimeout"; step: string; ms: number | undefined }
+  | { type: "decided"; ending: Ending }
+  | { type: "save"; fields: StepWrite; isUnexpected: boolean }
+  | { type: "hasParent"; id: string }
+  | { type: "decode"; text: string }
+  | { type: "checkResult"; ending: Ending & { action: "DeleteMessage" }; isMissing: boolean };
+
+export interface ReturnFields {
+  Error?: string;
+  DelaySeconds?: number;
+  Dead?: boolean;
+  FailedStep?: string;
+  /** The position of a signal among the entries, from 1. A retry voids it. */
+  FailedSignal?: number;
+  /** The delivery then counts for no rate. The stream's thread drops it if the cluster is too old. */
+  NotBegun?: true | undefined;
+  Wait?: Wait;
+  Restart?: Restart;
+  /** The handler has not caught a stop, so the job is cancelled. */
+  Stopped?: true;
+}
+
+export interface Restart {
+  MessageBody: string;
+  Send?: { Queue: string }[];
+  UnreadSignals?: number[];
+}
+
+export interface Wait {
+  Kind: "sleep" | "signal" | "call";
+  Name: string;
+  OtherNames?: string[];
+  Stoppable?: true;
+  Queue?: string;
+  Children?: Entry[];
+  Progress?: string;
+  /** If the children do not fit, the node delays the job instead of rejecting the call. */
+  Postpone?: true;
+}
+
+/** The write that ends an attempt. An unexpected error can come from a stop signal that has ended a child process. */
+export type Ending =
+  | { action: "DeleteMessage"; fields: { Result?: string; Send?: { Queue: string }[]; Overflow?: true; UnreadSignals?: number[] } }
+  | { action: "ReturnMessage"; fields: ReturnFields; isUnexpected?: boolean };
