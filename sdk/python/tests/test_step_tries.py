@@ -12,7 +12,7 @@ from conftest import PATIENCE, eventually
 from fastqueue import GiveUp, Job, RetryAfter, StepFailed, testing
 from fastqueue._engine._handler import Handling
 from fastqueue._engine._runners import waiting_in
-from fastqueue._step_host import Refusal
+from fastqueue._steps._step_host import Refusal
 from fastqueue._values._codec import Codec
 from fastqueue.testing import working
 

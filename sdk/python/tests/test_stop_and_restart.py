@@ -10,7 +10,7 @@ import pytest
 from conftest import PATIENCE, eventually
 
 from fastqueue import InvalidError, StepFailed, Stopped, testing
-from fastqueue._flow import Flow
+from fastqueue._steps._flow import Flow
 from fastqueue.testing import working
 
 

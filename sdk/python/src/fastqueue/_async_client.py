@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Iterable, Sequence
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Literal, Self, Unpack, overload
 
-from ._engine._awaiting import WatchedSend, dropped_sends
+from ._awaiting import WatchedSend, dropped_sends
 from ._message import Message, SendOptions
 from ._net._calls import Api
 from ._newest_last import newest_last

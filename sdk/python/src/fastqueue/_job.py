@@ -9,19 +9,22 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpack, overload
 
 from . import _clock as time
-from . import _step, _tracing, _waits
+from . import _tracing
 from ._endings import ChildFailed, GiveUp, JobCancelled
 from ._engine._run_clock import RunClock
 from ._errors import InvalidError, invalid
-from ._flow import Flow
 from ._message import Message, SendOptions, entry, seconds
 from ._operations import QueueCalls, Timeout, checked_name
 from ._outcome import Outcome
 from ._sends import Sends
 from ._sets import note_follow_up
 from ._status import SetCounts
-from ._step_host import StepHost
-from ._step_timeout import StepTimeout
+from ._step import StepOptions
+from ._steps import _waits
+from ._steps._flow import Flow
+from ._steps._step_host import StepHost
+from ._steps._step_run import Step, start_async
+from ._steps._step_timeout import StepTimeout
 from ._values._codec import Codec
 from ._warnings import warn_once
 
@@ -240,7 +243,7 @@ class Job(Generic[In]):
         timeout: Timeout = None,
         result: object = None,
     ) -> Any: ...
-    def step(self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[_step.StepOptions]) -> Any:
+    def step(self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]) -> Any:
         """Returns the value that the job has saved under a name. Without one, it calls function(*args), and saves the value.
 
         After a failure or a wait, the handler runs again from its first line, and only saved steps are skipped. A step
@@ -256,7 +259,7 @@ class Job(Generic[In]):
         The value is JSON of up to 256 KiB, or the job is dead. `result` is its type. Without it, a dataclass returns as a dict.
         These StepOptions are the only keywords. Give the function its own with functools.partial or a lambda.
         """
-        return _step.Step(self._steps(), name, function, options, None).run(args)
+        return Step(self._steps(), name, function, options, None).run(args)
 
     @overload
     def step_async(
@@ -279,7 +282,7 @@ class Job(Generic[In]):
         result: object = None,
     ) -> Coroutine[Any, Any, Any]: ...
     def step_async(
-        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[_step.StepOptions]
+        self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]
     ) -> Coroutine[Any, Any, Any]:
         """Like step, with the same StepOptions, but it awaits the function and does not block the event loop.
 
@@ -288,7 +291,7 @@ class Job(Generic[In]):
         asyncio.gather runs several at a time, and StepFailed comes only when the others have ended. A step that the
         handler cancels saves nothing, uses one of its `attempts` and logs a warning, so give it a `timeout` instead.
         """
-        return _step.start_async(self._steps(), name, function, args, options)
+        return start_async(self._steps(), name, function, args, options)
 
     def wait(self, name: str, delay: float | timedelta | datetime, *, stoppable: bool = True) -> None:
         """Continues the job after a delay, which is rounded up to whole seconds, or at a datetime with a time zone.
@@ -437,7 +440,7 @@ class Job(Generic[In]):
         step = self._flow.current_step() if self._flow else None
         return step.timeout if step else None
 
-    def _add_follow_up(self, step: _step.Step | None, fields: dict[str, Any], codec: Codec, options: SendOptions) -> bool:
+    def _add_follow_up(self, step: Step | None, fields: dict[str, Any], codec: Codec, options: SendOptions) -> bool:
         """Reports whether the step has taken the job."""
         if step and step.add_send(fields):
             return True

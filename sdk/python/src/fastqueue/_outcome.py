@@ -4,8 +4,8 @@ import json
 import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ._awaiting import explain_surplus_await
 from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
-from ._engine._awaiting import explain_surplus_await
 from ._errors import InvalidError
 from ._net._calls import log
 from ._reason import MAX_REASON_BYTES, decision_of, describe

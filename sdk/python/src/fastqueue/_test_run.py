@@ -7,17 +7,17 @@ from dataclasses import dataclass, field
 from typing import Any, TypedDict, Unpack
 
 from . import _clock as time
-from ._engine._awaiting import explain_surplus_await
+from ._awaiting import explain_surplus_await
 from ._engine._handler import Handler, Handling, Middleware, Wait, checked_middleware, handling_for
 from ._engine._runners import waiting_in
 from ._errors import invalid
-from ._flow import invalid_step
 from ._job import Job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
 from ._settings import check_names
 from ._status import StepEntry
-from ._step import Step
+from ._steps._flow import invalid_step
+from ._steps._step_run import Step
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
 from ._values._codec import Codec

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
-from ._call_items import item_hash
 from ._errors import invalid
-from ._flow import Entry
 from ._job import Job
-from ._step_host import Saved
+from ._steps._call_items import item_hash
+from ._steps._flow import Entry
+from ._steps._step_host import Saved
 from ._values._codec import Codec
 
 Signals = Mapping[str, Any] | Iterable[tuple[str, Any]]

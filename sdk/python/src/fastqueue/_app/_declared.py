@@ -5,8 +5,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Unpack, cast
 
 from .._async_client import AsyncJobHandle, AsyncQueue
+from .._awaiting import watched
 from .._client import JobHandle, Queue
-from .._engine._awaiting import watched
 from .._engine._handler import Handling, Middleware, TypedHandler
 from .._errors import FastQueueError, NotFoundError, invalid, missing_remote
 from .._job import Job

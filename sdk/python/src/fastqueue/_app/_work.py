@@ -12,9 +12,9 @@ from .. import _clock as time
 from .._engine._gate import gate
 from .._engine._slots import STEP, Slots
 from .._errors import FastQueueError, invalid, is_temporary
-from .._flow import waker
 from .._net._calls import Api, Call, log
 from .._net._stream import Stream
+from .._steps._flow import waker
 from .._warnings import warn_once
 from .._work_options import WorkOptions, count
 from .._worker import Worker

@@ -31,7 +31,7 @@ from .._engine._runners import _await
 from .._forks import flush_output
 from .._job import Job
 from .._reason import headline
-from .._step_host import Refusal, Saved
+from .._steps._step_host import Refusal, Saved
 from . import _program
 from ._channel import Receiver, Sender
 

@@ -7,6 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, Asyn
 from typing import Any, TypeAlias
 
 from .. import _tracing
+from .._awaiting import check_sends, dropped_sends, finished
 from .._endings import GiveUp
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
@@ -14,7 +15,6 @@ from .._job import Job
 from .._operations import In, Out
 from .._outcome import Outcome, after_error, after_return
 from .._values._codec import Codec
-from ._awaiting import check_sends, dropped_sends, finished
 from ._shape import can_be_middleware, takes_a_job
 
 Handler: TypeAlias = Callable[[Job[In]], Out] | Callable[[Job[In]], Awaitable[Out]]

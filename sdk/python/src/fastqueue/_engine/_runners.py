@@ -9,13 +9,13 @@ from queue import SimpleQueue
 from typing import Any
 
 from .. import _tracing
+from .._awaiting import UNFINISHED, finished
 from .._clock import unfreeze_loop
 from .._endings import DRAINED
 from .._forks import EndsForks
 from .._job import Job
 from .._outcome import Outcome, after_error, after_return
 from .._threads import to_thread
-from ._awaiting import UNFINISHED, finished
 from ._event_loop import run_job
 from ._gate import gate
 from ._handler import Handling, Wait, cancel_when_told

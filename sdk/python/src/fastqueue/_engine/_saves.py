@@ -14,7 +14,7 @@ from .._job import Job
 from .._net._calls import log
 from .._outcome import Outcome
 from .._sends import queues_of
-from .._step_host import Refusal, Saved
+from .._steps._step_host import Refusal, Saved
 from ._follow_ups import GONE, WaitingDelete, is_final, lacks_target, needs_room, obstacle, undeployed
 from ._gate import gate
 from ._run_clock import RunClock

@@ -14,8 +14,8 @@ from django.tasks.signals import task_finished, task_started
 from django.utils import timezone
 from django.utils.json import normalize_json
 
+from .._awaiting import check_sends
 from .._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
-from .._engine._awaiting import check_sends
 from .._engine._runners import _await
 from .._errors import FastQueueError
 from .._job import Job

@@ -6,13 +6,13 @@ import math
 from collections.abc import Awaitable
 from typing import TYPE_CHECKING, Any
 
-from . import _clock as time
-from ._endings import GiveUp, RetryAfter, RunEnded
-from ._outcome import Failed
-from ._reason import decision_of, describe
+from .. import _clock as time
+from .._endings import GiveUp, RetryAfter, RunEnded
+from .._outcome import Failed
+from .._reason import decision_of, describe
 
 if TYPE_CHECKING:
-    from ._job import Job
+    from .._job import Job
 
 _THREAD_POLL_SECONDS = 0.01
 

@@ -11,18 +11,18 @@ from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from ._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped
-from ._errors import InvalidError, too_old
-from ._net._calls import log
-from ._outcome import RESTART, Outcome, failure
-from ._reason import causes, decision_of, describe
+from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped
+from .._errors import InvalidError, too_old
+from .._net._calls import log
+from .._outcome import RESTART, Outcome, failure
+from .._reason import causes, decision_of, describe
+from .._values._codec import Codec
+from .._warnings import warn_once
 from ._replay_order import ReplayOrder
-from ._values._codec import Codec
-from ._warnings import warn_once
 
 if TYPE_CHECKING:
-    from ._job import Job
-    from ._step import Step
+    from .._job import Job
+    from ._step_run import Step
 
 Entry = dict[str, Any]  # as in a delivery
 End = Outcome | BaseException  # a return that uses no attempt, or what takes the place of the handler's error

@@ -5,19 +5,19 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
 
-from . import _clock as time
-from . import _tracing
+from .. import _clock as time
+from .. import _tracing
+from .._awaiting import awaited_method
+from .._endings import ChildFailed, SignalTimeout, Stopped
+from .._errors import InvalidError, invalid
+from .._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size, timeout_seconds
+from .._operations import QueueCalls, checked_name
+from .._outcome import RESTART, Outcome, as_fields, closing_fields
+from .._sends import queues_of
+from .._sets import note_follow_up
+from .._values._codec import Codec
 from ._call_items import as_messages, item_hash, match_hashes, match_items
-from ._endings import ChildFailed, SignalTimeout, Stopped
-from ._engine._awaiting import awaited_method
-from ._errors import InvalidError, invalid
 from ._flow import FEWER_CHILDREN, Entry, Flow
-from ._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size, timeout_seconds
-from ._operations import QueueCalls, checked_name
-from ._outcome import RESTART, Outcome, as_fields, closing_fields
-from ._sends import queues_of
-from ._sets import note_follow_up
-from ._values._codec import Codec
 
 _MAX_CHILDREN = 500
 _MAX_NAMES = 16

@@ -5,10 +5,10 @@ from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from ._errors import invalid
+from .._errors import invalid
+from .._message import Message
+from .._values._codec import Codec
 from ._flow import Entry, Flow
-from ._message import Message
-from ._values._codec import Codec
 
 _ADVICE = "Results then go to the wrong items, so save the list in a step"
 

@@ -12,8 +12,8 @@ from functools import partial
 from types import CoroutineType
 from typing import Any, TypeVar, cast
 
-from .._endings import GiveUp
-from .._warnings import warn_once
+from ._endings import GiveUp
+from ._warnings import warn_once
 
 Method = TypeVar("Method")
 
@@ -61,8 +61,8 @@ def awaited_method() -> str | None:
     Python would notice that only when the method returns, which for a wait can be days later.
     """
     frame = sys._getframe(1)
-    package, method = frame.f_globals.get("__package__"), None
-    while frame.f_back and frame.f_globals.get("__package__") == package:
+    packages, method = (__package__, frame.f_globals.get("__package__")), None
+    while frame.f_back and frame.f_globals.get("__package__") in packages:
         method, frame = frame.f_code.co_name, frame.f_back
     opcodes = frame.f_code.co_code[frame.f_lasti + 2 :: 2]
     following = next((one for one in opcodes if dis.opname[one] != "CACHE"), 0)

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable
 from concurrent.futures import Future
 
-from ._endings import TIME_LIMIT
+from .._endings import TIME_LIMIT
 from ._flow import Flow
 from ._step_host import Refusal
 

@@ -1,0 +1,404 @@
+"""A step of a job: it finds its saved value, or runs its function and has the worker save the outcome."""
+
+import asyncio
+import inspect
+import json
+import threading
+from collections.abc import Callable, Coroutine
+from contextlib import nullcontext
+from functools import partial
+from typing import Any
+
+from .. import _tracing
+from .._awaiting import check_sends
+from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed
+from .._errors import InvalidError, too_old
+from .._forks import EndsForks
+from .._message import timeout_seconds
+from .._net._calls import log
+from .._outcome import UNUSED, Failed, shortened
+from .._reason import decision_of, describe
+from .._sends import Sends
+from .._step import StepOptions
+from .._values._codec import utf8_size
+from ._flow import End, Entry, Flow, inside, invalid_step, waker
+from ._step_host import Refusal
+from ._step_timeout import StepTimeout, TimedOut
+from ._tries import Done, TryCounter
+
+_MAX_VALUE_BYTES = 256 << 10
+_NO_TIMEOUT = nullcontext()
+
+
+def _wait(write: Callable[[Done], None]) -> None:
+    (done := threading.Lock()).acquire()
+    write(done.release)
+    done.acquire()
+
+
+async def _wait_async(write: Callable[[Done], None]) -> None:
+    write(waker(done := asyncio.Event()))
+    await done.wait()
+
+
+def _uses_no_attempt(end: End) -> bool:
+    if isinstance(end, RunEnded):  # of another step, which this one has awaited
+        return True
+    if isinstance(end, BaseException):
+        decision = decision_of(end)
+        return decision is not None and not decision.is_failure
+    return end is UNUSED
+
+
+class Step:
+    """It counts as running from its creation until its end, unless the job has its entry.
+
+    Its last failure is saved and raised only when no other step runs, so that nothing overtakes a compensation.
+    """
+
+    __slots__ = (
+        "_codec",
+        "_entry",
+        "_flow",
+        "_function",
+        "_has_begun",
+        "_has_value",
+        "_is_logged",
+        "_is_new_failure",
+        "_is_saved",
+        "_name",
+        "_sends",
+        "_tries",
+        "timeout",
+    )
+
+    def __init__(self, flow: Flow, name: str, function: Callable[..., Any], options: StepOptions, task: asyncio.Task[Any] | None) -> None:
+        self._flow, self._name, self._function = flow, name, function
+        attempts = options.get("attempts")
+        with flow.lock:
+            entry = flow.enter("step", name)
+            for option in options:
+                if option not in StepOptions.__annotations__:
+                    advice = f"Give it to the function with functools.partial(function, {option}=...)"
+                    flow.reject(f'step "{name}" has no option "{option}", only attempts, timeout and result. {advice}')
+            self._codec = flow.codec("step", name, options.get("result"))
+            self._is_saved = entry is not None
+            self._is_new_failure = False  # the function has used its last try in this run, without GiveUp
+            self._entry: Entry = entry or {"Name": name}
+            if entry:
+                return
+            if attempts is not None and (type(attempts) is not int or attempts < 0):
+                flow.reject(f'attempts of step "{name}" must be a whole number from 1, but is {attempts!r}')
+            if not callable(function):
+                flow.reject(f'step "{name}" needs a function, but got {type(function).__name__}. Pass the function without calling it')
+            try:
+                timeout = options.get("timeout")
+                self.timeout = None if timeout is None else StepTimeout(flow.job, name, timeout_seconds(timeout))
+            except InvalidError as error:
+                flow.reject(f'step "{name}" cannot begin: {error}')
+            flow.check_room("step", name, 1)
+            flow.running[self] = task
+            flow.count += 1
+        self._has_begun = self._has_value = self._is_logged = False
+        self._sends: Sends | None = None
+        self._tries = TryCounter(flow, name, attempts) if attempts or name in flow.tries else None
+        if attempts and 0 < (limit := flow.max_attempts or 0) < attempts and not flow.job._is_test:
+            problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
+            flow.warn("attempts", name, f"{problem}. Raise max_attempts of the queue")
+        if (end := self._obstacle()) is not None:
+            flow.end(end)
+            flow.remove(self)
+            flow.leave()
+
+    def check_can_send(self) -> None:
+        """An old cluster makes the job dead, because a delay would repeat the step every minute."""
+        flow = self._flow
+        if not flow.has_level_4 and self in flow.running:
+            flow.is_spoiled = True
+            flow.reject(f"job.send is inside a step, where a replay would skip it. {too_old('sends inside steps').detail}")
+
+    def add_send(self, fields: dict[str, Any]) -> bool:
+        """Returns False if the job comes too late for the save, from a task that the function has left behind."""
+        with self._flow.lock:
+            if self._has_value:
+                return False
+            self._sends = self._sends or Sends("step")
+            self._sends.add(fields)
+            return True
+
+    @property
+    def has_succeeded(self) -> bool:
+        return self._is_saved and not self._has_failed()
+
+    def _obstacle(self) -> End | None:
+        """Returns why the function must not begin. A child process asks its worker, so do not hold the lock."""
+        job = self._flow.job
+        if self._tries and self._tries.refusal:
+            return self._after_refusal(self._tries.refusal)
+        if job._cause:
+            return JobCancelled(job._cause)
+        return UNUSED if job._host.is_stopping(job) else None
+
+    def run(self, arguments: tuple[Any, ...]) -> Any:
+        flow = self._flow
+        if not self._is_saved:
+            end, failure = None, None
+            if self._tries:
+                failure = self._earlier_failure(self._tries)
+                if failure is None and self._tries.must_count():
+                    _wait(self._tries.count)
+                    end = self._obstacle()
+            if end is None and failure is None:
+                value, token, self._has_begun = None, inside.set(self), True
+                try:
+                    with _tracing.step(flow.job.queue, flow.job.id, self._name), self.timeout or _NO_TIMEOUT, EndsForks():
+                        value = self._function(*arguments)
+                except BaseException as error:
+                    failure = error
+                inside.reset(token)
+                end = self._note_value(value) if failure is None else self._note_failure(failure)
+            if end is None and failure is not None and (flow.blocks_a_step() or not flow.can_save_failure(self)):
+                _wait(partial(self._hold, failure))
+                if flow.blocks_a_step():
+                    end = self._in_the_way()
+                else:
+                    flow.wait_for_steps(self)
+                    end = self._after_turn(failure)
+            (saved := threading.Lock()).acquire()
+            self._finish(end, failure, saved.release)
+            saved.acquire()
+        if self._has_failed() and not flow.blocks_a_step():
+            flow.wait_for_steps()
+        return self._value()
+
+    async def run_async(self, arguments: tuple[Any, ...]) -> Any:
+        flow = self._flow
+        if self._is_saved:
+            if not flow.order.is_next(self._name):
+                await flow.order.wait_for_turn(self._name)
+        else:
+            try:
+                end, failure = None, None
+                if self._tries:
+                    failure = self._earlier_failure(self._tries)
+                    if failure is None and self._tries.must_count():
+                        await _wait_async(self._tries.count)
+                        end = self._obstacle()
+                if end is None and failure is None:
+                    value, failure = await self._call_async(arguments)
+                    end = self._note_value(value) if failure is None else self._note_failure(failure)
+                if end is None and failure is not None:
+                    end = await self._wait_for_turn(failure)
+            except asyncio.CancelledError as error:
+                self._cancelled(error)
+                raise
+            except GeneratorExit:  # its event loop is gone
+                flow.remove(self)
+                raise
+            self._finish(end, failure, waker(saved := asyncio.Event()))
+            flow.resuming[self] = asyncio.get_running_loop()
+            try:
+                await saved.wait()
+            except asyncio.CancelledError:
+                if not flow.job.cancelled:  # the handler goes on, and must find the step saved
+                    await saved.wait()
+                raise
+            finally:
+                del flow.resuming[self]
+        if self._has_failed():
+            await flow.wait_for_steps_async()
+        return self._value()
+
+    async def _call_async(self, arguments: tuple[Any, ...]) -> tuple[Any, BaseException | None]:
+        value, failure, token = None, None, inside.set(self)
+        self._has_begun = True
+        try:
+            with _tracing.step(self._flow.job.queue, self._flow.job.id, self._name), self.timeout or _NO_TIMEOUT, EndsForks():
+                if inspect.isawaitable(value := self._function(*arguments)):
+                    if self.timeout:
+                        value = self.timeout.limit(value)
+                    value = await value
+        except asyncio.CancelledError:
+            inside.reset(token)
+            raise
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            failure = error
+        inside.reset(token)
+        return value, failure
+
+    def _cancelled(self, error: asyncio.CancelledError) -> None:
+        """Unless the job must end, the handler has cancelled the step, and decides how to go on."""
+        flow, name = self._flow, self._name
+        if flow.job.cancelled:
+            flow.end(error)
+        else:
+            advice = "Put a timeout inside its function, or give the step the option timeout"
+            if flow.ended:
+                advice = "A TaskGroup does that when another branch waits or fails, so use asyncio.gather"
+            problem = f'the handler has cancelled step "{name}", which is not saved and can run again'
+            flow.warn("cancelled", name, f"{problem}. {advice}")
+        remove = partial(flow.remove, self)
+        if self._tries:
+            flow.running[self] = None  # its task goes on without it
+            counts = self._has_begun and flow.job.cancelled  # the failure of a sibling must not use a try
+            self._tries.after_write(remove if counts else partial(self._tries.take_back, remove))
+        else:
+            remove()
+
+    def _earlier_failure(self, tries: TryCounter) -> BaseException | None:
+        if reason := tries.earlier_failure():
+            self._entry["Error"] = shortened(reason)
+            return GiveUp(reason)
+        return None
+
+    def _hold(self, failure: BaseException, done: Done) -> None:
+        self._tries = self._tries or TryCounter(self._flow, self._name, None)
+        if self._flow.has_level_4 and not self._tries.error:
+            self._log(failure)  # a later run has only its text
+        self._tries.hold(self._entry["Error"], not decision_of(failure), done)
+
+    def _log(self, failure: BaseException) -> None:
+        if not self._is_logged:
+            job, self._is_logged = self._flow.job, True
+            log.error("Step %s of job %s in %s has failed its last attempt", self._name, job.id, job.queue, exc_info=failure)
+
+    async def _wait_for_turn(self, failure: BaseException) -> End | None:
+        await self._flow.order.let_branches_begin()
+        if self._flow.can_save_failure(self, asyncio.get_running_loop()):
+            return None
+        await _wait_async(partial(self._hold, failure))
+        await self._flow.wait_for_steps_async(self)
+        return self._after_turn(failure)
+
+    def _after_turn(self, failure: BaseException) -> End | None:
+        """Returns why a last failure that had to wait is not saved. A stop may have caused the error."""
+        job = self._flow.job
+        if self._tries and self._tries.refusal:
+            return self._after_refusal(self._tries.refusal)
+        if not decision_of(failure) and job._host.is_stopping(job):
+            return UNUSED
+        return self._failure_beside_restart() or self._flow.ended
+
+    def _failure_beside_restart(self) -> End | None:
+        """A restart would drop a last failure that the handler has never seen.
+
+        The next run gets a new failure. An older one makes the job dead, or the runs might never end.
+        """
+        if not (self._flow.is_restarting() and (reason := self._entry.get("Error"))):
+            return None
+        end = Failed if self._is_new_failure else GiveUp
+        return end(f'step "{self._name}" has failed while another branch called job.restart: {reason}')
+
+    def _in_the_way(self) -> End:
+        problem = f'step "{self._name}" has failed, and cannot wait for the other steps of its event loop'
+        return Failed(f"{problem}. Use await job.step_async(...). Its error is {self._entry['Error']}")
+
+    def _has_failed(self) -> bool:
+        return self._is_saved and bool(self._entry.get("Error"))
+
+    def _value(self) -> Any:
+        if not self._is_saved or (self._has_failed() and self._flow.ended):
+            self._flow.leave(self._failure_beside_restart())
+        if reason := self._entry.get("Error"):
+            raise StepFailed(self._name, reason)
+        return self._flow.decode(self._entry, self._codec)
+
+    def _end(self, end: End, done: Done) -> None:
+        def remove() -> None:
+            self._flow.remove(self)
+            done()
+
+        self._flow.end(end)
+        if self._tries and (not self._has_begun or _uses_no_attempt(end)):
+            self._tries.take_back(remove)
+        else:
+            remove()
+
+    def _finish(self, end: End | None, failure: BaseException | None, done: Callable[[], None]) -> None:
+        """Saves the value or the last failure, or else ends the run."""
+        flow = self._flow
+        if (end := flow.ended if flow.is_spoiled else end) is not None:
+            self._end(end, done)
+            return
+
+        def saved(refusal: Refusal | None) -> None:
+            if refusal:
+                self._end(self._after_refusal(refusal), done)
+                return
+            with flow.lock:
+                self._entry["Kind"], self._is_saved = "step", True
+                flow.note_save(self._name, failure is not None)
+                done()  # first, so that the next step of this branch begins before a failing step looks again
+                flow.remove(self)
+
+        is_unexpected = False
+        if failure is not None:
+            self._log(failure)
+            is_held = self._tries and self._tries.error  # it has already waited for a stop signal
+            is_unexpected = not is_held and not decision_of(failure)
+        fields = f'"Step":{json.dumps(self._entry)}'
+        if self._sends and failure is None:
+            fields += f',"Send":{json.dumps(self._sends.jobs)}'
+        flow.job._host.save(flow.job, fields, is_unexpected, saved)
+
+    def _note_value(self, value: object) -> End | None:
+        with self._flow.lock:
+            self._has_value = True
+        if inspect.iscoroutine(value):
+            value.close()
+            return invalid_step(f'the function of step "{self._name}" is async. Use await job.step_async(...)')
+        try:
+            check_sends()
+            text = self._codec.encode(value)
+            size = utf8_size(text, "value")
+        except Exception as error:  # also from the validators of a type
+            return invalid_step(
+                f'step "{self._name}" cannot be saved: {error if isinstance(error, InvalidError | GiveUp) else repr(error)}'
+            )
+        if size > _MAX_VALUE_BYTES:
+            advice = "Store it elsewhere, and return its address"
+            return invalid_step(f'the value of step "{self._name}" has {size} bytes, and the limit is {_MAX_VALUE_BYTES}. {advice}')
+        if value is not None:
+            self._entry["Value"] = text
+        return None
+
+    def _note_failure(self, error: BaseException) -> End | None:
+        """After the time limit, no step could undo anything, so that is no saved failure."""
+        job, decision = self._flow.job, decision_of(error)
+        if not (decision and decision.delay is None):
+            is_last = job.last_attempt or (self._tries and self._tries.is_last())
+            if job.cancelled or self._flow.is_spoiled or not is_last or (decision and not decision.is_failure):
+                return error
+            self._is_new_failure = True
+        reason = str(error) if isinstance(error, TimedOut) else error
+        self._entry["Error"] = shortened(describe(decision.reason if decision else reason))
+        return None
+
+    def _after_refusal(self, refusal: Refusal) -> End:
+        if refusal.kind == "lost":
+            return JobCancelled(LEASE_LOST)
+        if refusal.kind == "stopped":
+            return UNUSED
+        if refusal.kind == "rejected":
+            code, _, why = refusal.detail.partition(": ")
+            return GiveUp(f'{code}: a job that step "{self._name}" sends was rejected by {why}')
+        reason = f'step "{self._name}" was not saved: {refusal.detail}'
+        return invalid_step(reason) if refusal.kind == "invalid" else Failed(reason)
+
+
+def start_async(
+    flow: Flow, name: str, function: Callable[..., Any], arguments: tuple[Any, ...], options: StepOptions
+) -> Coroutine[Any, Any, Any]:
+    """The step begins when its coroutine does. The flow keeps that, to find a missing await."""
+
+    async def step_async() -> Any:
+        flow.order.unbegun -= 1
+        if task := asyncio.current_task():
+            flow.tasks[task] = name
+        return await Step(flow, name, function, options, task).run_async(arguments)
+
+    flow.order.unbegun += 1
+    flow.coroutines.append((name, coroutine := step_async()))
+    return coroutine
