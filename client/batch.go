@@ -55,6 +55,11 @@ func (o operation) call(key string, body []byte, out any) call {
 	if byID {
 		r.keyHeader = "Return-Idempotency-Key"
 	}
+	if o.action == changeVisibility || o.action == returnMessage {
+		if bytes.Contains(body, []byte(`"OnRollback":`)) || bytes.Contains(body, []byte(`"Commit":`)) {
+			r.features = allFeatures
+		}
+	}
 	return r
 }
 
@@ -81,6 +86,14 @@ func (e entry) withNumber(name string, n int64) entry {
 	return strconv.AppendInt(append(e, `,"`+name+`":`...), n, 10)
 }
 
+// withFlag adds a switch if it is on.
+func (e entry) withFlag(name string, isOn bool) entry {
+	if !isOn {
+		return e
+	}
+	return append(e, `,"`+name+`":true`...)
+}
+
 // withText adds a text unless it is empty.
 func (e entry) withText(name, text string) (entry, error) {
 	if text == "" {
@@ -97,20 +110,24 @@ func (e entry) withText(name, text string) (entry, error) {
 func (e entry) withFollowUps(followUps []FollowUp) (entry, error) {
 	e = append(e, `,"Send":[`...)
 	for i, f := range followUps {
-		target, err := newEntry("Queue", f.Queue)
-		if err != nil {
-			return nil, err
-		}
-		message, err := newSendEntry(f.Message)
-		if err != nil {
-			return nil, err
-		}
 		if i > 0 {
 			e = append(e, ',')
 		}
-		e = append(append(append(append(append(e, '{'), target...), ','), message...), '}')
+		var err error
+		if e, err = e.appendFollowUp(f); err != nil {
+			return nil, err
+		}
 	}
 	return append(e, ']'), nil
+}
+
+func (e entry) appendFollowUp(f FollowUp) (entry, error) {
+	e, err := append(e, '{').appendField("Queue", f.Queue)
+	if err != nil {
+		return nil, err
+	}
+	message, err := newSendEntry(f.Message)
+	return append(append(append(e, ','), message...), '}'), err
 }
 
 // batchBody returns the JSON of a batch. The Id of an entry is its index.
@@ -259,7 +276,8 @@ func entryError(code, detail string) *Error {
 	switch code {
 	case CodeMessageNotFound, CodeReceiptSuperseded, CodeQueueNotFound, CodeSetNotFound:
 		status = http.StatusNotFound
-	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeJobNotDead, CodeQueueExists:
+	case CodeMessageNotLeased, CodeKeyTaken, CodeSetSealed, CodeSetExpired, CodeJobWaits, CodeHasParent, CodeJobNotDead, CodeQueueExists,
+		CodeCompensationsHeld, codeJobStopped:
 		status = http.StatusConflict
 	case CodeForbidden:
 		status = http.StatusForbidden

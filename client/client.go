@@ -67,6 +67,10 @@ type Config struct {
 	// Tracer records sends and jobs as spans. nil means no tracing.
 	Tracer Tracer
 
+	// WithoutRollbacks keeps jobs that have used OnRollback or Commit away from Work. Set it if your
+	// workers hand jobs to a program that runs no steps.
+	WithoutRollbacks bool
+
 	// Patience is used if RetryTimeout is 0.
 	//
 	// Deprecated: Use RetryTimeout.
@@ -86,6 +90,7 @@ type Client struct {
 	streams  *streams // nil: only HTTP
 	tracer   Tracer   // nil: none
 	warnings warningLog
+	features string // of its workers, for featuresHeader
 
 	level           atomic.Uint32 // the cluster has at least this one
 	knowsNode       atomic.Bool   // a node has responded
@@ -128,8 +133,12 @@ func New(c Config) (*Client, error) {
 		lanes:    newLanes(&c),
 		sessions: newSession(&c),
 		tracer:   c.Tracer,
+		features: allFeatures,
 
 		onIgnoredFields: c.OnIgnoredFields,
+	}
+	if c.WithoutRollbacks {
+		cl.features = countsTries
 	}
 	cl.calls = coalescer{send: cl.each, lines: map[operation]*line{}}
 	cl.streams = newStreams(cl, &c)

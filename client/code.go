@@ -18,6 +18,7 @@ const (
 	CodeJobWaits           = "job_waits"              // the job waits for children, so it cannot be returned
 	CodeHasParent          = "has_parent"             // retry the parent of this dead child instead
 	CodeJobNotDead         = "job_not_dead"           // Redo takes only dead jobs and dead letters
+	CodeCompensationsHeld  = "compensations_held"     // Stop the job, or cancel it with Force
 	CodeTaskRunning        = "task_running"           // the queue has another task that has not ended
 	CodeTaskNotFound       = "task_not_found"
 	CodeTaskEnded          = "task_ended"

@@ -30,7 +30,8 @@
 // Step saves the value of a function in its job, so that the function does not run again. Delivery.Wait, WaitFor and
 // Call free the worker until a time, a signal or the end of child jobs. Return the errors of all these, unless
 // IsFailure says that the job can go on. WaitAny takes the first of several signals, Client.Stop lets a job clean
-// up before it is cancelled, and Delivery.Restart lets it run forever.
+// up before it is cancelled, and Delivery.Restart lets it run forever. With OnRollback and Commit, the cluster
+// undoes the steps of a job that is stopped or fails.
 //
 // # Keys and several queues
 //

@@ -171,11 +171,30 @@ func deleteEntry(receiptHandle, result string) (entry, error) {
 // message loses its lease. It fails with status 404 if the message was deleted before. Concurrent calls
 // for one queue share requests.
 func (c *Client) Cancel(ctx context.Context, queue string, m Ref) error {
+	return c.CancelWith(ctx, queue, m, CancelOptions{})
+}
+
+// CancelOptions need an ID or a key, and a cluster of version 0.6.
+type CancelOptions struct {
+	Force       bool // drop held compensations, instead of failing with CodeCompensationsHeld
+	KeepSignals bool // start a new job for the unread messages from IfExistsSignal
+}
+
+// CancelWith is Cancel with options.
+func (c *Client) CancelWith(ctx context.Context, queue string, m Ref, o CancelOptions) error {
 	e, err := m.entry()
 	if err != nil {
 		return err
 	}
-	return c.named(ctx, m, operation{queue, deleteMessage, m.repeatable()}, e).Err
+	cancel := operation{queue, deleteMessage, m.repeatable()}
+	if o == (CancelOptions{}) {
+		return c.named(ctx, m, cancel, e).Err
+	}
+	if err := c.requireRepairs(ctx, o.Force, o.KeepSignals, nil); err != nil {
+		return err
+	}
+	e = e.withFlag("Force", o.Force).withFlag("KeepSignals", o.KeepSignals)
+	return c.warnings.report(ctx, queue, m, c.outsideBatch(ctx, cancel, "", e)).Err
 }
 
 // deleted sets the outcome of a delete that failed after retries. If the queue does not have the
@@ -230,6 +249,11 @@ func (c *Client) single(ctx context.Context, o operation, key string, e entry) E
 		}
 		return results[0]
 	}
+	return c.outsideBatch(ctx, o, key, e)
+}
+
+// outsideBatch is single for an entry whose fields the cluster is known to have.
+func (c *Client) outsideBatch(ctx context.Context, o operation, key string, e entry) EntryResult {
 	var response struct {
 		MessageID string `json:"MessageId"`
 		Duplicate bool   `json:"Duplicate"`

@@ -65,9 +65,20 @@ type Peeked struct {
 	Parent    *Parent     `json:"Parent,omitempty"`   // of a child
 	Steps     []StepEntry `json:"Steps,omitempty"`    // from oldest to newest; only from PeekOne and Wait
 
-	Stop     *StopRequest `json:"Stop,omitempty"`    // nil: nobody has stopped the job
-	Restarts int64        `json:"Restarts,omitzero"` // see Delivery.Restart
+	Stop     *StopRequest `json:"Stop,omitempty"`     // nil: nobody has stopped the job
+	Restarts int64        `json:"Restarts,omitzero"`  // see Delivery.Restart
+	Rollback *Rollback    `json:"Rollback,omitempty"` // nil: the job has used neither OnRollback nor Commit
 }
+
+// Rollback is how far a job with OnRollback or Commit has come.
+type Rollback struct {
+	State         string `json:"State"` // held, committing, committed or rolled_back
+	Compensations int    `json:"Compensations"`
+	Commit        string `json:"Commit,omitempty"` // the name of the step or call
+}
+
+// RolledBack reports whether the job is cancelled, and its compensations are sent. Stop has the reason.
+func (p *Peeked) RolledBack() bool { return p.Rollback != nil && p.Rollback.State == "rolled_back" }
 
 // Failure is a failed attempt.
 type Failure struct {

@@ -181,14 +181,16 @@ func (c *Client) receiveJobs(ctx context.Context, queue string, o ReceiveOptions
 		Messages    []pushedJob `json:"Messages"`
 		MaxAttempts *int        `json:"MaxAttempts"`
 		Workflow    *bool       `json:"Workflow"`
+		Rollbacks   bool        `json:"Rollbacks"`
 	}
 	r := o.call(queue, nil, &out)
-	r.features = countsTries
+	r.features = c.features
 	if err := c.do(ctx, r); err != nil {
 		return nil, err
 	}
 	for i := range out.Messages {
 		out.Messages[i].MaxAttempts, out.Messages[i].workflow = out.MaxAttempts, out.Workflow
+		out.Messages[i].hasRollbacks = out.Rollbacks
 	}
 	return out.Messages, nil
 }

@@ -3,8 +3,11 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
+
+	"github.com/go-json-experiment/json"
 )
 
 // State is the state of a message.
@@ -105,6 +108,12 @@ type ReturnOptions struct {
 	// NotBegun says that the job has not begun, so that its delivery no longer counts for the rates of its queue and
 	// group. It needs ByReceipt and a cluster of version 0.4, and no other option but Delay. Work sets it by itself.
 	NotBegun bool
+
+	// KeepSignals lets the retry of a dead job keep the signal of which it has died.
+	KeepSignals bool
+	// RedoCalls names calls of a dead job whose children all run again, also the successful ones. The
+	// pointer keeps the options comparable. Both options need an ID or a key, and a cluster of version 0.6.
+	RedoCalls *[]string
 }
 
 // MaxErrorBytes limits ReturnOptions.Error.
@@ -137,6 +146,12 @@ func (c *Client) Return(ctx context.Context, queue string, m Ref, o ReturnOption
 		if err := c.requireLevel(ctx, jobsLevel, "NotBegun"); err != nil {
 			return "", err
 		}
+	}
+	if err := c.requireRepairs(ctx, false, o.KeepSignals, o.RedoCalls); err != nil {
+		return "", err
+	}
+	if o.RedoCalls != nil {
+		m = m.OrEnded() // as in Redo
 	}
 	return c.returnMessage(ctx, queue, m, o)
 }
@@ -173,11 +188,13 @@ func returnEntry(m Ref, o ReturnOptions) (entry, error) {
 	if o.Delay != nil {
 		e = e.withNumber("DelaySeconds", seconds(*o.Delay))
 	}
-	if o.Dead {
-		e = append(e, `,"Dead":true`...)
-	}
-	if o.NotBegun {
-		e = append(e, `,"NotBegun":true`...)
+	e = e.withFlag("Dead", o.Dead).withFlag("NotBegun", o.NotBegun).withFlag("KeepSignals", o.KeepSignals)
+	if o.RedoCalls != nil {
+		names, err := json.Marshal(o.RedoCalls)
+		if err != nil {
+			return nil, fmt.Errorf("request: RedoCalls: %w", err)
+		}
+		e = append(append(e, `,"RedoCalls":`...), names...)
 	}
 	if e, err = e.withText("Queue", o.Queue); err != nil {
 		return nil, err

@@ -35,6 +35,9 @@ const (
 	KindChild   StepKind = "child"   // the result or failure of a child
 	KindStop    StepKind = "stop"    // a stop has ended a wait, call or restart. Value is its reason
 	KindRestart StepKind = "restart" // only in StepEntry.Ends
+
+	KindCompensation StepKind = "compensation" // the OnRollback of a step or call. Value is its body
+	KindCommit       StepKind = "commit"       // a step or call with Commit has begun
 )
 
 // StepEntry is an entry of a job. The list of entries only grows, and ends with the job or its restart.
@@ -57,11 +60,13 @@ type StepEntry struct {
 	Sent int `json:"Sent,omitzero"`
 	// Ends is what a stop has ended: KindSleep, KindSignal, KindCall or KindRestart.
 	Ends StepKind `json:"Ends,omitempty"`
+	// OtherNames are the further names of the WaitAny that a timeout or stop has ended.
+	OtherNames []string `json:"OtherNames,omitempty"`
 
-	Queue     string   `json:"Queue,omitempty"`     // of the children of a call
+	Queue     string   `json:"Queue,omitempty"`     // of the children of a call, or of a compensation
 	Children  []string `json:"Children,omitempty"`  // the IDs of the children of a call, one for each item
 	Index     *int     `json:"Index,omitzero"`      // of a child among the items of its call
-	MessageID string   `json:"MessageId,omitempty"` // of a child
+	MessageID string   `json:"MessageId,omitempty"` // of a child, or of a compensation that was sent
 }
 
 // Waiting is what a delayed job waits for.
@@ -133,11 +138,15 @@ func (c *Client) tellJob(ctx context.Context, action string, o operation, key st
 	if o.repeatable && key == "" {
 		key = rand.Text()
 	}
-	var out Sent
+	var out struct {
+		MessageID string     `json:"MessageId"`
+		Warnings  *[]Warning `json:"Warnings"`
+	}
 	err := c.do(ctx, call{
 		method: http.MethodPost, path: "/queue/" + url.PathEscape(o.queue), out: &out, expect: `"MessageId"`,
 		body: slices.Concat([]byte(`{"Action":"`+action+`",`), e, []byte("}")), repeatable: o.repeatable, key: key, isSend: true,
 	})
+	c.warnings.report(ctx, o.queue, ByID(out.MessageID), EntryResult{Warnings: out.Warnings})
 	return out.MessageID, err
 }
 
@@ -154,10 +163,10 @@ func (c *Client) SaveStep(ctx context.Context, queue, receiptHandle string, visi
 	if err := c.requireLevel(ctx, jobsLevel, "steps"); err != nil {
 		return err
 	}
-	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, s)
+	return c.saveStep(ctx, operation{queue, changeVisibility, true}, receiptHandle, visibility, s, false)
 }
 
-func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, s StepOutcome, sends ...FollowUp) error {
+func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, s StepOutcome, noEffect bool, sends ...FollowUp) error {
 	e := make(entry, 0, len(receiptHandle)+len(s.Name)+len(s.Value)+len(s.Error)+100)
 	e, err := e.appendField("ReceiptHandle", receiptHandle)
 	if err != nil {
@@ -171,9 +180,9 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 		return err
 	}
 	e, _ = e.withText("Error", strings.ToValidUTF8(s.Error, "\uFFFD")) // it is UTF-8
-	e = append(e, '}')
+	e = append(e.withFlag("NoEffect", noEffect), '}')
 	if len(sends) == 0 {
-		return c.one(ctx, o, "", e).Err
+		return c.named(ctx, ByReceipt(receiptHandle), o, e).Err
 	}
 	if e, err = e.withFollowUps(sends); err != nil {
 		return err
@@ -181,7 +190,7 @@ func (c *Client) saveStep(ctx context.Context, o operation, receiptHandle string
 	return c.unbatched(ctx, o, e)
 }
 
-func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, t stepTry) error {
+func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string, visibility time.Duration, t stepTry, options rollbackOptions) error {
 	e, err := newEntry("ReceiptHandle", receiptHandle)
 	if err != nil {
 		return err
@@ -190,11 +199,21 @@ func (c *Client) saveTry(ctx context.Context, o operation, receiptHandle string,
 	if err != nil {
 		return err
 	}
-	if try, err = try.withNumber("Count", int64(t.Count)).withText("Error", t.Error); err != nil {
+	if t.Count > 0 || !options.isSet() {
+		try = try.withNumber("Count", int64(t.Count))
+	}
+	if try, err = try.withText("Error", t.Error); err != nil {
+		return err
+	}
+	if try, err = try.withRollback(options); err != nil {
 		return err
 	}
 	e = append(e.withNumber("VisibilityTimeout", seconds(visibility)), `,"Try":{`...)
-	return c.one(ctx, o, "", append(append(e, try...), '}')).Err
+	e = append(append(e, try...), '}')
+	if options.isSet() {
+		return c.unbatched(ctx, o, e)
+	}
+	return c.named(ctx, ByReceipt(receiptHandle), o, e).Err
 }
 
 // JobWait is what a returned job waits for.

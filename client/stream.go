@@ -228,7 +228,7 @@ func (s *streams) dial(ctx context.Context, node uint32, token string) (*link, *
 	id, asked := rand.Text(), time.Now()
 	ws, response, err := websocket.Dial(ctx, s.c.bases[node]+"/stream?session="+s.session, &websocket.DialOptions{
 		HTTPClient: s.c.http, Subprotocols: []string{streamProtocol},
-		HTTPHeader: http.Header{"Authorization": {bearer(token)}, "X-Request-Id": {id}, featuresHeader: {countsTries}},
+		HTTPHeader: http.Header{"Authorization": {bearer(token)}, "X-Request-Id": {id}, featuresHeader: {s.c.features}},
 	})
 	if err != nil && response == nil {
 		return nil, networkError(err, id)

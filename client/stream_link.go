@@ -93,6 +93,7 @@ type nodeFrame struct {
 	Subscription uint64       `json:"Subscription"`
 	MaxAttempts  *int         `json:"MaxAttempts"`
 	Workflow     *bool        `json:"Workflow"`
+	Rollbacks    bool         `json:"Rollbacks"`
 	Messages     []pushedJob  `json:"Messages"`
 }
 
@@ -234,6 +235,7 @@ func (l *link) read() {
 		if u != nil {
 			for i := range f.Messages {
 				f.Messages[i].MaxAttempts, f.Messages[i].workflow = f.MaxAttempts, f.Workflow
+				f.Messages[i].hasRollbacks = f.Rollbacks
 			}
 			u.deliver(u, f.Messages, l.clock.leased(f.Time, u.since))
 		}

@@ -31,6 +31,7 @@ func (f *nodeFrame) decodeQuickly(text []byte) bool {
 		} else if r.Skip(`,"Workflow":true`) {
 			f.Workflow = &workflowOn
 		}
+		f.Rollbacks = r.Skip(`,"Rollbacks":true`)
 		r.Expect(`,"Messages":`)
 		var last []string
 		for range r.Elements("[]") {

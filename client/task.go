@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// TaskOptions are the options of ReturnAll and DeleteAll. DeleteAll uses only PerSecond and Max.
+// TaskOptions are the options of ReturnAll and DeleteAll. DeleteAll uses only PerSecond, Max,
+// Force and KeepSignals.
 type TaskOptions struct {
 	PerSecond int // messages in each second; 0: no limit
 	Max       int // number of messages, beginning with the oldest ones; 0: all
@@ -16,6 +17,10 @@ type TaskOptions struct {
 	Delay time.Duration // time until the messages are ready, in whole seconds; 0: at once
 	Dead  bool          // the messages become dead instead of ready
 	Queue string        // move the messages to this queue; empty: as in Return
+
+	Force       bool      // DeleteAll also takes jobs that hold compensations, as in CancelOptions
+	KeepSignals bool      // as in ReturnOptions and CancelOptions
+	RedoCalls   *[]string // as in ReturnOptions
 }
 
 // Task returns or deletes all messages of a queue that match a filter.
@@ -65,7 +70,10 @@ type taskRequest struct {
 	Dead      bool   `json:"Dead,omitzero"`
 	Queue     string `json:"Queue,omitzero"`
 
-	Redo []string `json:"Redo,omitempty"`
+	Redo        []string  `json:"Redo,omitempty"`
+	RedoCalls   *[]string `json:"RedoCalls,omitzero"`
+	Force       bool      `json:"Force,omitzero"`
+	KeepSignals bool      `json:"KeepSignals,omitzero"`
 }
 
 // ReturnAll starts a task that returns all messages that match a filter, as Return does by their IDs.
@@ -77,15 +85,22 @@ func (c *Client) ReturnAll(ctx context.Context, queue string, f Filter, o TaskOp
 func returnTask(f Filter, o TaskOptions) taskRequest {
 	return taskRequest{
 		Action: "ReturnMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max, Delay: seconds(o.Delay), Dead: o.Dead, Queue: o.Queue,
+		KeepSignals: o.KeepSignals, RedoCalls: o.RedoCalls,
 	}
 }
 
 // DeleteAll starts a task that deletes all messages that match a filter.
 func (c *Client) DeleteAll(ctx context.Context, queue string, f Filter, o TaskOptions) (Task, error) {
-	return c.startTask(ctx, queue, "delete", taskRequest{Action: "DeleteMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max})
+	return c.startTask(ctx, queue, "delete", taskRequest{
+		Action: "DeleteMessage", Filter: f, PerSecond: o.PerSecond, Max: o.Max,
+		Force: o.Force, KeepSignals: o.KeepSignals,
+	})
 }
 
 func (c *Client) startTask(ctx context.Context, queue, action string, in taskRequest) (Task, error) {
+	if err := c.requireRepairs(ctx, in.Force, in.KeepSignals, in.RedoCalls); err != nil {
+		return Task{}, err
+	}
 	if in.Filter.State == "" {
 		in.Filter.State = anyState
 	}

@@ -22,6 +22,9 @@ const jobsLevel = 3
 // workflowLevel is the level of a cluster of version 0.5.
 const workflowLevel = 4
 
+// rollbackLevel is the level of a cluster of version 0.6.
+const rollbackLevel = 5
+
 // tooOld turns an error into the one that new nodes return during an upgrade.
 func (e *Error) tooOld(detail string) *Error {
 	e.Status, e.Code, e.Detail = http.StatusConflict, CodeUpgradeUnfinished, detail+". Install the same version on all nodes, and wait until the level has risen."
@@ -66,6 +69,19 @@ func (c *Client) requireSettings(ctx context.Context, body []byte) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// requireRepairs fails if the cluster is too old for an option of a cancel or retry.
+func (c *Client) requireRepairs(ctx context.Context, force, keepSignals bool, redoCalls *[]string) error {
+	switch {
+	case force:
+		return c.requireLevel(ctx, rollbackLevel, "Force")
+	case keepSignals:
+		return c.requireLevel(ctx, rollbackLevel, "KeepSignals")
+	case redoCalls != nil:
+		return c.requireLevel(ctx, rollbackLevel, "RedoCalls")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out,
 	return func(ctx context.Context, d Delivery) error {
 		var in In
 		if err := json.Unmarshal([]byte(d.Body), &in); err != nil {
-			return GiveUp(fmt.Errorf("invalid payload: %w", err))
+			return fatal(fmt.Errorf("invalid payload: %w", err))
 		}
 		out, err := job(ctx, d, in)
 		if err != nil || !d.IsKept() {
@@ -32,7 +32,7 @@ func JSONJob[In, Out any](job func(ctx context.Context, d Delivery, in In) (Out,
 		}
 		result, err := marshalValue(out)
 		if err != nil {
-			return GiveUp(fmt.Errorf("invalid result: %w", err))
+			return fatal(fmt.Errorf("invalid result: %w", err))
 		}
 		d.SetResult(string(result))
 		return nil

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -117,8 +118,10 @@ func (p *Peeked) Err() error {
 	if p.State == Done {
 		return nil
 	}
-	e := &NotDoneError{MessageID: p.MessageID, State: p.State}
-	if n := len(p.Failures); n > 0 {
+	e := &NotDoneError{MessageID: p.MessageID, State: p.State, RolledBack: p.RolledBack()}
+	if e.RolledBack && p.Stop != nil {
+		e.Reason = p.Stop.Reason
+	} else if n := len(p.Failures); n > 0 {
 		e.Reason = p.Failures[n-1].Error
 	}
 	return e
@@ -129,10 +132,15 @@ type NotDoneError struct {
 	MessageID string
 	State     State
 	Reason    string // the error of its last failed attempt; empty: there was none
+
+	RolledBack bool // its compensations are sent. Reason is then that of the stop, or the failure
 }
 
-// Error returns the state, and why the job is dead.
+// Error returns the state, and why the job is dead or was rolled back.
 func (e *NotDoneError) Error() string {
+	if e.RolledBack {
+		return fmt.Sprintf("job %s is %s and was rolled back: %s", e.MessageID, e.State, cmp.Or(e.Reason, "stopped"))
+	}
 	if e.State != Dead || e.Reason == "" {
 		return fmt.Sprintf("job %s is %s", e.MessageID, e.State)
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 )
 
@@ -20,11 +21,19 @@ type Warning struct {
 // maxLoggedWarnings limits the pairs of a queue and a code that a client remembers.
 const maxLoggedWarnings = 1000
 
+// codeJobStopped is the warning or error with which a worker learns that its job rolls back.
+const codeJobStopped = "job_stopped"
+
+var loggedForEachJob = []string{
+	"unread_signals", "signal_dropped", "sends_dropped", "not_committed", "child_not_cleaned_up",
+	"already_stopped", "stop_ignored", "stop_skips_call", "stop_after_commit",
+}
+
 type warningHandlerKey struct{}
 
-// WithWarnings returns a context with which Return, Redo, Cancel and Delete pass each warning of
-// the node to handle, before they return. Otherwise they write it to the default logger of
-// log/slog: "unread_signals" for each job, and the others once for each queue and code.
+// WithWarnings returns a context with which Return, Redo, Cancel, Delete, Stop and Signal pass each
+// warning of the node to handle, before they return. Otherwise they write it to the default logger
+// of log/slog: for each job if work or a stop is lost, and otherwise once for each queue and code.
 func WithWarnings(ctx context.Context, handle func(Warning)) context.Context {
 	return context.WithValue(ctx, warningHandlerKey{}, handle)
 }
@@ -44,7 +53,7 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 	for _, w := range *r.Warnings {
 		if handle != nil {
 			handle(w)
-		} else if w.Code == "unread_signals" || l.isFirst(queue, w.Code) {
+		} else if slices.Contains(loggedForEachJob, w.Code) || w.Code != codeJobStopped && l.isFirst(queue, w.Code) {
 			attributes := []any{"code", w.Code, "queue", queue}
 			if m.field == idField || m.field == keyField { // a receipt handle does not belong in a log
 				attributes = append(attributes, "job", m.value)

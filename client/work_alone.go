@@ -30,7 +30,7 @@ func (w *worker) addAlone(j *job) {
 			if j.cancel(nil); isNew {
 				w.explainAlone(j, "it waits in the queue while this process has other jobs")
 			}
-			w.returnMessage(j, j.notBegun(&delay))
+			w.returnMessage(j, j.notBegun(&delay), false)
 		}
 	}()
 }

@@ -8,6 +8,11 @@ import (
 	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
+func init() {
+	apphook.Fatal = fatal
+	apphook.BadCompensation = func(err error) any { return StepOption(func(o *stepOptions) { o.mistake = err }) }
+}
+
 // isOfApp reports whether package app has started the worker.
 func (w *worker) isOfApp() bool {
 	queues, _ := w.values.Value(apphook.Queues{}).([]string)

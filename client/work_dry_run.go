@@ -11,8 +11,8 @@ import (
 )
 
 func init() {
-	dryrun.NewAttempt = func() dryrun.Run {
-		attempt := new(dryAttempt)
+	dryrun.NewAttempt = func(cluster dryrun.Cluster) dryrun.Run {
+		attempt := &dryAttempt{cluster: cluster}
 		return func(ctx context.Context, delivery, job any) dryrun.Outcome {
 			return dryRun(ctx, attempt, delivery.(Delivery), job.(func(context.Context, Delivery) error))
 		}
@@ -36,6 +36,8 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	case err == errReplay:
 		o.Again = true
 		return o
+	case wait.is(KindStop) && wait.Wait.Name == "":
+		err = errJobStopped
 	case wait.is(KindStop):
 		o.Err, o.Stopped = returned, true
 		return o
@@ -47,7 +49,10 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 			return o
 		}
 	case wait != nil:
-		if err = checkWait(wait.Wait); err == nil {
+		if err = checkWait(wait.Wait); err == nil && wait.rollback.isSet() {
+			err = attempt.cluster.SaveOptions(wait.Wait.Name, true, wait.rollback.onRollback, wait.rollback.commit)
+		}
+		if err == nil {
 			o.Again, o.Return, o.Hashes = true, wait.ReturnOptions, hashItems(wait.Wait.Children)
 			o.Stoppable = wait.isStoppable
 			return o
@@ -59,7 +64,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 		err = checkFollowUps(followUps)
 	}
 	if o.Err = err; err != nil {
-		o.Return = returnAfter(err)
+		o.Return, o.RollsBack = returnAfter(err), rollsBack(err)
 	} else {
 		o.Result, o.FollowUps = result, followUps
 	}
@@ -69,10 +74,10 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 // checkFollowUps finds some of the follow-up messages that every cluster rejects.
 func checkFollowUps(followUps []FollowUp) error {
 	if len(followUps) > MaxFanOut {
-		return GiveUp(fmt.Errorf("too many follow-up messages: the job has %d, and the limit is %d", len(followUps), MaxFanOut))
+		return fatal(fmt.Errorf("too many follow-up messages: the job has %d, and the limit is %d", len(followUps), MaxFanOut))
 	}
 	if _, err := (entry{}).withFollowUps(followUps); err != nil {
-		return GiveUp(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))
+		return fatal(fmt.Errorf("follow-up message to %s rejected: %w", targets(followUps), err))
 	}
 	return nil
 }
@@ -80,10 +85,10 @@ func checkFollowUps(followUps []FollowUp) error {
 // checkSends is checkFollowUps for the messages of a step.
 func checkSends(step string, sends []FollowUp) error {
 	if len(sends) > MaxFanOut {
-		return GiveUp(fmt.Errorf("step %q sends %d messages, and the limit is %d", step, len(sends), MaxFanOut))
+		return fatal(fmt.Errorf("step %q sends %d messages, and the limit is %d", step, len(sends), MaxFanOut))
 	}
 	if _, err := (entry{}).withFollowUps(sends); err != nil {
-		return GiveUp(fmt.Errorf("message of step %q to %s rejected: %w", step, targets(sends), err))
+		return fatal(fmt.Errorf("message of step %q to %s rejected: %w", step, targets(sends), err))
 	}
 	return nil
 }
@@ -107,6 +112,7 @@ var errReplay = RetryAfter(0, nil)
 // dryAttempt is what the dry runs of one attempt share.
 type dryAttempt struct {
 	warnings warningLog
+	cluster  dryrun.Cluster // guarded by mu
 
 	mu     sync.Mutex
 	failed []stepTry
@@ -123,21 +129,30 @@ type dryHost struct {
 func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return runFacts{warnings: &h.warnings, hasTries: true, tries: h.failed, countsJobAttempts: true}
+	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed, countsJobAttempts: true}
 }
 
 // saveTry keeps only last failures, because any other failure ends the attempt.
-func (h *dryHost) saveTry(t stepTry) error {
+func (h *dryHost) saveTry(t stepTry, o rollbackOptions) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if o.isSet() {
+		return h.cluster.SaveOptions(t.Name, false, o.onRollback, o.commit)
+	}
 	if t.Error != "" {
 		h.failed = append(h.failed, t)
 	}
 	return nil
 }
 
-func (*dryHost) mayBeginStep() error      { return nil }
-func (*dryHost) interruption(error) error { return nil }
+func (h *dryHost) mayBeginStep(name string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.cluster.BeginStep(name)
+}
+
+func (h *dryHost) restarts() (int64, error) { return h.cluster.Restarts(), nil }
+func (*dryHost) interruption(error) error   { return nil }
 
 func (*dryHost) traceStep(ctx context.Context, _ string) (context.Context, func(error)) {
 	return ctx, func(error) {}

@@ -23,11 +23,12 @@ func awaitUpgrade(feature string) error {
 type stepHost interface {
 	facts() runFacts
 	// mayBeginStep returns why no new step may run, or nil.
-	mayBeginStep() error
+	mayBeginStep(name string) error
 	// interruption returns nil if a step has caused its error itself, so that it can be saved.
 	interruption(err error) error
 	saveStep(s StepOutcome, sends []FollowUp) error
-	saveTry(stepTry) error
+	saveTry(stepTry, rollbackOptions) error
+	restarts() (int64, error)
 	traceStep(ctx context.Context, name string) (stepCtx context.Context, end func(error))
 }
 
@@ -40,6 +41,7 @@ type runFacts struct {
 	tries      []stepTry
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
+	hasRollbacks      bool // the cluster has version 0.6
 }
 
 // insideStep is the key under which the context of a step has its flow.
@@ -77,6 +79,10 @@ type flow struct {
 
 	outboxes  map[string]*outbox // of the running steps, by goroutineID
 	isStopped bool               // the handler has got a *StoppedError
+
+	compensated   []string // the steps and calls whose compensations the cluster has saved
+	committing    string   // the step or call whose commit has begun
+	isRollbackDue bool     // the run has got errJobStopped
 }
 
 // flow returns the flow of a job, and creates it if necessary.
@@ -97,6 +103,14 @@ func (d *Delivery) begunFlow() *flow {
 		return nil
 	}
 	return d.output.flow.Load()
+}
+
+// flowIfAny is begunFlow, but also has the flow of a job whose handler has ignored its entries.
+func (d *Delivery) flowIfAny() *flow {
+	if len(d.Steps) > 0 {
+		return d.flow()
+	}
+	return d.begunFlow()
 }
 
 func newFlow(d *Delivery) *flow {
@@ -120,6 +134,12 @@ func newFlow(d *Delivery) *flow {
 		case e.Kind == KindStep, e.Kind == KindCall:
 			f.named[e.Name] = e
 		case e.Voided != nil:
+		case e.Kind == KindCompensation:
+			f.compensated = append(f.compensated, e.Name)
+			continue
+		case e.Kind == KindCommit:
+			f.committing = e.Name
+			continue
 		case e.Kind == KindChild && e.Index != nil:
 			f.children[e.Name] = append(f.children[e.Name], e)
 		case e.Kind == KindSleep, e.Kind == KindSignal, e.Kind == KindTimeout, e.Kind == KindStop:
@@ -159,7 +179,7 @@ func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
 	case f.ended != nil:
-		if first := f.ended.wait; first != nil && kind != KindStep {
+		if first := f.ended.wait; first != nil && kind != KindStep && !f.isRollbackDue {
 			f.warn("second wait", name, "%s cannot begin, because the job already waits for %q. "+
 				"Waits and calls run in turn, and cannot race. For the first of several signals, use WaitAny",
 				describe(kind, name), first.Wait.Name)
@@ -185,7 +205,11 @@ func (f *flow) rejectNested(kind StepKind, name string) error {
 // end ends the run with an error. The first one holds, unless a later one makes the job dead or uses the attempt that
 // the first one does not. A wait gives way to any error, because a step beside it is not done. The caller holds the mutex.
 func (f *flow) end(err error) error {
-	if f.ended == nil || f.ended.wait != nil || severity(err) > severity(f.ended.err) {
+	switch {
+	case err == errJobStopped || f.isRollbackDue: // the job is cancelled, whatever else happens
+		f.isRollbackDue = true
+		f.ended = &runEnded{wait: newSuspension(KindStop, "")}
+	case f.ended == nil || f.ended.wait != nil || severity(err) > severity(f.ended.err):
 		f.ended = &runEnded{err: err}
 	}
 	return f.ended
@@ -258,7 +282,7 @@ func (f *flow) outcome(err error) (*suspension, error) {
 		return newSuspension(KindStop, stop.Name), nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
-		err = &jobError{err: err, dead: true, step: cmp.Or(f.failedWith[name], name)}
+		err = &jobError{err: err, dead: true, rollsBack: true, step: cmp.Or(f.failedWith[name], name)}
 	}
 	return nil, err
 }

@@ -38,6 +38,9 @@ type ending struct {
 	status      string       // the progress that says so
 	reported    time.Time    // when OnError was told of that
 	rejected    time.Time    // when the cluster first rejected the request
+
+	try      *stepTry        // is saved instead of step, which has not run yet
+	rollback rollbackOptions // of the try or call
 }
 
 func (e *ending) hasFollowUps() bool { return len(e.followUps) > 0 && !e.wait.is(KindCall) }
@@ -45,7 +48,7 @@ func (e *ending) hasFollowUps() bool { return len(e.followUps) > 0 && !e.wait.is
 // awaitsTarget reports whether the follow-up messages lack a queue, set or permission that may still come.
 func (e *ending) awaitsTarget(err error) bool {
 	isMissing := hasCode(err, CodeQueueNotFound) || hasCode(err, CodeSetNotFound) || hasCode(err, CodeForbidden)
-	return isMissing && e.hasFollowUps() && isUnfit(err) && time.Since(e.rejected) < lateTargetTime
+	return isMissing && (e.hasFollowUps() || e.rollback.onRollback != nil) && isUnfit(err) && time.Since(e.rejected) < lateTargetTime
 }
 
 // subject names the step or the suspension, for an ending that is no delete.
@@ -70,6 +73,8 @@ func (e *ending) request(j *job) string {
 // sends names the messages that the job sends.
 func (e *ending) sends() string {
 	switch {
+	case e.try != nil:
+		return "compensation or commit"
 	case e.hasFollowUps():
 		return "follow-up jobs"
 	case e.wait.is(KindCall):
@@ -114,7 +119,11 @@ func (e *ending) obstacle(err error) (queue string, why error) {
 			}
 		}
 	}
-	return cmp.Or(targets(e.followUps), "the cluster"), err
+	sends := e.followUps
+	if compensation := e.rollback.onRollback; compensation != nil {
+		sends = append(slices.Clip(sends), *compensation)
+	}
+	return cmp.Or(targets(sends), "the cluster"), err
 }
 
 // finishAndSend deletes the message of a job that succeeded, and sends its follow-up messages. If the cluster
@@ -124,15 +133,19 @@ func (w *worker) finishAndSend(j *job, e *ending) {
 	case err == ErrDrained:
 		w.o.OnError(fmt.Errorf("job of message %s will run again: the worker is stopping, and %s %s its %s",
 			j.MessageID, e.full, e.obstruction, e.sends()))
-		w.returnMessage(j, ReturnOptions{})
+		w.returnMessage(j, ReturnOptions{}, false)
 	case isUnfit(err):
 		if why := w.missingTarget(e, err); why != nil {
 			w.failed(j, why, nil)
 			return
 		}
 		why := e.rejection(err)
-		w.o.OnError(fmt.Errorf("job of message %s is dead: %w", j.MessageID, why))
-		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true})
+		fate := "is dead"
+		if j.flowIfAny().hasCompensation() { // a stop would roll it back
+			fate = "cannot go on"
+		}
+		w.o.OnError(fmt.Errorf("job of message %s %s: %w", j.MessageID, fate, why))
+		w.returnMessage(j, ReturnOptions{Error: reason(why), Dead: true}, false)
 	default:
 		w.settled()
 	}
@@ -220,7 +233,7 @@ func (w *worker) reportWait(j *job, e *ending, full error) {
 	e.full, e.reported = queue, time.Now()
 	progress := "waiting for room in " + queue + " for its " + e.sends()
 	if !lacksRoom(full) {
-		progress = fmt.Sprintf("waiting up to %.0f seconds to send its follow-up jobs to %s", lateTargetTime.Seconds(), queue)
+		progress = fmt.Sprintf("waiting up to %.0f seconds to send its %s to %s", lateTargetTime.Seconds(), e.sends(), queue)
 	}
 	if rejected, ok := errors.AsType[*Error](why); ok && rejected.Detail != "" {
 		progress += ": " + rejected.Detail

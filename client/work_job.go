@@ -323,7 +323,7 @@ func (w *worker) failed(j *job, err, cause error) {
 	if !o.Dead && (cause == ErrDrained || cause == nil && w.isSharedStop(err)) {
 		o = ReturnOptions{} // the worker has stopped the job
 	}
-	w.returnMessage(j, o)
+	w.returnMessage(j, o, rollsBack(err))
 }
 
 // abandon returns the message of a job that has not returned after the end of its context. If its steps have decided

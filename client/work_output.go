@@ -96,7 +96,7 @@ func (j *job) final() (followUps []FollowUp, result string, err error) {
 		return j.made.followUps, "", nil
 	}
 	if err := checkText("result", j.made.result, MaxResultBytes); err != nil {
-		return nil, "", GiveUp(err)
+		return nil, "", fatal(err)
 	}
 	return j.made.followUps, j.made.result, nil
 }

@@ -94,7 +94,7 @@ func (m Middleware) around(queue string, job func(context.Context, Delivery) err
 			switch wait, decided := f.outcome(err); {
 			case decided == errStepAfterStop:
 				return nil
-			case !wait.is(KindStop): // the middleware can still catch a stop
+			case !wait.is(KindStop) || wait.Wait.Name == "": // the middleware can still catch the stop of a wait
 				return decided
 			}
 		}

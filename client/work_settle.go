@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -65,14 +66,21 @@ func isDeleted(err error, doubt bool) bool {
 }
 
 // returnMessage returns a message whose job has failed.
-func (w *worker) returnMessage(j *job, o ReturnOptions) {
-	w.requestReturn(j, o)
+func (w *worker) returnMessage(j *job, o ReturnOptions, rollBack bool) {
+	var more entry
+	if j.hasRollbacks && (o.Error != "" || o.Dead) {
+		more = more.withFlag("RollBack", rollBack && j.flowIfAny().hasCompensation())
+		if slices.ContainsFunc(j.Steps, func(e StepEntry) bool { return e.Kind == KindSignal && e.Sent > 0 }) {
+			more = more.withUnread(j.unreadSignals())
+		}
+	}
+	w.requestReturn(j, o, more)
 	w.settled()
 }
 
 // returnUnused returns a message whose job has not begun. A worker with a limit can then receive it again.
 func (w *worker) returnUnused(j *job) {
-	w.requestReturn(j, j.notBegun(nil))
+	w.requestReturn(j, j.notBegun(nil), nil)
 	w.mu.Lock()
 	w.left++
 	w.mu.Unlock()
@@ -84,8 +92,13 @@ func (j *job) notBegun(delay *time.Duration) ReturnOptions {
 	return ReturnOptions{Delay: delay, NotBegun: j.MaxAttempts != nil}
 }
 
-func (w *worker) requestReturn(j *job, o ReturnOptions) {
+// requestReturn can add more fields, each of which begins with a comma.
+func (w *worker) requestReturn(j *job, o ReturnOptions, more entry) {
 	_ = w.retry("return message "+j.MessageID+", which is ready again when its lease expires", false, func() error {
+		if len(more) > 0 {
+			fields, _ := returnEntry(ByReceipt(j.ReceiptHandle), o) // its texts are UTF-8
+			return w.c.unbatched(j.endContext(), operation{w.queue, returnMessage, true}, append(fields, more...))
+		}
 		_, err := w.c.returnMessage(j.endContext(), w.queue, ByReceipt(j.ReceiptHandle), o)
 		return err
 	})

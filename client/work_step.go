@@ -11,12 +11,20 @@ import (
 	"time"
 )
 
-// StepOption changes how a step runs.
+// StepOption changes how a step runs. CallWith also takes all but Attempts.
 type StepOption func(*stepOptions)
 
 type stepOptions struct {
 	attempts int
 	timeout  time.Duration
+	rollbackOptions
+}
+
+func readStepOptions(options []StepOption) (o stepOptions) {
+	for _, option := range options {
+		option(&o)
+	}
+	return o
 }
 
 // Attempts limits the attempts of a step, after which it returns a *StepFailedError. It cannot raise MaxAttempts of the
@@ -91,14 +99,11 @@ type unsavable struct{ error }
 // step returns the saved text of a step, and runs it first if there is none.
 func (f *flow) step(ctx context.Context, name string, options []StepOption, run func(context.Context) (string, error)) (string, error) {
 	var saved StepOutcome
-	known, err := f.beginStep(ctx, name)
+	o := readStepOptions(options)
+	known, err := f.beginStep(ctx, name, o.rollbackOptions)
 	if known != nil {
 		saved.Value, saved.Error = known.Value, known.Error
 	} else if err == nil {
-		var o stepOptions
-		for _, option := range options {
-			option(&o)
-		}
 		saved, err = f.runStep(ctx, name, o, run)
 	}
 	switch {
@@ -111,7 +116,7 @@ func (f *flow) step(ctx context.Context, name string, options []StepOption, run 
 }
 
 // beginStep returns the entry of a step. Without one and without an error, the step counts as running.
-func (f *flow) beginStep(ctx context.Context, name string) (*StepEntry, error) {
+func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*StepEntry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.enter(ctx, KindStep, name); err != nil {
@@ -125,14 +130,18 @@ func (f *flow) beginStep(ctx context.Context, name string) (*StepEntry, error) {
 		f.warn("unawaited", name, "step %q tries to begin after its handler has returned. "+
 			"Wait for all steps before you return or compensate", name)
 	}
-	if err := f.checkRoom(KindStep, name, 1); err != nil {
+	entries, err := f.checkRollback(KindStep, name, o)
+	if err != nil {
 		return nil, err
 	}
-	if err := f.host.mayBeginStep(); err != nil {
+	if err := f.checkRoom(KindStep, name, 1+entries); err != nil {
+		return nil, err
+	}
+	if err := f.host.mayBeginStep(name); err != nil {
 		return nil, f.end(err)
 	}
 	f.running++
-	f.entries++
+	f.entries += 1 + entries
 	f.unfinished = append(f.unfinished, name)
 	return nil, nil
 }
@@ -155,6 +164,9 @@ func (f *flow) attemptStep(ctx context.Context, s *StepOutcome, o stepOptions, r
 		try.stepTry = f.tries[i]
 	}
 	if s.Error = f.earlierFailure(try); s.Error != "" {
+		if try.Error == "" && f.isCommit(s.Name) { // the counter of a commit stores only a GiveUp
+			return nil, f.commitUnknown(s.Name, s.Error)
+		}
 		return f.failForGood(*s, try), nil
 	}
 	if err := f.countTry(ctx, try); err != nil {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -18,7 +19,15 @@ func Call[T any](ctx context.Context, d Delivery, name, queue string, child Mess
 
 // CallWithin is Call with a timeout, as in CallManyWithin.
 func CallWithin[T any](ctx context.Context, d Delivery, name, queue string, child Message, timeout time.Duration) (value T, err error) {
-	values, err := CallManyWithin[T](ctx, d, name, queue, []Message{child}, timeout)
+	return onlyChild(CallManyWithin[T](ctx, d, name, queue, []Message{child}, timeout))
+}
+
+// CallWith is Call with options, as in CallManyWith.
+func CallWith[T any](ctx context.Context, d Delivery, name, queue string, child Message, options ...StepOption) (T, error) {
+	return onlyChild(CallManyWith[T](ctx, d, name, queue, []Message{child}, options...))
+}
+
+func onlyChild[T any](values []T, err error) (value T, _ error) {
 	if len(values) > 0 {
 		value = values[0]
 	}
@@ -43,8 +52,26 @@ func CallMany[T any](ctx context.Context, d Delivery, name, queue string, childr
 // The call returns when all have ended. A cancelled child has the Reason "timeout", and one that
 // still succeeds has its result. Any timeout but Forever needs a cluster of version 0.5.
 func CallManyWithin[T any](ctx context.Context, d Delivery, name, queue string, children []Message, timeout time.Duration) ([]T, error) {
-	f := d.flow()
-	ends, err := f.call(ctx, &JobWait{Kind: KindCall, Name: name, Queue: queue, Children: children}, timeout)
+	return callMany[T](ctx, d.flow(), name, queue, children, stepOptions{timeout: timeout})
+}
+
+// CallManyWith is CallMany with the options OnRollback, Commit and Timeout, which works as in
+// CallManyWithin. One compensation covers all children. A call without children still commits.
+func CallManyWith[T any](ctx context.Context, d Delivery, name, queue string, children []Message, options ...StepOption) ([]T, error) {
+	f, o := d.flow(), readStepOptions(options)
+	if o.attempts != 0 {
+		return nil, f.endLocking(invalidStep("call %q cannot have Attempts: set max_attempts of queue %s", name, queue))
+	}
+	hasSent := func(e StepEntry) bool { return e.Kind == KindCall && e.Name == name }
+	if o.commit && len(children) == 0 && !slices.ContainsFunc(f.delivered, hasSent) {
+		return []T{}, d.Do(ctx, name, func(context.Context) error { return nil }, options...)
+	}
+	o.timeout = cmp.Or(o.timeout, Forever)
+	return callMany[T](ctx, f, name, queue, children, o)
+}
+
+func callMany[T any](ctx context.Context, f *flow, name, queue string, children []Message, o stepOptions) ([]T, error) {
+	ends, err := f.call(ctx, &JobWait{Kind: KindCall, Name: name, Queue: queue, Children: children}, o)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +97,7 @@ func (f *flow) childFailure(child *StepEntry, index int) error {
 }
 
 // call returns the entries of the children of a call in the order of its items, or begins to wait for them.
-func (f *flow) call(ctx context.Context, w *JobWait, timeout time.Duration) ([]*StepEntry, error) {
+func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.enter(ctx, KindCall, w.Name); err != nil {
@@ -96,8 +123,8 @@ func (f *flow) call(ctx context.Context, w *JobWait, timeout time.Duration) ([]*
 		return nil, f.end(invalidStep("call %q has no items, but had some before the retry. Compute the items in a step", w.Name))
 	case len(w.Children) == 0:
 		return nil, nil
-	case timeout <= 0:
-		return nil, f.end(invalidStep("the timeout of call %q must be above 0, and is %s", w.Name, timeout))
+	case o.timeout <= 0:
+		return nil, f.end(invalidStep("the timeout of call %q must be above 0, and is %s", w.Name, o.timeout))
 	case len(w.Children) > MaxChildren:
 		return nil, f.end(f.tooManyChildren(w.Name, len(w.Children)))
 	}
@@ -106,7 +133,7 @@ func (f *flow) call(ctx context.Context, w *JobWait, timeout time.Duration) ([]*
 		entries = 0 // the cluster overwrites the void ones
 	}
 	w.Children = slices.Clone(w.Children)
-	return nil, f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(timeout)}, entries)
+	return nil, f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
 }
 
 // inItemOrder sorts the entries of children by the positions from matchItems, or else by index.

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"fmt"
+
+	"github.com/fastqueue/fastqueue/client/internal/dryrun"
 )
 
 // ErrRunEnded is in the error of a step, wait or call after which this run of a job cannot go on: the job waits, a step
@@ -21,6 +23,9 @@ func (e *runEnded) Error() string {
 	if e.wait.is(KindRestart) {
 		return fmt.Sprintf("%v: it restarts", ErrRunEnded)
 	}
+	if e.wait.is(KindStop) {
+		return fmt.Sprintf("%v: %v", ErrRunEnded, errJobStopped)
+	}
 	if e.wait != nil {
 		return fmt.Sprintf("%v: it waits for %q", ErrRunEnded, e.wait.Wait.Name)
 	}
@@ -36,9 +41,12 @@ func (e *runEnded) Unwrap() error { return e.err }
 // errStepAfterStop returns a job without using an attempt.
 var errStepAfterStop = RetryAfter(0, nil)
 
+// errJobStopped ends a run like a wait, because the cluster has a stop that no handler can catch.
+var errJobStopped = dryrun.ErrStopped
+
 // invalidStep returns an error that makes a job dead, because each run would make the same mistake.
 func invalidStep(format string, values ...any) error {
-	return GiveUp(fmt.Errorf(CodeInvalidStep+": "+format, values...))
+	return fatal(fmt.Errorf(CodeInvalidStep+": "+format, values...))
 }
 
 // StepFailedError is the error of a step that has failed its last attempt. Every later run gets it, too, so the type of
@@ -91,7 +99,8 @@ func (e *ChildFailedError) Error() string {
 // these, a job can go on with other steps, for example to undo earlier ones. If it returns such an error, it is dead at
 // once, and a retry of the job repeats what has failed, unless a later step has succeeded.
 //
-// IsFailure is also true for a *StoppedError, with which a job ends as Cancelled instead.
+// IsFailure is also true for a *StoppedError, with which a job ends as Cancelled instead. So use it
+// only to clean up. A fallback or a reminder must check for its own error, or it swallows the stop.
 func IsFailure(err error) bool {
 	_, hasFailed := failedEntry(err)
 	_, isStopped := errors.AsType[*StoppedError](err)

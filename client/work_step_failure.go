@@ -40,6 +40,11 @@ func (f *flow) judgeError(ctx context.Context, s *stepRun, err error) (string, e
 		}
 		return "", f.endTry(s, err)
 	}
+	// A function that was cut off cannot know that its request has had no effect.
+	_, isLate := err.(timedOut)
+	if f.isCommit(s.Name) && (!rollsBack(err) || isLate || ctx.Err() != nil) {
+		return "", f.commitUnknown(s.Name, verdict.Error)
+	}
 	s.isNewFailure = !verdict.Dead
 	return verdict.Error, nil
 }
@@ -80,7 +85,7 @@ func (f *flow) failForGood(s StepOutcome, try *stepRun) *lastFailures {
 		f.failing = &lastFailures{save: sync.OnceValue(f.saveFailures)}
 		f.failing.insteadOfRestart = fmt.Errorf("step %q has failed beside a restart: %s", s.Name, s.Error)
 		if !try.isNewFailure {
-			f.failing.insteadOfRestart = GiveUp(f.failing.insteadOfRestart)
+			f.failing.insteadOfRestart = fatal(f.failing.insteadOfRestart)
 		}
 		f.running++
 	}
@@ -134,7 +139,7 @@ func (f *flow) storeFailure() {
 	try := f.failing.unstored[0]
 	f.failing.unstored = f.failing.unstored[1:]
 	f.mu.Unlock()
-	err := f.host.saveTry(try)
+	err := f.host.saveTry(try, rollbackOptions{})
 	f.mu.Lock()
 	if err != nil {
 		_ = f.end(err)

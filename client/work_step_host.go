@@ -12,12 +12,25 @@ func (j *job) facts() runFacts {
 	return runFacts{
 		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries,
 		hasTries: j.workflow != nil, isWorkflow: j.workflow != nil && *j.workflow,
-		countsJobAttempts: j.workflow == nil || j.Uncounted,
+		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks,
 	}
 }
 
+// restarts implements stepHost. Only a cluster of version 0.5 has restarts that it does not deliver.
+func (j *job) restarts() (int64, error) {
+	if j.hasRollbacks || j.workflow == nil {
+		return j.Restarts, nil
+	}
+	w := j.worker
+	m, err := w.c.PeekOne(w.requests, w.queue, ByID(j.MessageID))
+	if err == nil && (m.State != Leased || m.Worker != w.name || context.Cause(j.ctx) == ErrLeaseLost) {
+		err = ErrLeaseLost // another run may have restarted the job
+	}
+	return m.Restarts, err
+}
+
 // mayBeginStep implements stepHost.
-func (j *job) mayBeginStep() error {
+func (j *job) mayBeginStep(string) error {
 	if cause := context.Cause(j.ctx); cause != nil {
 		return cause
 	}
@@ -45,12 +58,13 @@ func (j *job) saveStep(s StepOutcome, sends []FollowUp) error {
 		return j.saveAndSend(&ending{step: &s, followUps: sends, overflow: true})
 	}
 	w := j.worker
+	noEffect := s.Error != "" && j.flow().isCommit(s.Name) // no other failure of a commit is saved
 	return j.store("save", s.Name, func(o operation) error {
-		return w.c.saveStep(w.requests, o, j.ReceiptHandle, w.o.VisibilityTimeout, s)
+		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, s, noEffect)
 	})
 }
 
-// saveAndSend saves a step with its messages, which get the same care as follow-up messages.
+// saveAndSend saves a step or a try with its messages, which get the same care as follow-up messages.
 func (j *job) saveAndSend(e *ending) error {
 	w := j.worker
 	if !j.hold() {
@@ -62,11 +76,13 @@ func (j *job) saveAndSend(e *ending) error {
 		return nil
 	case err == ErrDrained:
 		return context.Cause(j.ctx)
+	case hasCode(err, codeJobStopped):
+		return errJobStopped
 	case isUnfit(err):
 		if why := w.missingTarget(e, err); why != nil {
 			return why
 		}
-		return GiveUp(e.rejection(err))
+		return fatal(e.rejection(err))
 	case isGone(err):
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -88,10 +104,13 @@ func (j *job) hold() bool {
 }
 
 // saveTry implements stepHost.
-func (j *job) saveTry(t stepTry) error {
+func (j *job) saveTry(t stepTry, options rollbackOptions) error {
+	if options.isSet() {
+		return j.saveAndSend(&ending{step: &StepOutcome{Name: t.Name}, try: &t, rollback: options, overflow: true})
+	}
 	w := j.worker
 	return j.store("count the try of", t.Name, func(o operation) error {
-		return w.c.saveTry(w.requests, o, j.ReceiptHandle, w.o.VisibilityTimeout, t)
+		return w.c.saveTry(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, t, options)
 	})
 }
 
@@ -106,7 +125,7 @@ func (j *job) store(verb, step string, renew func(operation) error) error {
 	var err error
 	_ = w.retry(what, false, func() error {
 		asked, err = j.saveWhenRoom(step, renew)
-		if isGone(err) || isInvalidStep(err) || lacksRoom(err) {
+		if isGone(err) || isInvalidStep(err) || lacksRoom(err) || hasCode(err, codeJobStopped) {
 			return nil // the cluster has decided
 		}
 		return err
@@ -124,6 +143,8 @@ func (j *job) store(verb, step string, renew func(operation) error) error {
 		return ErrLeaseLost
 	case lacksRoom(err):
 		return context.Cause(j.ctx)
+	case hasCode(err, codeJobStopped):
+		return errJobStopped
 	case isInvalidStep(err):
 		return invalidStep("step %q cannot be saved: %w", step, err)
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"unicode/utf8"
 )
 
@@ -43,4 +44,25 @@ func JSONRestart(ctx context.Context, d Delivery, value any) error {
 		return d.flow().endLocking(invalidStep("the body of a restart cannot pass through JSON: %v", err))
 	}
 	return d.Restart(ctx, string(body))
+}
+
+// TurnID names the work of a job between two restarts, so build idempotency keys and the names of
+// sets from it. It lasts across retries. It is the MessageID, with "-N" after the Nth restart.
+//
+// With a cluster of version 0.5, each call needs a request. If that fails, TurnID panics, which
+// fails the attempt. It also panics for a message of Receive.
+func (d *Delivery) TurnID() string {
+	var host stepHost
+	d.write("TurnID", "read Restarts with PeekOne", func(o *jobOutput) { host = o.host })
+	if host == nil {
+		return d.MessageID
+	}
+	n, err := host.restarts()
+	if err != nil {
+		panic(fmt.Errorf("client: TurnID cannot read the restarts of the job: %w", err))
+	}
+	if n == 0 {
+		return d.MessageID
+	}
+	return fmt.Sprintf("%s-%d", d.MessageID, n)
 }

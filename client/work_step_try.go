@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,6 +9,9 @@ import (
 
 // featuresHeader with countsTries tells a node that the worker counts the tries of steps.
 const featuresHeader, countsTries = "FastQueue-Features", "tries"
+
+// allFeatures also says that the worker knows OnRollback and Commit.
+const allFeatures = countsTries + ", rollbacks"
 
 // stepTry is the counter that the cluster keeps for a step until the step is saved.
 type stepTry struct {
@@ -64,23 +68,27 @@ func (f *flow) isLastFailure(s *stepRun) bool {
 }
 
 // countTry stores the try of a step with Attempts before its function runs, so that a crash
-// counts, too. It returns the end of the run if the function must not run after all.
+// counts, too, and likewise OnRollback and Commit.
+// It returns the end of the run if the function must not run after all.
 func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 	// A dry run has no queue, and derives its limit from LastAttempt.
 	if limit := *f.maxAttempts; limit > 0 && s.attempts > limit && f.queue != "" {
 		f.warn("attempts", s.Name, "step %q has %d attempts, but max_attempts of the queue "+
 			"allows only %d. Raise max_attempts", s.Name, s.attempts, limit)
 	}
-	if s.attempts <= 0 || !f.hasTries {
+	try := stepTry{Name: s.Name}
+	if s.attempts > 0 && f.hasTries {
+		s.Count++
+		try = s.stepTry
+	} else if !s.isSet() {
 		return nil
 	}
-	s.Count++
-	if err := f.host.saveTry(s.stepTry); err != nil {
+	if err := f.host.saveTry(try, s.rollbackOptions); err != nil {
 		return f.endLocking(err)
 	}
-	s.isCounted = true
-	ended := f.endThatCaused(ctx.Err())
-	if err := f.host.mayBeginStep(); err != nil {
+	s.isCounted = try.Count > 0
+	ended := cmp.Or(f.noteTry(s), f.endThatCaused(ctx.Err()))
+	if err := f.host.mayBeginStep(s.Name); err != nil {
 		ended = f.endLocking(err)
 	}
 	if ended != nil {
@@ -93,7 +101,8 @@ func (f *flow) countTry(ctx context.Context, s *stepRun) error {
 func (f *flow) takeBackTry(s *stepRun) {
 	if s.isCounted {
 		s.Count--
-		_ = f.host.saveTry(s.stepTry) // OnError has the error, and a snooze must not fail by it
+		// OnError has the error, and a snooze must not fail by it.
+		_ = f.host.saveTry(s.stepTry, rollbackOptions{})
 	}
 }
 

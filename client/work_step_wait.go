@@ -67,7 +67,7 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 		entries = 1
 	}
 	wait := &JobWait{Kind: kind, Name: names[0], OtherNames: names[1:]}
-	return nil, f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, entries)
+	return nil, f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, rollbackOptions{}, entries)
 }
 
 // take returns the oldest entry with one of the names that this run has not taken, or nil. Timeouts
@@ -94,18 +94,22 @@ func (f *flow) take(kind StepKind, names ...string) *StepEntry {
 }
 
 // beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
-func (f *flow) beginWait(ctx context.Context, o ReturnOptions, entries int) error {
+func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollbackOptions, entries int) error {
 	if feature := o.workflowFeature(); feature != "" && !f.hasTries {
 		return f.end(awaitUpgrade(feature))
 	}
 	kind, name := o.Wait.Kind, o.Wait.Name
-	if err := f.checkRoom(kind, name, entries); err != nil {
+	more, err := f.checkRollback(kind, name, rollback)
+	if err != nil {
+		return err
+	}
+	if err := f.checkRoom(kind, name, entries+more); err != nil {
 		return err
 	}
 	if len(f.output.unsentFollowUps()) > 0 {
 		f.warn("unsent", name, "%s %q begins with unsent follow-up jobs, because d.Send (job.send) "+
 			"waits for the end of the job. To send them now, send inside a step", nounOf(kind), name)
 	}
-	f.ended = &runEnded{wait: &suspension{ReturnOptions: o, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
+	f.ended = &runEnded{wait: &suspension{ReturnOptions: o, rollback: rollback, isStoppable: ctx.Value(withoutStopKey{}) == nil}}
 	return f.ended
 }

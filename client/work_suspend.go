@@ -3,11 +3,13 @@ package client
 import "slices"
 
 // suspension is the end of a run that is neither a success nor a failure: a wait or a call, or else
-// Wait.Kind is KindRestart, or KindStop for a stop that the handler has returned.
+// Wait.Kind is KindRestart, or KindStop for a stop that the handler has returned. A stop without a name
+// comes from errJobStopped.
 type suspension struct {
 	ReturnOptions
 	isStoppable bool
-	body        string // the new one, for a restart
+	body        string          // the new one, for a restart
+	rollback    rollbackOptions // of a call
 }
 
 func newSuspension(kind StepKind, name string) *suspension {
@@ -19,7 +21,7 @@ func (s *suspension) is(kind StepKind) bool { return s != nil && s.Wait.Kind == 
 
 // suspend returns a job whose run has ended with a suspension. Its children get the same care as follow-up messages.
 func (w *worker) suspend(j *job, o *suspension) {
-	e := &ending{wait: o, overflow: true}
+	e := &ending{wait: o, rollback: o.rollback, overflow: true}
 	if o.is(KindRestart) {
 		e.followUps, e.unread = j.made.unsentFollowUps(), j.unreadSignals()
 	}
@@ -32,9 +34,12 @@ func (w *worker) suspend(j *job, o *suspension) {
 // requestEnd sends the request of an ending.
 func (w *worker) requestEnd(j *job, e *ending) error {
 	switch {
+	case e.try != nil:
+		o := operation{w.queue, renewLease, true}
+		return w.c.saveTry(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.try, e.rollback)
 	case e.step != nil:
 		o := operation{w.queue, renewLease, true}
-		return w.c.saveStep(j.endContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.step, e.followUps...)
+		return w.c.saveStep(j.saveContext(), o, j.ReceiptHandle, w.o.VisibilityTimeout, *e.step, false, e.followUps...)
 	case e.wait.is(KindRestart):
 		return w.requestRestart(j, e)
 	case e.wait.is(KindStop):
@@ -52,8 +57,15 @@ func (w *worker) requestEnd(j *job, e *ending) error {
 	if err != nil {
 		return err
 	}
-	if fields, err = fields.withWaitAnd(&wait, w.waitOptions(j, e)); err != nil {
+	options, err := w.waitOptions(j, e).withRollback(e.rollback)
+	if err != nil {
 		return err
+	}
+	if fields, err = fields.withWaitAnd(&wait, options); err != nil {
+		return err
+	}
+	if e.rollback.isSet() {
+		return w.c.unbatched(j.endContext(), operation{w.queue, returnMessage, true}, fields)
 	}
 	return w.c.named(j.endContext(), receipt, operation{w.queue, returnMessage, true}, fields).Err
 }

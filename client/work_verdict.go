@@ -15,6 +15,8 @@ type jobError struct {
 	step string // as ReturnOptions.FailedStep
 
 	signal int // as ReturnOptions.FailedSignal
+
+	rollsBack bool // the handler has given up, or has returned the failure of a step, wait or call
 }
 
 // Error returns the text of the job's error.
@@ -36,8 +38,11 @@ func (e *jobError) Unwrap() error { return e.err }
 func RetryAfter(wait time.Duration, err error) error { return &jobError{err: err, wait: max(wait, 0)} }
 
 // GiveUp returns an error with which a job makes its message dead at once, because another attempt
-// would fail too.
-func GiveUp(err error) error { return &jobError{err: err, dead: true} }
+// would fail too. A job that holds compensations rolls back instead (see OnRollback).
+func GiveUp(err error) error { return &jobError{err: err, dead: true, rollsBack: true} }
+
+// fatal is GiveUp for a mistake that the library has found. The job keeps its compensations.
+func fatal(err error) error { return &jobError{err: err, dead: true} }
 
 // returnAfter returns the options for the message of a job that returned err. Among joined errors, GiveUp wins, and then the
 // longest wait. The attempt counts if any of them is a failure.

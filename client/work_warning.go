@@ -33,3 +33,13 @@ func (j *job) endContext() context.Context {
 	w, id := j.worker, j.MessageID // a context can outlive its request, and must not keep the body
 	return WithWarnings(w.requests, func(warning Warning) { w.reportWarnings(id, warning) })
 }
+
+// saveContext is endContext for the save of a step or try, whose warning of a stop ends the run.
+func (j *job) saveContext() context.Context {
+	return WithWarnings(j.worker.requests, func(warning Warning) {
+		if warning.Code == codeJobStopped {
+			_ = j.flow().endLocking(errJobStopped)
+		}
+		j.worker.reportWarnings(j.MessageID, warning)
+	})
+}

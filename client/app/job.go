@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 // Job is a job type with the payload In and the result Out.
@@ -44,7 +45,7 @@ func (j *Job[In, Out]) Run(ctx context.Context, d client.Delivery) error {
 	}
 	result, err := client.JSONMessage(orEmpty(&out))
 	if err != nil {
-		return client.GiveUp(fmt.Errorf("invalid result: %w", err))
+		return apphook.Fatal(fmt.Errorf("invalid result: %w", err))
 	}
 	d.SetResult(result.Body)
 	return nil
@@ -78,18 +79,58 @@ type CallOptions struct {
 func (j *Job[In, Out]) Call(
 	ctx context.Context, d client.Delivery, name string, in In, o ...CallOptions,
 ) (Out, error) {
-	results, err := j.CallMany(ctx, d, name, []In{in}, o...)
-	return optional(results), err
+	return j.With().Call(ctx, d, name, in, o...)
 }
 
 // CallMany runs a child for each item and returns the results in order, as client.CallMany does.
 func (j *Job[In, Out]) CallMany(
 	ctx context.Context, d client.Delivery, name string, items []In, options ...CallOptions,
 ) ([]Out, error) {
-	o, child := optional(options), sender[In]{queue: &queue{name: j.name}, group: j.group}
-	children, err := child.messages(items, SendOptions{Group: o.Group, Priority: o.Priority})
+	return j.With().CallMany(ctx, d, name, items, options...)
+}
+
+// OnRollback makes a job of this type the compensation of a step or call, as client.OnRollback does.
+// Like a child, it has no Key and no Debounce. An invalid payload makes the calling job dead.
+func (j *Job[In, Out]) OnRollback(in In, o ...SendOptions) client.StepOption {
+	m, err := j.withoutKey().Message(in, o...)
+	if err != nil {
+		return apphook.BadCompensation(err).(client.StepOption)
+	}
+	return client.OnRollback(j.name, m)
+}
+
+func (j *Job[In, Out]) withoutKey() sender[In] {
+	return sender[In]{queue: &queue{name: j.name}, group: j.group}
+}
+
+// Caller is a job type with the options of a call.
+type Caller[In, Out any] struct {
+	job     *Job[In, Out]
+	options []client.StepOption
+}
+
+// With gives a call a compensation or a commit, as in Ship.With(client.Commit()).Call(...).
+func (j *Job[In, Out]) With(options ...client.StepOption) Caller[In, Out] {
+	return Caller[In, Out]{j, options}
+}
+
+// Call is Job.Call with the options.
+func (c Caller[In, Out]) Call(
+	ctx context.Context, d client.Delivery, name string, in In, o ...CallOptions,
+) (Out, error) {
+	results, err := c.CallMany(ctx, d, name, []In{in}, o...)
+	return optional(results), err
+}
+
+// CallMany is Job.CallMany with the options.
+func (c Caller[In, Out]) CallMany(
+	ctx context.Context, d client.Delivery, name string, items []In, options ...CallOptions,
+) ([]Out, error) {
+	j, o := c.job, optional(options)
+	children, err := j.withoutKey().messages(items, SendOptions{Group: o.Group, Priority: o.Priority})
 	if err = cmp.Or(err, checkUnit("Timeout", o.Timeout)); err != nil {
 		return nil, err
 	}
-	return client.CallManyWithin[Out](ctx, d, name, j.name, children, cmp.Or(o.Timeout, client.Forever))
+	all := append([]client.StepOption{client.Timeout(o.Timeout)}, c.options...)
+	return client.CallManyWith[Out](ctx, d, name, j.name, children, all...)
 }

@@ -42,19 +42,31 @@ func (r Ref[Out]) Status(ctx context.Context) (client.Peeked, error) {
 }
 
 // Cancel ends the job at once.
-func (r Ref[Out]) Cancel(ctx context.Context) error {
+func (r Ref[Out]) Cancel(ctx context.Context) error { return r.CancelWith(ctx, client.CancelOptions{}) }
+
+// CancelWith is Cancel with options.
+func (r Ref[Out]) CancelWith(ctx context.Context, o client.CancelOptions) error {
 	c, err := r.queue.app.Client()
 	if err != nil {
 		return err
 	}
-	return c.Cancel(ctx, r.queue.name, r.ref)
+	return c.CancelWith(ctx, r.queue.name, r.ref, o)
 }
 
-// Stop ends the job at its next wait or call, and lets it clean up.
+// Stop rolls the job back. Without compensations, it ends the job at its next wait or call.
 func (r Ref[Out]) Stop(ctx context.Context, reason string) error {
 	c, err := r.queue.app.Client()
 	if err == nil {
 		_, err = c.Stop(ctx, r.queue.name, r.ref, reason)
+	}
+	return err
+}
+
+// ForceStop also rolls back a job that is dead with "commit_unknown", as client.Client.ForceStop does.
+func (r Ref[Out]) ForceStop(ctx context.Context, reason string) error {
+	c, err := r.queue.app.Client()
+	if err == nil {
+		_, err = c.ForceStop(ctx, r.queue.name, r.ref, reason)
 	}
 	return err
 }

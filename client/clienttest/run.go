@@ -24,7 +24,11 @@ type Attempt struct {
 
 	Sent     []client.FollowUp // all that its saved steps and its restarts have sent, however the job ends
 	Restarts []string          // the new body of each restart. Steps has only the entries since the last one
-	Stopped  bool              // the job is cancelled, because it has returned the *client.StoppedError in Err
+	Stopped  bool              // the job is cancelled, because of the *client.StoppedError in Err
+
+	RolledBack    bool              // the job is cancelled because of Err, and not Dead
+	Compensations []client.FollowUp // those that the rollback has sent
+	Held          []client.FollowUp // the compensations that a failed or dead job keeps
 }
 
 // Run runs one attempt of a job, without a node. Usually d needs only a Body, but LastAttempt, Failures, Steps,
@@ -44,12 +48,13 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 			*d.MaxAttempts = d.ReceiveCount()
 		}
 	}
-	w := world{children: map[string][]any{}, maxRestarts: defaultMaxRestarts}
+	w := world{children: map[string][]any{}, maxRestarts: defaultMaxRestarts,
+		job: &d, compensations: map[string]client.Message{}}
 	for _, option := range options {
 		option(&w)
 	}
 	var a Attempt
-	run := dryrun.NewAttempt()
+	run := dryrun.NewAttempt(&w)
 	for {
 		o := runOnce(ctx, run, d, job)
 		returned, _ := o.Return.(client.ReturnOptions)
@@ -62,6 +67,11 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 			saved, returned = append(saved, ends...), client.ReturnOptions{}
 		}
 		d.Steps = append(d.Steps, saved...)
+		if o.Err == nil {
+			if o.Err = w.overrule(o); o.Err != nil {
+				returned.Dead, o.Restart, o.Result = true, "", ""
+			}
+		}
 		if o.Restart != "" {
 			o.Err = w.restart(&d, &a, o)
 		}
@@ -75,6 +85,7 @@ func Run(ctx context.Context, d client.Delivery, job func(context.Context, clien
 		a.Err, a.Dead, a.RetryAfter = o.Err, returned.Dead || d.LastAttempt && returned.Error != "", returned.Delay
 		a.Result, a.Steps, a.Children = o.Result, d.Steps, w.sent
 		a.Stopped = o.Stopped
+		w.settle(&a, o.RollsBack)
 		if a.Err == nil {
 			a.FollowUps, _ = o.FollowUps.([]client.FollowUp)
 		}

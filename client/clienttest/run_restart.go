@@ -15,6 +15,9 @@ const (
 // WithMaxRestarts sets how many restarts Run follows, instead of 100. One more is an error.
 func WithMaxRestarts(n int) RunOption { return func(w *world) { w.maxRestarts = n } }
 
+// Restarts implements dryrun.Cluster.
+func (w *world) Restarts() int64 { return w.restarts }
+
 // restart changes a delivery as a cluster would for the restart with which a run has ended.
 func (w *world) restart(d *client.Delivery, a *Attempt, o dryrun.Outcome) error {
 	if w.stop.reach(restartName) {
@@ -37,5 +40,6 @@ func (w *world) restart(d *client.Delivery, a *Attempt, o dryrun.Outcome) error 
 	a.Sent = append(a.Sent, followUps...)
 	a.Restarts = append(a.Restarts, o.Restart)
 	w.timeouts = 0
+	w.restarts++
 	return nil
 }

@@ -5,18 +5,49 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/dryrun"
 )
 
 // WithStop stops the job when it begins the wait or call with a name, or with "restart" its first
 // restart. Such a call sends no children. After client.WithoutStop, the stop ends the next one.
+// A job that holds compensations rolls back.
 func WithStop(name, reason string) RunOption {
-	return func(w *world) { w.stop = &stop{at: name, reason: reason, endsRestart: name == restartName} }
+	return func(w *world) {
+		w.stop = &stop{at: name, endsRestart: name == restartName}
+		w.stopError = client.StoppedError{Name: name, Reason: reason}
+	}
+}
+
+// WithStopBefore stops the job just before the step with a name. The step still runs, unless it has
+// OnRollback or Commit, or the job rolls back.
+func WithStopBefore(step, reason string) RunOption {
+	return func(w *world) {
+		w.stop = &stop{before: step}
+		w.stopError = client.StoppedError{Name: step, Reason: reason}
+	}
+}
+
+// BeginStep implements dryrun.Cluster.
+func (w *world) BeginStep(name string) error {
+	if w.stop != nil && w.stop.before == name {
+		w.stop.isPending = true
+	}
+	if w.stop.reach() && w.rollbackState().canRollBack() {
+		return dryrun.ErrStopped
+	}
+	return nil
+}
+
+// hasStop reports whether a stop is pending, or has ended a wait.
+func (w *world) hasStop() bool {
+	isStop := func(e client.StepEntry) bool { return e.Kind == client.KindStop }
+	return w.stop.reach() || slices.ContainsFunc(w.job.Steps, isStop)
 }
 
 type stop struct {
-	at, reason  string
-	isPending   bool // the job has reached the place of the stop
-	endsRestart bool // a cluster lets a job with a pending stop restart once
+	at, before  string // the name of a wait, or of a step
+	isPending   bool   // the job has reached the place of the stop
+	endsRestart bool   // a cluster lets a job with a pending stop restart once
 }
 
 // reach notes that the job begins a wait, and reports whether the stop is pending. s can be nil.
@@ -30,7 +61,7 @@ func (s *stop) reach(names ...string) bool {
 
 // recordStop uses up the stop, and returns its entry.
 func (w *world) recordStop(ends client.StepKind, name string) client.StepEntry {
-	reason := w.stop.reason
+	reason := w.stopError.Reason
 	w.stop = nil
 	return client.StepEntry{Kind: client.KindStop, Name: name, Ends: ends, Value: reason, Time: time.Now()}
 }

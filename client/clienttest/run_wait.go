@@ -47,6 +47,11 @@ type world struct {
 	maxRestarts int
 	sent        []client.FollowUp
 	timeouts    int // and sleeps
+
+	job           *client.Delivery // for the next run
+	restarts      int64
+	stopError     client.StoppedError
+	compensations map[string]client.Message // by the name of their step or call
 }
 
 // endWait returns the entries that a cluster would add by the end of a wait.
@@ -55,6 +60,8 @@ func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.St
 	names := append([]string{e.Name}, o.Wait.OtherNames...)
 	next := slices.IndexFunc(w.signals, func(s signal) bool { return slices.Contains(names, s.name) })
 	switch {
+	case w.stop.reach(names...) && w.rollbackState().canRollBack():
+		return nil, dryrun.ErrStopped
 	case w.stop.reach(names...) && run.Stoppable:
 		return []client.StepEntry{w.recordStop(e.Kind, e.Name)}, nil
 	case e.Kind == client.KindCall:

@@ -11,3 +11,11 @@ type NoSchedules struct{}
 
 // Bound has each *app.App as a key while it is bound to a test node.
 var Bound sync.Map
+
+// Package client sets these functions. Its types are any.
+var (
+	// Fatal is client.GiveUp without a rollback.
+	Fatal func(error) error
+	// BadCompensation returns a client.StepOption with which a new step or call is invalid.
+	BadCompensation func(error) any
+)
