@@ -41,6 +41,8 @@ const (
 	CodeForbidden          = "forbidden"           // the user or the API key lacks a right
 	CodeRegistrationClosed = "registration_closed" // only admins can create users
 	CodeMajorityAtRisk     = "majority_at_risk"    // the cluster could lose its quorum
+	CodeNoTestClock        = "no_test_clock"       // Advance needs a single node with --test-clock
+	CodeAdvanceTimeout     = "advance_timeout"     // the workers have not finished in time
 	CodeLimitReached       = "limit_reached"
 	CodeUpgradeUnfinished  = "upgrade_unfinished" // the feature starts when all nodes are upgraded
 	CodeNoLeader           = "no_leader"          // during an election, or without a quorum

@@ -30,6 +30,7 @@ type Config struct {
 	Peers            []string // cluster addresses of nodes, see JoinOrBootstrap
 	JoinToken        string   // to find the members again if all that this node knows are gone
 	Standby          bool     // the node never votes, see standby.go
+	TestClock        bool     // the node stays alone, and a TestNode can advance its clock
 	LogStore         string   // "bolt" or "wal"
 	Version          string
 	Logger           hclog.Logger

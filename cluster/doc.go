@@ -43,6 +43,7 @@
 //   - Disk: reclaim.go and trim.go free space, and disk_pressure.go rejects writes when that fails.
 //   - Backups: backup*.go writes them. restore.go writes the data directory of a new cluster, and
 //     restore_rehearsal.go tries its timers on a copy.
+//   - Tests of users: test_node.go skips time.
 //
 // Package archive stores backups, cron computes planned times, and clusterpb has the protobuf
 // messages between nodes.

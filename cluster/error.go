@@ -34,6 +34,9 @@ const (
 	CodeTargetStopping  = "majority_at_risk.target_stopping"
 	CodeTargetDiskLow   = "majority_at_risk.target_disk_low" // in MiB
 	CodeBackupRunning   = "busy.backup"
+	CodeNoTestClock     = "no_test_clock"
+	CodeAdvanceTimeout  = "advance_timeout"
+	CodeAdvanceRunning  = "busy.advance"
 	codeNotLeader       = replica.CodeNotLeader // ask the leader
 	codeRefused         = "refused"             // a retry does not help
 	codeRemoved         = "removed"             // the sender was removed from the cluster

@@ -25,6 +25,9 @@ const (
 // Join makes this node a member of the cluster of one of the targets (cluster addresses) and starts
 // it. It returns when the node is a non-voter. WaitVoter waits until it votes.
 func (n *Node) Join(ctx context.Context, targets []string, token string) error {
+	if n.config.TestClock {
+		return errors.New("a node with --test-clock cannot join a cluster: leave the flag out")
+	}
 	key, err := transport.JoinKey(token)
 	if err != nil {
 		return err

@@ -59,6 +59,9 @@ func (n *Node) admit(l *replica.Leadership, op *clusterpb.Admit) *clusterpb.Resp
 
 // admissionError returns why a node cannot join, or "".
 func (n *Node) admissionError(r *replica.Replica, m *fsmpb.Member) string {
+	if n.config.TestClock {
+		return "the node runs with --test-clock, so it takes no members"
+	}
 	if !IsNodeName(m.GetName()) || m.GetClusterAddress() == "" || nameOf(m.GetId()) != m.GetName() {
 		return "the joining node did not send a valid name and its address"
 	}

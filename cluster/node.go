@@ -210,7 +210,7 @@ func (n *Node) replicaConfig() replica.Config {
 		DisksFull:  func() bool { return n.diskStage() >= pressure.NoNewJobs },
 		Tuning:     c.Tuning, WrapLog: c.wrapLog, Unbuffered: c.unbuffered,
 
-		LogHasMarker: n.directory.LogHasMarker, RecordMarker: n.recordMarker,
+		LogHasMarker: n.directory.LogHasMarker, RecordMarker: n.recordMarker, TestClock: c.TestClock,
 	}
 }
 

@@ -2003,6 +2003,37 @@ paths:
         '403': {$ref: '#/components/responses/Forbidden'}
         default: {$ref: '#/components/responses/Error'}
 
+  /v1/cluster/advance:
+    post:
+      operationId: advanceClock
+      tags: [Cluster]
+      summary: Skip time on a test node
+      description: |
+        Moves the clock from one timer or schedule to the next, and lets the workers finish in between. It needs a single node
+        with `--test-clock`, and the right `manage *`. A retry skips the time again.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ClockAdvance'}
+            example: {seconds: 259200}
+      responses:
+        '200':
+          description: The time has passed, and the workers have finished.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/AdvancedClock'}
+              example: {time: '2026-11-25T22:10:17Z'}
+        '400': {$ref: '#/components/responses/InvalidRequest'}
+        '401': {$ref: '#/components/responses/Unauthenticated'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409':
+          description: |
+            - `no_test_clock`: The node runs without `--test-clock`, or its cluster has several members.
+            - `advance_timeout`: The workers have not finished in time. `detail` says why, and how far the clock has advanced.
+          content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
+        default: {$ref: '#/components/responses/Error'}
+
   /v1/cluster/rotate-keys:
     post:
       operationId: rotateKeys
@@ -4350,6 +4381,19 @@ components:
       required: [leader]
       properties:
         leader: {type: string}
+    ClockAdvance:
+      type: object
+      additionalProperties: false
+      required: [seconds]
+      properties:
+        seconds: {type: integer, minimum: 0, maximum: 315360000, description: 'The time to skip. With 0, the request only waits for the workers.'}
+        timeout_seconds: {type: integer, minimum: 1, maximum: 3600, default: 30, description: The real time after which the request fails.}
+        workers: {type: array, items: {type: string}, description: Queues whose workers must connect before the clock moves.}
+    AdvancedClock:
+      type: object
+      required: [time]
+      properties:
+        time: {type: string, format: date-time, description: The new time of the node.}
     ResumedCluster:
       type: object
       required: [was_paused]

@@ -172,7 +172,7 @@ func (s *Server) run(rt *route, r *request) (value any, err error) {
 		}
 	}
 	if rt.access == signed {
-		if err := r.signature.Check(r.http, r.body, s.node.Now()); err != nil {
+		if err := r.signature.Check(r.http, r.body, s.realTime()); err != nil {
 			return nil, err
 		}
 	} else {

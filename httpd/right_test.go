@@ -139,6 +139,7 @@ var permissions = []permission{
 	{"POST /v1/cluster/join-tokens", "admin", "", created},
 	{"GET /v1/cluster/callers", "admin", "", allowed},
 	{"POST /v1/cluster/resume", "admin", "", allowed},
+	{"POST /v1/cluster/advance", "manage *", `{"seconds":1}`, statuses{401, 401, 401, 401, 409, 403, 409}}, // no test node
 	{"POST /v1/cluster/rotate-keys", "admin", "", allowed},
 	{"GET /v1/cluster/join-tokens", "admin", "", allowed},
 	{"DELETE /v1/cluster/join-tokens/:id", "admin", "", done},

@@ -123,6 +123,7 @@ func routes() []route {
 		{http.MethodDelete, "/v1/cluster/members/:name", admin, write, http.StatusNoContent, (*Server).removeMember},
 		{http.MethodPost, "/v1/cluster/leader", admin, write, http.StatusOK, (*Server).transferLeadership},
 		{http.MethodPost, "/v1/cluster/resume", admin, write, http.StatusOK, (*Server).resumeCluster},
+		{http.MethodPost, "/v1/cluster/advance", user, write, http.StatusOK, (*Server).advanceClock},
 		{http.MethodPost, "/v1/cluster/rotate-keys", admin, write, http.StatusOK, (*Server).rotateKeys},
 		{http.MethodPost, "/v1/cluster/join-tokens", admin, write, http.StatusCreated, (*Server).createJoinToken},
 		{http.MethodGet, "/v1/cluster/join-tokens", admin, read, http.StatusOK, (*Server).listJoinTokens},

@@ -35,6 +35,8 @@ type Config struct {
 
 	Standby bool // the node rejects clients
 
+	TestNode *cluster.TestNode // nil: the clock cannot advance. Otherwise, Auth must use it, too
+
 	Certificate *Certificate // for HTTPS; nil: only HTTP
 	PlainHTTP   bool         // other machines need no HTTPS
 
@@ -76,6 +78,7 @@ func (c *Certificate) wantsClientCertificates() bool { return c != nil && c.sour
 // Server serves the HTTP API of one node.
 type Server struct {
 	node      Node
+	testNode  *cluster.TestNode // can be nil
 	logger    hclog.Logger
 	auth      *auth.Authenticator
 	buffers   wire.Buffers
@@ -122,7 +125,7 @@ func New(cfg Config, node Node) *Server { return newServer(cfg, node, routes()) 
 
 func newServer(cfg Config, node Node, table []route) *Server {
 	s := &Server{node: node, logger: cfg.Logger, auth: cfg.Auth, addr: cfg.Addr,
-		actions: handlersOf(actions()), failed: make(chan error, 1)}
+		testNode: cfg.TestNode, actions: handlersOf(actions()), failed: make(chan error, 1)}
 	s.registration, s.limits, s.standby = cfg.Registration, cfg.Limits.orDefaults(), cfg.Standby
 	s.certificate, s.plainHTTP = cfg.Certificate, cfg.PlainHTTP
 	s.bodies, s.polls = quota.New(s.limits.BodyBytes), quota.New(int64(s.limits.Connections))

@@ -39,6 +39,7 @@ func (s *Server) openStream(ctx context.Context, r *request) (any, error) {
 // streamOptions returns what the streams of this server use.
 func (s *Server) streamOptions() stream.Options {
 	return stream.Options{
+		RealTime: s.realTime, TestNode: s.testNode,
 		Node: s.node, Auth: s.auth, Peek: s.peek, ReturnUndelivered: s.returnUndelivered,
 		Logger: s.logger, Rejections: &s.rejections, Metrics: s.metrics,
 		Buffers: &s.buffers, Bodies: s.bodies, Polls: s.polls, Connections: s.connections, Responses: s.responses,

@@ -26,6 +26,17 @@ type WorkOptions struct {
 	UntilEmpty                   bool
 }
 
+func init() {
+	apphook.WorkedQueues = func(a any) (names []string) {
+		for _, q := range a.(*App).queues {
+			if !q.isTopic && !q.isRemote {
+				names = append(names, q.name)
+			}
+		}
+		return names
+	}
+}
+
 // Work creates what is missing, and runs jobs until ctx ends. Then it shuts down gracefully and
 // returns nil. It waits for a cluster that it cannot reach, and logs with slog's default logger.
 func (a *App) Work(ctx context.Context, options ...WorkOptions) error {

@@ -30,7 +30,8 @@ func RunJob[In, Out any](
 }
 
 // Bind lets an App use this node until the test ends. Tests that share an App cannot be parallel.
-// Its workers then create no schedules, so a cron job runs only when the test sends it.
+// Its workers then create no schedules, so a cron job runs only when the test sends it or
+// calls App.Sync.
 func (n *Node) Bind(t testing.TB, a *app.App) {
 	t.Cleanup(a.Use(n.Client))
 	if _, wasBound := apphook.Bound.LoadOrStore(a, nil); !wasBound {
@@ -45,9 +46,10 @@ func (n *Node) WorkApp(t testing.TB, a *app.App) {
 	if _, err := a.Sync(context.WithValue(t.Context(), apphook.NoSchedules{}, true)); err != nil {
 		t.Fatalf("clienttest: sync: %v", err)
 	}
-	ended := make(chan struct{})
+	ended, forget := make(chan struct{}), n.expectWorker(apphook.WorkedQueues(a)...)
 	go func() {
 		defer close(ended)
+		defer forget()
 		if err := a.Work(t.Context(), app.WorkOptions{DrainTime: time.Second}); err != nil {
 			t.Errorf("clienttest: worker: %v", err)
 		}

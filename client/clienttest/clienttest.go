@@ -79,8 +79,13 @@ func (n *Node) Work(t testing.TB, queue string, o client.WorkerOptions, job func
 		o.DrainTime = time.Second
 	}
 	c, ended := n.Client, make(chan struct{})
+	forget := n.expectWorker(queue)
+	if o.UntilEmpty { // it can end at any moment
+		forget()
+	}
 	go func() {
 		defer close(ended)
+		defer forget()
 		if err := c.Work(t.Context(), queue, o, job); err != nil {
 			t.Errorf("clienttest: worker of %s: %v", queue, err)
 		}

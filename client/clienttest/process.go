@@ -47,7 +47,8 @@ func serveOnce(ctx context.Context, t testing.TB, program string) (*Node, error)
 		"--http-addr", addresses[0], "--cluster-addr", addresses[1], "--node-name", "test", "--log-level", "warn",
 		"--heartbeat", "100ms", "--disk-reserve", "1MiB", "--segment-bytes", "4MiB")
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "FASTQUEUE_") })
-	cmd.Env = append(cmd.Env, "FASTQUEUE_ADMIN_PASSWORD="+adminPassword)
+	cmd.Env = append(cmd.Env, "FASTQUEUE_ADMIN_PASSWORD="+adminPassword,
+		"FASTQUEUE_TEST_CLOCK=true") // older programs would reject the flag
 	var log strings.Builder
 	cmd.Stdout, cmd.Stderr = &log, &log
 	endWithParent(cmd)

@@ -78,7 +78,7 @@ func (l *Leadership) slewClock() {
 			if err != nil || !certain {
 				continue
 			}
-			if jumped := l.clock.slew(target); jumped > 0 {
+			if jumped := l.clock.slew(target + l.r.skippedMS.Load()); jumped > 0 {
 				l.r.log.Warn("the time of the cluster jumped forwards; this machine may have been asleep", "seconds", jumped.Seconds())
 				l.checkDue()
 			}
@@ -151,6 +151,7 @@ func (r *Replica) Now() time.Time {
 	if m := r.agreed.Load(); m != nil {
 		now = m.read(time.Now())
 	}
+	now = now.Add(r.Skipped())
 	if state := time.UnixMilli(r.fsm.Now()); state.After(now) {
 		return state
 	}
@@ -167,5 +168,5 @@ func (r *Replica) TimeAhead() time.Duration {
 	if l := r.Leadership(); l != nil { // without writes, the time of the state is old
 		now = l.clock.stamp()
 	}
-	return max(0, time.UnixMilli(now).Sub(m.read(time.Now())))
+	return max(0, time.UnixMilli(now).Sub(m.read(time.Now()))-r.Skipped())
 }

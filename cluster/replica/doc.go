@@ -12,7 +12,7 @@
 //	tasks.go          bulk operations
 //	idle_queues.go    temporary queues without a consumer
 //	read_index.go     proof that this node still leads, shared by reads
-//	clock.go          the timestamps of log entries
+//	clock.go          the timestamps of log entries, with clock_skip.go for test nodes
 //	configuration.go  changes of the members
 //
 // The files raft_*.go correct or extend hashicorp/raft. Review them when its version changes.

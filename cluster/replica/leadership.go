@@ -73,6 +73,11 @@ func (r *Replica) lead(ctx context.Context) (*Leadership, error) {
 		return nil, err
 	}
 	l.clock = newClock(r.fsm.Now(), l.clock.stamp()) // the entries of earlier terms may have later timestamps
+	if r.config.TestClock && len(r.Members()) == 1 { // a restarted test node stays ahead
+		if ahead := l.Now() - r.config.Wall().UnixMilli(); ahead > clockAlarm.Milliseconds() {
+			r.skippedMS.Store(ahead)
+		}
+	}
 	apply := func(data []byte, timeout time.Duration) raft.ApplyFuture {
 		return endingWith(r.done, r.raft.Apply(data, timeout))
 	}

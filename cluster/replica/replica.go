@@ -46,6 +46,8 @@ type Config struct {
 	// outside of LogDir. RecordMarker can be nil.
 	LogHasMarker bool
 	RecordMarker func() error
+	// TestClock says that a time ahead of Wall comes from Leadership.Skip.
+	TestClock bool
 
 	Tuning
 
@@ -81,6 +83,7 @@ type Replica struct {
 	leadership atomic.Pointer[Leadership]
 	distant    atomic.Bool
 	agreed     atomic.Pointer[clockReading] // last reliable sample of the voters' clocks, or nil
+	skippedMS  atomic.Int64                 // see Skipped
 	lag        atomic.Uint64                // entries to keep, see KeepLog
 	keepFrom   atomic.Uint64                // request of ShortenLog; 0: none
 	lagged     time.Time                    // when a member last lagged; only KeepLog uses it

@@ -19,3 +19,6 @@ var (
 	// BadCompensation returns a client.StepOption with which a new step or call is invalid.
 	BadCompensation func(error) any
 )
+
+// WorkedQueues returns the queues for which an *app.App has handlers. Package app sets it.
+var WorkedQueues func(app any) []string

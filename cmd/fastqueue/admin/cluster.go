@@ -19,7 +19,7 @@ func NewClusterCommand() *cobra.Command {
   fastqueue cluster join-token create`,
 	}
 	c.AddCommand(newClusterStatusCommand(), newClusterRemoveCommand(), newClusterTransferCommand(), newClusterResumeCommand(),
-		newJoinTokenCommand(), newRotateKeysCommand(), newClusterCallersCommand())
+		newJoinTokenCommand(), newRotateKeysCommand(), newClusterCallersCommand(), newClusterAdvanceCommand())
 	return c
 }
 

@@ -58,7 +58,7 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 		Exit:    func(code int, reason string) { d.end(code, reason) },
 		Restart: d.restart,
 		Wall:    wallClock(), LevelDelay: o.levelDelay,
-		Tuning: o.tuning,
+		Tuning: o.tuning, TestClock: o.testClock,
 	}
 	d.Node = cluster.New(config)
 	files, err := openFiles()
@@ -74,9 +74,15 @@ func Open(ctx context.Context, o Options) (*Daemon, error) {
 		callers.UnsignedAs = cli.AdminName
 		log.Warn("every program on this machine can use all queues through the SQS API (--sqs-any-key)")
 	}
+	var testNode *cluster.TestNode
+	var forCallers auth.Cluster = d.Node
+	if o.testClock {
+		testNode = &cluster.TestNode{Node: d.Node}
+		forCallers = testNode
+	}
 	d.server = httpd.New(httpd.Config{
 		Addr: o.httpAddr, Logger: log.Named("http"), Limits: httpd.Limits{OpenFiles: files},
-		Registration: registration, Auth: auth.New(callers, d.Node),
+		Registration: registration, Auth: auth.New(callers, forCallers), TestNode: testNode,
 		Metrics: httpd.NewMetrics(registry), QueueMetrics: d.Node.QueueMetrics, MetricsOpen: o.metricsOpen,
 		Certificate: certificate, PlainHTTP: o.plainHTTP, Standby: o.standby,
 	}, d.Node)

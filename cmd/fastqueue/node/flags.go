@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -46,6 +47,7 @@ type Options struct {
 	tls              httpd.TLSFiles
 	plainHTTP        bool
 	sqsAnyKey        bool
+	testClock        bool
 	kubernetes       auth.Kubernetes
 	cpuProfile       string
 	levelDelay       time.Duration
@@ -74,6 +76,7 @@ func (o *Options) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.tls.ClientCA, "tls-client-ca", "", "PEM file with an authority; other machines then need a client certificate from it, in addition to their credentials")
 	f.BoolVar(&o.plainHTTP, "plain-http", false, "serve other machines without HTTPS; only for a load balancer or service mesh that encrypts")
 	f.BoolVar(&o.sqsAnyKey, "sqs-any-key", false, "accept Amazon SQS requests of this machine with any access key and signature; only for development")
+	f.BoolVar(&o.testClock, "test-clock", false, "let \"fastqueue cluster advance\" skip time; only for tests with a single node")
 	f.StringVar(&o.kubernetes.URL, "kubernetes-url", "", "API server with the keys of trusted issuers that have \"kubernetes\" (default: that of the pod)")
 	f.StringVar(&o.kubernetes.Credentials, "kubernetes-credentials", "/var/run/secrets/kubernetes.io/serviceaccount", "directory with the files token and ca.crt for --kubernetes-url")
 	o.backups.addFlags(f)
@@ -136,6 +139,9 @@ func (o *Options) completeKubernetes() error {
 
 // completeTogether does the rest of complete, which depends on several options or on this machine.
 func (o *Options) completeTogether() error {
+	if o.testClock && (len(o.peers) > 1 || o.standby) {
+		return errors.New("--test-clock is only for a single node: leave it out, or --peers and --standby")
+	}
 	return cmp.Or(completeAddress(&o.advertiseHTTP, o.httpAddr, "--http-addr", "--advertise-http"),
 		completeAddress(&o.advertiseCluster, o.clusterAddr, "--cluster-addr", "--advertise-cluster"),
 		o.completeName(), o.checkTLS(), CheckDataDir(o.dataDir))

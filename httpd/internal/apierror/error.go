@@ -164,6 +164,8 @@ var Explanations = map[string]explanation{
 	CodeNoWebSocket:            {http.StatusUpgradeRequired, "This path needs the upgrade to a WebSocket. If the client has asked for it, a proxy has removed the header Upgrade."},
 	CodeMove:                   {http.StatusServiceUnavailable, "This node wants its clients to connect again, to any node."},
 	fsm.CodeUpgradeUnfinished:  {http.StatusConflict, "Some nodes run an older version that does not know this request. Install the same version on all nodes."},
+	cluster.CodeNoTestClock:    {http.StatusConflict, "The clock advances only in a cluster of one node with --test-clock. Start such a node for your test."},
+	cluster.CodeAdvanceTimeout: {http.StatusConflict, "The workers have not finished in time. Raise the timeout."},
 	cluster.CodeMajorityAtRisk: {http.StatusConflict, "This change could leave the cluster without a majority."},
 	cluster.CodeOnlyVoter:      {http.StatusConflict, "{name} is the only voter, and a cluster needs one. Add another node first, or stop this one to end the cluster."},
 	cluster.CodeVotersDown:     {http.StatusConflict, "Without {name}, the cluster needs {limit} voters, and only {count} would be up. Start these first: {others}."},
@@ -242,7 +244,8 @@ var Explanations = map[string]explanation{
 	auth.CodeBusy:            {http.StatusTooManyRequests, "Too many requests of this kind are waiting. Retry later."},
 	auth.CodeTooManyAttempts: {http.StatusTooManyRequests, "Too many wrong passwords came from this address. Retry later."},
 
-	cluster.CodeBackupRunning: {http.StatusTooManyRequests, "This node is writing another backup. Retry later or use another node."},
+	cluster.CodeAdvanceRunning: {http.StatusTooManyRequests, "Another request is advancing the clock. Retry later, or give each test its own node."},
+	cluster.CodeBackupRunning:  {http.StatusTooManyRequests, "This node is writing another backup. Retry later or use another node."},
 
 	cluster.CodeNoLeader:        {http.StatusServiceUnavailable, "No leader accepted the request ({reason}). A leader needs a majority of the voters. Retry later."},
 	cluster.CodeNoLeaderToRead:  {http.StatusServiceUnavailable, "No leader accepted the request ({reason}). Retry later, or add ?consistency=stale to read without one."},

@@ -40,7 +40,7 @@ func FuzzFrame(f *testing.F) {
 	for _, test := range streamtest.BadOperations[:len(streamtest.BadOperations)-1] {
 		f.Add([]byte(fields.Replace(fmt.Sprintf(`{$T,%q:[{"Number":1,%s}]}`, test[0], test[1]))))
 	}
-	st := &stream{hub: NewHub(Options{Node: fixedNode{}, Auth: fixedNode{}}), ctx: f.Context()}
+	st := &stream{hub: NewHub(Options{Node: fixedNode{}, Auth: fixedNode{}, RealTime: fixedNode{}.Now}), ctx: f.Context()}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		isClear := func(err error) {
 			e, ok := errors.AsType[*fsm.Error](err)

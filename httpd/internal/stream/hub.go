@@ -57,6 +57,9 @@ type KeySource interface {
 type Options struct {
 	Node Node
 	Auth KeySource
+	// RealTime is Node.Now without what TestNode has skipped. TestNode is nil on other nodes.
+	RealTime func() time.Time
+	TestNode *cluster.TestNode
 	// Peek runs a query for messages.
 	Peek func(ctx context.Context, by *auth.Caller, query *fsmpb.Query) (*fsmpb.PeekResult, error)
 	// ReturnUndelivered makes jobs ready again that the client did not get.

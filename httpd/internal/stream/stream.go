@@ -75,7 +75,7 @@ func newStream(h *Hub, by auth.Caller, requestID string, ws *websocket.Conn, out
 	st := &stream{hub: h, caller: by, id: requestID, session: strings.Clone(session), ws: ws, socket: out.socket, out: out}
 	st.caller.Request = nil // no operation is part of the audit trail
 	st.ctx, st.cancel = context.WithCancel(cluster.WithRequestID(context.Background(), requestID))
-	st.firstTime, st.opened = h.Node.Now().Round(0), time.Now()
+	st.firstTime, st.opened = h.RealTime().Round(0), time.Now()
 	st.changed.L = &st.mu
 	return st
 }
@@ -85,7 +85,7 @@ func newStream(h *Hub, by auth.Caller, requestID string, ws *websocket.Conn, out
 func (st *stream) start() {
 	life, reason := st.hub.Life, errMove
 	life += rand.N(life)
-	if left := st.caller.Expires.Sub(st.hub.Node.Now()); !st.caller.Expires.IsZero() && left < life {
+	if left := st.caller.Expires.Sub(st.hub.RealTime()); !st.caller.Expires.IsZero() && left < life {
 		life, reason = left, &fsm.Error{Code: auth.CodeTokenExpired}
 	}
 	st.write(fmt.Appendf(st.beginFrame(nil), `,"MaxLevel":%d}`, fsm.MaxLevel))
@@ -177,12 +177,16 @@ func (st *stream) timeAt(moment time.Time) time.Time { return st.firstTime.Add(m
 func (st *stream) beginFrame(b []byte) []byte { return st.beginFrameAt(b, time.Now()) }
 
 func (st *stream) beginFrameAt(b []byte, moment time.Time) []byte {
-	return strconv.AppendInt(append(b, `{"Time":`...), st.timeAt(moment).UnixMilli(), 10)
+	b = strconv.AppendInt(append(b, `{"Time":`...), st.timeAt(moment).UnixMilli(), 10)
+	if skipped := st.hub.TestNode.Skipped(); skipped > 0 {
+		b = strconv.AppendInt(append(b, `,"Skipped":`...), skipped.Milliseconds(), 10)
+	}
+	return b
 }
 
 // hasDrifted reports whether the client needs a new stream for its writes.
 func (st *stream) hasDrifted() bool {
-	return st.hub.Node.Now().Sub(st.timeAt(time.Now())).Abs() > maxStreamDrift
+	return st.hub.RealTime().Sub(st.timeAt(time.Now())).Abs() > maxStreamDrift
 }
 
 // respond queues the results of count operations. add appends them, each with a comma before it. respond does not block.
