@@ -39,7 +39,7 @@ final class CallItems {
    * ones, as with a timestamp in each payload. Results then go by position.
    */
   static <I> List<Integer> match(
-      Flow flow, Fields call, Format<I> format, Collection<Message<I>> items) {
+      Flow flow, Fields call, Format<I> format, Collection<Message<I>> items, boolean isStopped) {
     List<String> recorded = call.texts("Hashes");
     int recordedCount = call.texts("Children").size();
     int count = recordedCount;
@@ -57,11 +57,11 @@ final class CallItems {
     if (positions.isEmpty() && hasShifted(recorded, present)) {
       String problem =
           "the items of call \"" + name + "\" have changed, and some have other positions" + ADVICE;
-      if (flow.job.rules == StepRules.WORKFLOW) {
+      if (flow.job.rules == StepRules.WORKFLOW && !isStopped) {
         throw flow.reject(problem);
       }
-      StepWarnings.changedItems(
-          flow.job, name, problem + ". With the queue setting workflow, such a job is dead");
+      String risk = isStopped ? "" : ". With the queue setting workflow, such a job is dead";
+      StepWarnings.changedItems(flow.job, name, problem + risk);
     } else if (!positions.isEmpty() && !present.equals(recorded)) {
       StepWarnings.changedOrder(flow.job, name);
     } else if (count != recordedCount) {

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 public final class ChildCallOptions {
   boolean isStoppable = true;
   Duration timeout;
+  final RollbackOptions rollback = new RollbackOptions();
 
   ChildCallOptions(Consumer<ChildCallOptions> given) {
     given.accept(this);
@@ -25,6 +26,23 @@ public final class ChildCallOptions {
   /** With false, a {@linkplain JobHandle#stop stop} is left for a later wait or call. */
   public ChildCallOptions stoppable(boolean stoppable) {
     isStoppable = stoppable;
+    return this;
+  }
+
+  /** Like {@link StepOptions#onRollback}, with one compensation for the whole call. */
+  public <I> ChildCallOptions onRollback(JobQueue<I, ?> to, I data) {
+    return onRollback(to, data, o -> {});
+  }
+
+  /** Saves a compensation with any options except {@code key}, {@code ifExists} and {@code set}. */
+  public <I> ChildCallOptions onRollback(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
+    rollback.onRollback = () -> to.outgoing(data, options).to(to);
+    return this;
+  }
+
+  /** Like {@link StepOptions#commit}. If a child fails, the job is dead with "commit_unknown". */
+  public ChildCallOptions commit() {
+    rollback.commits = true;
     return this;
   }
 }

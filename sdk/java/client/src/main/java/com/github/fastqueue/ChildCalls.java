@@ -20,15 +20,27 @@ final class ChildCalls {
       JobQueue<I, O> to,
       Collection<Message<I>> messages,
       ChildCallOptions options) {
+    boolean commits =
+        options.rollback.commits || (name != null && name.equals(flow.rollback.commit));
+    if (commits && flow.recordedCall(name) == null && messages.isEmpty()) {
+      flow.job.step(
+          name, () -> {}, StepOptions::commit); // the cluster takes no call without children
+      return List.of();
+    }
     return flow.locked(
         () -> {
           boolean hasEnded = flow.enter("call", name) != null;
-          Waits.take(flow, "call", List.of(name));
-          Fields recorded = flow.recordedCall(name);
-          List<Integer> positions =
-              recorded == null ? List.of() : CallItems.match(flow, recorded, to.payloads, messages);
+          Waits.take(
+              flow,
+              "call",
+              List.of(name),
+              () -> hasEnded ? List.copyOf(results(flow, name, to, messages, true)) : List.of());
           if (hasEnded) {
-            return results(flow, name, positions, to.results);
+            return results(flow, name, to, messages, false);
+          }
+          Fields recorded = flow.recordedCall(name);
+          if (recorded != null) {
+            CallItems.match(flow, recorded, to.payloads, messages, false);
           }
           flow.checkTimeout("call", name, options.timeout);
           List<Outgoing> children;
@@ -47,9 +59,11 @@ final class ChildCalls {
           if (options.timeout != null) {
             flow.requireLevel4("the timeout of a call");
           }
+          options.rollback.prepare(flow, "call", name);
           boolean reusesEntries = recorded != null && flow.job.rules.hasLevel4();
           if (!reusesEntries) {
-            flow.checkRoom("call", name, 1 + children.size() - flow.children(name).size());
+            int records = 1 + flow.rollback.missing(name, options.rollback);
+            flow.checkRoom("call", name, records + children.size() - flow.children(name).size());
           }
           throw begin(flow, name, to.name(), children, options);
         });
@@ -58,17 +72,26 @@ final class ChildCalls {
   private static Error begin(
       Flow flow, String name, String queue, List<Outgoing> children, ChildCallOptions options) {
     flow.called = children;
+    flow.callOptions = options.rollback;
     var wait =
         new LinkedHashMap<String, Object>(Map.of("Kind", "call", "Name", name, "Queue", queue));
     wait.put("Children", children.stream().map(Outgoing::fields).toList());
     if (flow.job.rules.hasLevel4() && flow.job.host.canPostpone()) {
       wait.put("Postpone", true);
     }
-    return Waits.begin(flow, wait, options.timeout, options.isStoppable);
+    options.rollback.addTo(wait);
+    return Waits.begin(flow, wait, List.of(), options.timeout, options.isStoppable);
   }
 
-  private static <O> List<ChildResult<O>> results(
-      Flow flow, String name, List<Integer> positions, Format<O> format) {
+  /** After a stop, neither changed items nor an unreadable result may prevent the clean-up. */
+  private static <I, O> List<ChildResult<O>> results(
+      Flow flow,
+      String name,
+      JobQueue<I, O> to,
+      Collection<Message<I>> messages,
+      boolean isStopped) {
+    List<Integer> positions =
+        CallItems.match(flow, flow.recordedCall(name), to.payloads, messages, isStopped);
     List<Fields> ends =
         flow.children(name).stream()
             .sorted(Comparator.comparing(end -> end.count("Index")))
@@ -81,8 +104,15 @@ final class ChildCalls {
       Fields end = ends.get(isMatched ? positions.get(i) : i);
       String reason = end.text("Error");
       if (reason.isEmpty()) {
-        results.add(new ChildResult<>(flow.decode(end, format), null));
-      } else {
+        try {
+          O value =
+              isStopped ? to.results.decodeStored(end.text("Value")) : flow.decode(end, to.results);
+          results.add(new ChildResult<>(value, null));
+        } catch (FastQueueException e) {
+          reason = "invalid_result: " + e.getMessage();
+        }
+      }
+      if (!reason.isEmpty()) {
         int index = isMatched ? i : end.count("Index");
         String advice = reason.equals(TOO_LARGE) ? roomAdvice : "";
         var failure = new ChildFailed(name, index, end.text("MessageId"), reason, advice);

@@ -25,7 +25,7 @@ public final class ChildFailed extends FlowFailure {
 
   /**
    * Returns "cancelled", "expired", "timeout", "result_too_large", "dead", or "dead: " and its last
-   * error.
+   * error. In {@link Stopped#results}, it can also begin with "invalid_result: ".
    */
   public String reason() {
     return reason;

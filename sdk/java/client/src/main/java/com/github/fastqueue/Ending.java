@@ -24,6 +24,8 @@ record Ending(
   /** The attempt does not count. */
   static final Ending UNUSED = returned(Map.of());
 
+  static final Ending STOPPED = returned(Map.of("Stopped", true));
+
   static Ending returned(Map<String, Object> fields) {
     return new Ending("ReturnMessage", fields, List.of(), false, null);
   }
@@ -38,15 +40,15 @@ record Ending(
 
   /** Throws GiveUp for a result that cannot be stored, because another attempt would fail, too. */
   static Ending afterReturn(Job job, Object value, Format<?> results) {
+    if (job.message.has("Steps") && job.diedIn().isEmpty()) {
+      StepWarnings.checkUnreadEnds(job);
+    }
     List<Outgoing> followUps = job.followUps.list();
     boolean hasResult = value != null && job.system("KeepSeconds").isPresent();
     boolean reportsSignals =
         job.message.has("Steps") && (job.rules.hasLevel4() || !followUps.isEmpty());
-    List<Integer> unread = reportsSignals ? Waits.unreadSignals(job) : List.of();
-    boolean needsUnread =
-        !unread.isEmpty()
-            || (reportsSignals
-                && job.message.list("Steps").stream().anyMatch(WaitRecords::isSentSignal));
+    List<Integer> unread = reportsSignals ? job.flow().waits.unreadSignals() : List.of();
+    boolean needsUnread = !unread.isEmpty() || (reportsSignals && hasSentSignals(job));
     if (followUps.isEmpty() && !hasResult && !needsUnread) {
       return DELETE;
     }
@@ -70,14 +72,13 @@ record Ending(
       return null;
     }
     if (isStop(job, error)) {
-      return returned(Map.of("Stopped", true));
+      StepWarnings.droppedFollowUps(job);
+      return STOPPED;
+    }
+    if (isHandlersFailure(job, error)) {
+      return afterHandlersFailure(job, error);
     }
     Flow flow = job.usedFlow();
-    String uncaught = flow == null ? null : flow.uncaught(error);
-    if (uncaught != null) {
-      Log.error(job + " is dead, because it has not caught the failure of " + uncaught, error);
-      return dead(Reason.describe(error)).with(Map.of("FailedStep", uncaught));
-    }
     Throwable decision = Reason.decision(error);
     if (decision instanceof GiveUp) {
       Log.error(job + " is dead: " + Reason.describe(error));
@@ -102,6 +103,30 @@ record Ending(
       return failure("time_limit: " + cause + ": " + Reason.describe(error));
     }
     return new Ending(UNUSED.action, failure(Reason.describe(error)).fields, List.of(), true, null);
+  }
+
+  /** Reports whether an error is an uncaught FlowFailure or the user's GiveUp, which roll back. */
+  static boolean isHandlersFailure(Job job, Throwable error) {
+    Flow flow = job.usedFlow();
+    if (flow == null) { // frameworks, such as the starter, check payloads inside the handler
+      return GiveUp.isFromUser(error) && !Reason.describe(error).startsWith("invalid_payload:");
+    }
+    return GiveUp.isFromUser(error) || flow.uncaught(error) != null;
+  }
+
+  private static Ending afterHandlersFailure(Job job, Throwable error) {
+    StepWarnings.droppedFollowUps(job);
+    boolean rollsBack = job.flow().rollback.canRollBack();
+    String fate = job + (rollsBack ? " rolls back" : " is dead");
+    Ending ending =
+        dead(Reason.describe(error)).with(rollsBack ? Map.of("RollBack", true) : Map.of());
+    String uncaught = job.flow().uncaught(error);
+    if (uncaught == null) {
+      Log.error(fate + ": " + Reason.describe(error));
+      return ending;
+    }
+    Log.error(fate + ", because it has not caught the failure of " + uncaught, error);
+    return ending.with(Map.of("FailedStep", uncaught));
   }
 
   /** Reports whether the handler has let the job's stop pass, which is no failure. */
@@ -134,19 +159,31 @@ record Ending(
     return with(Map.of("Wait", wait));
   }
 
+  /** Tells the cluster which sends a failed job has not read, so that a delete can keep them. */
+  Ending withUnreadSignals(Job job) {
+    boolean isNeeded =
+        fields.containsKey("Error") && job.delivery.hasLevel5() && hasSentSignals(job);
+    return isNeeded ? with(Map.of("UnreadSignals", job.flow().waits.unreadSignals())) : this;
+  }
+
+  private static boolean hasSentSignals(Job job) {
+    return job.message.list("Steps").stream().anyMatch(WaitRecords::isSentSignal);
+  }
+
   private static String result(Object value, Format<?> results) {
     String text;
     try {
       text = results.encode(value);
     } catch (FastQueueException e) {
-      throw new GiveUp("invalid_result: " + e.getMessage());
+      throw new GiveUp("invalid_result: " + e.getMessage()).fromLibrary();
     }
     if (Text.size(text) > MAX_VALUE_BYTES) {
       throw new GiveUp(
-          "result too large: it has "
-              + Text.size(text)
-              + " bytes, and the limit is "
-              + MAX_VALUE_BYTES);
+              "result too large: it has "
+                  + Text.size(text)
+                  + " bytes, and the limit is "
+                  + MAX_VALUE_BYTES)
+          .fromLibrary();
     }
     return text;
   }

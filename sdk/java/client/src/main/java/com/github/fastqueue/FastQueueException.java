@@ -185,6 +185,9 @@ public class FastQueueException extends RuntimeException {
     }
 
     private static String describe(JobStatus job) {
+      if (job.rolledBack()) {
+        return "was rolled back" + job.rollbackReason().map(reason -> ": " + reason).orElse(".");
+      }
       if (job.replacedBy().isPresent()) {
         return "was replaced by the newer job " + job.replacedBy().get() + ". Wait for that one.";
       }

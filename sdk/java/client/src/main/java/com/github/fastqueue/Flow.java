@@ -20,6 +20,7 @@ final class Flow {
   /** Ends a run with a return that uses no attempt, or with what replaces the handler's error. */
   record End(Ending ending, Throwable error) {
     static final End STOPPED = new End(Ending.UNUSED, null);
+    static final End ROLLBACK = new End(Ending.STOPPED, null);
 
     static End of(Throwable error) {
       return new End(null, error);
@@ -27,7 +28,7 @@ final class Flow {
 
     /** Makes the job dead, because each run would make the same mistake. */
     static End invalid(String reason) {
-      return of(new GiveUp("invalid_step: " + reason));
+      return of(new GiveUp("invalid_step: " + reason).fromLibrary());
     }
 
     boolean isWait() {
@@ -36,6 +37,9 @@ final class Flow {
 
     /** A wait yields to a step that must run again, because it may wait for that step's effect. */
     int severity() {
+      if (equals(ROLLBACK)) {
+        return 3;
+      }
       if (isWait()) {
         return -1;
       }
@@ -53,6 +57,8 @@ final class Flow {
   final Job job;
   final int maxAttempts;
   final WaitRecords waits;
+  final RollbackRecords rollback = new RollbackRecords();
+  final MovedStop movedStop = new MovedStop(this);
   final ReentrantLock lock = new ReentrantLock();
   volatile boolean hasSaved;
 
@@ -61,6 +67,9 @@ final class Flow {
 
   /** The children or follow-up jobs with which the run has ended, for tests of handlers. */
   volatile List<Outgoing> called = List.of();
+
+  /** The options of the call with which the run has ended, for tests of handlers. */
+  volatile RollbackOptions callOptions;
 
   /** What a wait or call has thrown to end the run, or null. */
   volatile Error waitExit;
@@ -111,11 +120,12 @@ final class Flow {
     if (entry.has("Voided")) {
       return;
     }
-    if (kind.equals("child")) {
-      children.computeIfAbsent(name, key -> new ArrayList<>()).add(entry);
-      return;
+    switch (kind) {
+      case "child" -> children.computeIfAbsent(name, key -> new ArrayList<>()).add(entry);
+      case "compensation" -> rollback.compensated.add(name);
+      case "commit" -> rollback.commit = name;
+      default -> names.add(name);
     }
-    names.add(name);
   }
 
   <T> T locked(Supplier<T> action) {
@@ -147,6 +157,7 @@ final class Flow {
       throw leave(null);
     }
     checkName(what, name);
+    movedStop.handled();
     try {
       job.host.beforeStep();
     } catch (RuntimeException e) {
@@ -232,7 +243,7 @@ final class Flow {
   }
 
   /** Failures would use up the attempts before the level rises. */
-  private Error awaitUpgrade(String feature) {
+  Error awaitUpgrade(String feature) {
     Log.warn(job + " is delayed for a minute. " + Errors.tooOld(feature).detail);
     return leave(new End(Ending.returned(Map.of("DelaySeconds", 60)), null));
   }
@@ -251,10 +262,10 @@ final class Flow {
     return more == 0 || count + more <= maxEntries;
   }
 
-  void add(Step<?> step) {
+  void add(Step<?> step, int records) {
     running.add(step);
     hasRunningStep = true;
-    count++;
+    count += records;
   }
 
   List<Fields> children(String name) {
@@ -275,15 +286,36 @@ final class Flow {
       return format.decodeStored(entry.text("Value"));
     } catch (FastQueueException e) {
       String kind = entry.text("Kind");
-      End end =
-          End.invalid(kind + " \"" + entry.text("Name") + "\" cannot be read. " + e.getMessage());
-      if (kind.equals("signal") && misfit == null && !wasFurther()) {
+      boolean isDropped = kind.equals("signal") && misfit == null && !wasFurther();
+      String problem = kind + " \"" + entry.text("Name") + "\" cannot be read. " + e.getMessage();
+      String advice = "\nA retry drops this signal, unless it has keepSignals (--keep-signals).";
+      End end = End.invalid(isDropped && job.delivery.hasLevel5() ? problem + advice : problem);
+      if (isDropped) {
         misfitFields =
             Map.of("FailedStep", entry.text("Name"), "FailedSignal", entries.indexOf(entry) + 1);
         misfit = end;
       }
       throw leave(end);
     }
+  }
+
+  /** Reports whether this run is past all that the job did before a stop. Needs the lock. */
+  boolean hasReached(Fields stop) {
+    String stoppedCall = stop.text("Ends").equals("call") ? stop.text("Name") : null;
+    return running.isEmpty()
+        && stop.equals(waits.unreadEnds().get(0))
+        && entries.subList(0, entries.indexOf(stop)).stream()
+            .filter(Flow::isSavedWork)
+            .map(entry -> entry.text("Name"))
+            .allMatch(name -> used.contains(name) || name.equals(stoppedCall));
+  }
+
+  boolean hasSavedWork() {
+    return hasSaved || entries.stream().anyMatch(Flow::isSavedWork);
+  }
+
+  private static boolean isSavedWork(Fields entry) {
+    return Set.of("step", "call").contains(entry.text("Kind")) && !entry.has("Voided");
   }
 
   /** Reports whether an earlier run got past this place. A second wait could then undo its work. */
@@ -347,6 +379,10 @@ final class Flow {
 
   End ended() {
     return ended;
+  }
+
+  boolean rollsBack() {
+    return End.ROLLBACK.equals(ended);
   }
 
   boolean restarts() {

@@ -30,7 +30,8 @@ final class FollowUps {
   synchronized void add(Outgoing next) {
     if (jobs.size() == MAX_JOBS || bytes + next.size() > Outgoing.MAX_BYTES) {
       throw new GiveUp(
-          "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany.");
+              "A job can have 500 follow-up jobs with 1 MiB together. Send more with queue.sendMany.")
+          .fromLibrary();
     }
     jobs.add(next);
     bytes += next.size();

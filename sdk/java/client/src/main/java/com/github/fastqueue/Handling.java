@@ -41,6 +41,9 @@ final class Handling<I, O> {
     try {
       value = call(job, payload(job), 0);
     } catch (Throwable error) {
+      if (Ending.isStop(job, error)) {
+        job.flow().movedStop.leftHandler();
+      }
       if (!job.close(false)) {
         throw error;
       }
@@ -65,7 +68,7 @@ final class Handling<I, O> {
     try {
       return queue.payloads.decode(job.message.text("Body"));
     } catch (FastQueueException e) {
-      throw new GiveUp("invalid_payload: " + e.getMessage());
+      throw new GiveUp("invalid_payload: " + e.getMessage()).fromLibrary();
     }
   }
 
@@ -91,7 +94,7 @@ final class Handling<I, O> {
     }
     String problem = Unfinished.problem(value);
     if (problem != null) {
-      throw new GiveUp("invalid_result: The handler" + problem);
+      throw new GiveUp("invalid_result: The handler" + problem).fromLibrary();
     }
     return value;
   }

@@ -22,6 +22,12 @@ interface Host {
   /** Like {@link #save}, for the counter of a step's tries. */
   Flow.End saveTry(Job job, Map<String, Object> counter, boolean isUnexpected);
 
+  /** Like {@link #saveTry}, before a try of a step with onRollback or commit. */
+  Flow.End saveOptions(Job job, Map<String, Object> counter, RollbackOptions options);
+
+  /** Learns that a step without a saved value is about to run. */
+  default void reached(Job job, String step) {}
+
   /** Warns if the queue allows a step fewer attempts than the step asks for. */
   default void checkAttempts(Job job, String step, int attempts) {}
 

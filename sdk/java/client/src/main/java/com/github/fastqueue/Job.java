@@ -53,6 +53,7 @@ public final class Job {
 
   final Fields message;
   final Host host;
+  final Delivery delivery;
   final StepRules rules;
   final Settings settings;
   final Format<?> payloads;
@@ -62,20 +63,30 @@ public final class Job {
   volatile String progress = "";
   volatile boolean hasProgress;
 
-  private final String queue;
+  /** The response to a write has said that a rollback waits for the end of this run. */
+  volatile boolean mustRollBack;
+
+  private final JobQueue<?, ?> queue;
+  private volatile Long peekedRestarts;
   private final Object lock =
       new Object(); // for the fields below, because steps can run in threads
   private boolean isClosed;
   private boolean hasReturned;
   private volatile Flow flow;
 
+  /** Creates a job for a test without a node. */
   Job(JobQueue<?, ?> queue, Fields message, Host host, StepRules rules) {
-    this.queue = queue.name();
+    this(queue, message, host, new Delivery(rules, rules.hasLevel4(), 0));
+  }
+
+  Job(JobQueue<?, ?> queue, Fields message, Host host, Delivery delivery) {
+    this.queue = queue;
     this.settings = queue.client.settings;
     this.payloads = queue.payloads;
     this.message = message;
     this.host = host;
-    this.rules = rules;
+    this.delivery = delivery;
+    this.rules = delivery.rules();
   }
 
   /** Returns the ID of the job, which is the same in every attempt. */
@@ -83,9 +94,24 @@ public final class Job {
     return message.text("MessageId");
   }
 
+  /**
+   * Returns an ID for idempotency keys, which lasts across retries and changes at each {@link
+   * #restart}. Before the first restart, it equals {@link #id}. With nodes of 0.5, it makes a
+   * request.
+   */
+  public String turnId() {
+    if (rules.hasLevel4() && !delivery.hasLevel5() && peekedRestarts == null) {
+      long peeked = queue.job(id()).restarts();
+      check(); // without the lease, the count could be that of a later turn
+      peekedRestarts = peeked;
+    }
+    long restarts = peekedRestarts == null ? message.number("Restarts") : peekedRestarts;
+    return restarts == 0 ? id() : id() + "-" + restarts;
+  }
+
   /** Returns the name of its queue. */
   public String queue() {
-    return queue;
+    return queue.name();
   }
 
   /** Returns its attributes. Those with a type appear as their text or base64. */
@@ -222,7 +248,7 @@ public final class Job {
     try {
       next = to.outgoing(data, options).to(to);
     } catch (FastQueueException.Invalid e) {
-      throw new GiveUp(e); // a retry would only repeat the handler's work
+      throw new GiveUp(e).fromLibrary(); // a retry would only repeat the handler's work
     }
     JobSet.noteFollowUp(this, next);
     settings.tracing.inject(List.of(next));
@@ -327,7 +353,8 @@ public final class Job {
 
   /** Continues the job at a time, with options. */
   public void wait(String name, Instant until, Consumer<WaitOptions> options) {
-    wait(name, Duration.between(Instant.now(), until), options);
+    wait(
+        name, Duration.between(Instant.now().plusMillis(delivery.skippedMillis()), until), options);
   }
 
   /**
@@ -468,7 +495,7 @@ public final class Job {
 
   @Override
   public String toString() {
-    return "Job " + id() + " in " + queue;
+    return "Job " + id() + " in " + queue();
   }
 
   Optional<String> system(String name) {
@@ -489,7 +516,7 @@ public final class Job {
     return flow != null && flow.close(hasReturned);
   }
 
-  private Flow flow() {
+  Flow flow() {
     synchronized (lock) {
       if (flow == null) {
         flow = new Flow(this, isClosed, hasReturned);

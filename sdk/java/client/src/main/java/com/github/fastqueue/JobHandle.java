@@ -5,7 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 
 /**
  * A job, as its producer sees it.
@@ -143,15 +142,29 @@ public final class JobHandle<O> {
     }
   }
 
-  /** Cancels the job, also if it is running. Returns false if it has already finished. */
+  /**
+   * Cancels the job, also if it is running. Returns false if it has already finished.
+   *
+   * @throws FastQueueException.Conflict if the job holds compensations. Use {@link #stop}
+   */
   public boolean cancel() {
-    return Api.deleted(this::sendCancel, "message_not_found");
+    return cancelWith(o -> {});
+  }
+
+  /** Like {@link #cancel}, with options, which need a cluster of version 0.6. */
+  public boolean cancelWith(Consumer<CancelOptions> given) {
+    var options = new CancelOptions();
+    given.accept(options);
+    if (!options.fields.isEmpty()) {
+      api.requireLevel(5, "force and keepSignals");
+    }
+    return Api.deleted(() -> sendCancel(options), "message_not_found");
   }
 
   /**
-   * Asks the job to stop, so that it can undo its steps. Its current or next wait or call throws
-   * {@link Stopped}, and a job that has never run is cancelled. It needs the same permissions as
-   * {@link #cancel}.
+   * Asks the job to stop, so that it can undo its steps. A job that holds compensations rolls back.
+   * Otherwise, its current or next wait or call throws {@link Stopped}, and a job that has never
+   * run is cancelled. It needs the same permissions as {@link #cancel}.
    *
    * @param reason has up to 256 bytes, and can be null
    * @return false if the job has already finished
@@ -160,11 +173,22 @@ public final class JobHandle<O> {
   public boolean stop(String reason) {
     try {
       return Api.deleted(
-          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey)), "message_not_found");
+          () -> byIdOrKey("stop", byKey -> sendStop(reason, byKey, false)), "message_not_found");
     } catch (FastQueueException e) {
       boolean isTooOld = e.is("upgrade_unfinished") || e.detail.startsWith("Action must be");
       throw isTooOld ? Errors.tooOld("stop") : e;
     }
+  }
+
+  /**
+   * Like {@link #stop}, but it also rolls back a job that is dead with "commit_unknown". <b>First
+   * make sure that the commit has had no effect.</b> It needs the manage permission.
+   *
+   * @throws FastQueueException.Conflict if the job is still trying to commit
+   */
+  public boolean forceStop(String reason) {
+    api.requireLevel(5, "forceStop");
+    return Api.deleted(() -> sendStop(reason, false, true), "message_not_found");
   }
 
   /**
@@ -179,17 +203,24 @@ public final class JobHandle<O> {
    * @throws FastQueueException.Upgrade with {@code redo}, if the cluster is older than version 0.5
    */
   public void retry(String... redo) {
+    retryWith(o -> o.redo(redo));
+  }
+
+  /** Like {@link #retry}, with options. */
+  public void retryWith(Consumer<RetryOptions> given) {
+    var options = new RetryOptions();
+    given.accept(options);
     Map<String, Object> fields = naming(false);
     fields.put("Action", "ReturnMessage");
-    if (redo.length > 0) {
-      fields.put(
-          "Redo", Stream.of(redo).map(name -> Checks.shortText("name in redo", name)).toList());
+    fields.putAll(options.fields);
+    if (fields.containsKey("RedoCalls") || fields.containsKey("KeepSignals")) {
+      api.requireLevel(5, "redoCalls and keepSignals");
     }
     try {
       logWarnings(
           api.call(new Request("POST", queue.path(), fields, Request.Effect.ONCE, "State")));
     } catch (FastQueueException e) {
-      throw redo.length > 0 && e.is("upgrade_unfinished") ? Errors.tooOld("redo") : e;
+      throw fields.containsKey("Redo") && e.is("upgrade_unfinished") ? Errors.tooOld("redo") : e;
     }
   }
 
@@ -198,18 +229,25 @@ public final class JobHandle<O> {
     return "job " + (id.isEmpty() ? key : id) + " in " + queue.name();
   }
 
+  long restarts() {
+    return sendPeek(false, 0, Clock.NEVER).number("Restarts");
+  }
+
   private void sendSignal(Map<String, Object> signal, boolean byKey, String idempotencyKey) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.putAll(signal);
     var request = new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId");
-    api.call(request.withKey(idempotencyKey));
+    logWarnings(api.call(request.withKey(idempotencyKey)));
   }
 
-  private void sendStop(String reason, boolean byKey) {
+  private void sendStop(String reason, boolean byKey, boolean force) {
     Map<String, Object> fields = naming(byKey);
     fields.remove("Ended");
     fields.put("Action", "StopMessage");
+    if (force) {
+      fields.put("Force", true);
+    }
     if (reason != null && Text.checkedSize("reason", reason) > 0) {
       fields.put("Reason", reason);
     }
@@ -217,15 +255,16 @@ public final class JobHandle<O> {
         api.call(new Request("POST", queue.path(), fields, Request.Effect.KEYED, "MessageId")));
   }
 
-  private void sendCancel() {
+  private void sendCancel(CancelOptions options) {
     if (ended) { // an older cluster rejects the field in a peek, but ignores it in a delete
       String named = namedByKey();
-      sendDelete(Request.Effect.ONCE, id.isEmpty() || id.equals(named));
+      sendDelete(Request.Effect.ONCE, id.isEmpty() || id.equals(named), options);
       return;
     }
     byIdOrKey(
         "cancel",
-        byKey -> sendDelete(byKey ? Request.Effect.ONCE : Request.Effect.REPEATABLE, byKey));
+        byKey ->
+            sendDelete(byKey ? Request.Effect.ONCE : Request.Effect.REPEATABLE, byKey, options));
   }
 
   /** The right send is enough only for a key. That can name a newer job, so it is checked first. */
@@ -249,9 +288,10 @@ public final class JobHandle<O> {
     sendByKey.accept(true);
   }
 
-  private void sendDelete(Request.Effect effect, boolean byKey) {
+  private void sendDelete(Request.Effect effect, boolean byKey, CancelOptions options) {
     Map<String, Object> fields = naming(byKey);
     fields.put("Action", "DeleteMessage");
+    fields.putAll(options.fields);
     logWarnings(api.call(new Request("POST", queue.path(), fields, effect, null)));
   }
 

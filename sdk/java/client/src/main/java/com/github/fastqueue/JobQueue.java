@@ -211,7 +211,18 @@ public final class JobQueue<I, O> {
   }
 
   Outgoing outgoing(I data, Consumer<SendOptions> options) {
-    return new Outgoing(payloads.encode(data), options);
+    var message = new Outgoing(payloads.encode(data), options);
+    if ("signal".equals(message.option("IfExists"))) {
+      String start = "If a send to " + name + " with IfExists.SIGNAL finds a job with its key, ";
+      boolean hasDelay = message.option("DelaySeconds") instanceof Long delay && delay > 0;
+      if (hasDelay || message.option("ReadyAt") != null) {
+        client.settings.warnings.warn(start + "it arrives without its delay. Let the job wait.");
+      }
+      if (message.option("Set") != null) {
+        client.settings.warnings.warn(start + "its set does not count it, and can end early.");
+      }
+    }
+    return message;
   }
 
   String path() {

@@ -1,6 +1,7 @@
 package com.github.fastqueue;
 
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -80,7 +81,22 @@ public record JobStatus(
     return state == State.DEAD || finished.isPresent();
   }
 
+  /** Reports whether a rollback has cancelled the job, and sent its compensations. */
+  public boolean rolledBack() {
+    return steps.stream().anyMatch(StepEntry::isRollback);
+  }
+
+  /** Returns the reason of the stop, or the failure, that has rolled the job back. */
+  public Optional<String> rollbackReason() {
+    return steps.stream().filter(StepEntry::isRollback).findFirst().flatMap(StepEntry::error);
+  }
+
   static JobStatus of(Fields job) {
+    var steps = new ArrayList<>(job.list("Steps").stream().map(StepEntry::of).toList());
+    if (job.part("Rollback").filter(r -> r.text("State").equals("rolled_back")).isPresent()) {
+      String reason = job.part("Stop").map(stop -> stop.text("Reason")).orElse("");
+      steps.add(StepEntry.rollback(reason, job.text("Finished")));
+    }
     return new JobStatus(
         job.text("MessageId"),
         State.valueOf(job.text("State").toUpperCase(Locale.ROOT)),
@@ -91,7 +107,7 @@ public record JobStatus(
         job.time("Finished"),
         job.optional("WaitsFor"),
         job.optional("ReplacedBy"),
-        job.list("Steps").stream().map(StepEntry::of).toList(),
+        List.copyOf(steps),
         job.part("Waiting")
             .map(
                 w ->

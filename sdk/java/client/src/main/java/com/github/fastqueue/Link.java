@@ -194,7 +194,7 @@ final class Link {
       int maxAttempts = frame.has("MaxAttempts") ? frame.count("MaxAttempts") : Host.NO_STEPS;
       subscription.isStale |=
           !subscription.slots.deliver(
-              messages, clock.leased(time, subscription.since), maxAttempts, StepRules.of(frame));
+              messages, clock.leased(time, subscription.since), maxAttempts, Delivery.of(frame));
     }
     frame.list("Results").forEach(this::readResult);
   }
@@ -216,6 +216,9 @@ final class Link {
     if (writes.open.containsKey(number)) {
       if (result.has("Warnings")) {
         Job job = writes.open.get(number).job;
+        if (result.list("Warnings").stream().anyMatch(NodeWarnings::isStop)) {
+          job.mustRollBack = true;
+        }
         NodeWarnings.log(job.settings, job.queue(), job.id(), result);
       }
       writes.finish(number, error);

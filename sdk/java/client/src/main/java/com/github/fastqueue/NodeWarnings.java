@@ -1,8 +1,26 @@
 package com.github.fastqueue;
 
-/** Logs the warnings in the response to a delete or a return. */
+import java.util.Set;
+
+/** Logs the warnings in the response to a write. */
 final class NodeWarnings {
+  /** These are logged each time, because someone may have to repair each job. */
+  private static final Set<String> FOR_EACH_JOB =
+      Set.of(
+          "unread_signals",
+          "signal_dropped",
+          "sends_dropped",
+          "not_committed",
+          "already_stopped",
+          "stop_after_commit",
+          "stop_ignored",
+          "child_not_cleaned_up");
+
   private NodeWarnings() {}
+
+  static boolean isStop(Fields warning) {
+    return warning.text("Code").equals("job_stopped");
+  }
 
   static void log(Settings settings, String queue, String job, Fields response) {
     for (Fields warning : response.list("Warnings")) {
@@ -10,9 +28,9 @@ final class NodeWarnings {
       String names = warning.has("Names") ? " " + warning.texts("Names") : "";
       String text =
           "Job %s in %s: %s%s: %s".formatted(job, queue, code, names, warning.text("Detail"));
-      if (code.equals("unread_signals")) { // each job has lost other data
+      if (FOR_EACH_JOB.contains(code)) {
         Log.warn(text);
-      } else {
+      } else if (!isStop(warning)) {
         settings.warnings.warn("node", queue + " " + code, text);
       }
     }

@@ -37,7 +37,7 @@ final class Receipts {
     write(
         job,
         ending.action(),
-        ending.fields().isEmpty() ? "" : Json.more(ending.fields()),
+        ending.fields().isEmpty() ? "" : Json.more(ending.withUnreadSignals(job).fields()),
         Clock.now() + SETTLE_TIME,
         done);
   }

@@ -3,6 +3,7 @@ package com.github.fastqueue;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -28,7 +29,14 @@ final class Rehearsal implements Host {
   private String stopReason;
   private boolean isStopPending;
   private boolean hasRestartedWithStop;
-  private volatile int known; // the entries at the start of this run
+  private volatile boolean hasNewEntries; // in this run, apart from compensations and commits
+
+  // Steps can run in threads, so the methods that they call are synchronized.
+  private final Map<String, Outgoing> held = new LinkedHashMap<>(); // the compensations
+  private String commit; // null unless one has begun
+  private boolean isCommitted;
+  private boolean stopsAtStep;
+  private Stopped stop; // null until the stop has arrived
 
   Rehearsal(
       int maxAttempts, Codec codec, List<Job.Signal<Object>> signals, Map<String, List<?>> ends) {
@@ -49,12 +57,36 @@ final class Rehearsal implements Host {
   }
 
   @Override
-  public Flow.End save(
+  public synchronized Flow.End save(
       Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
     sent.addAll(sends);
     add("step", (String) step.get("Name"), step);
     tries.remove(step.get("Name"));
+    if (step.containsKey("NoEffect")) {
+      commit = null;
+      entries.stream()
+          .filter(entry -> entry.get("Kind").equals("commit"))
+          .forEach(entry -> entry.put("Voided", Instant.now().toString()));
+    }
+    isCommitted |= step.get("Name").equals(commit);
     return null;
+  }
+
+  @Override
+  public synchronized Flow.End saveOptions(
+      Job job, Map<String, Object> counter, RollbackOptions options) {
+    Flow.End refusal = hold(job, (String) counter.get("Name"), options);
+    return refusal == null ? saveTry(job, counter, false) : refusal;
+  }
+
+  @Override
+  public synchronized void reached(Job job, String step) {
+    if (stopsAtStep && step.equals(stopAt)) {
+      receiveStop();
+    }
+    if (stop != null && canRollBack()) {
+      job.flow().end(Flow.End.ROLLBACK);
+    }
   }
 
   @Override
@@ -69,7 +101,7 @@ final class Rehearsal implements Host {
   }
 
   List<Map<String, Object>> beginRun() {
-    known = entries.size();
+    hasNewEntries = false;
     return entries;
   }
 
@@ -78,47 +110,87 @@ final class Rehearsal implements Host {
   }
 
   boolean hasNewEntries() {
-    return entries.size() > known;
+    return hasNewEntries;
   }
 
-  void stopAt(String name, String reason) {
+  void stopAt(String name, String reason, boolean isStep) {
     stopAt = name;
+    stopsAtStep = isStep;
     stopReason = Objects.requireNonNullElse(reason, "");
   }
 
-  void endWait(Fields request, List<Outgoing> called) {
+  void endWait(Fields request, Flow flow) {
     Fields wait = request.part("Wait").orElseThrow();
     String kind = wait.text("Kind");
     String name = wait.text("Name");
-    var names = new ArrayList<>(wait.texts("OtherNames"));
-    names.add(0, name);
-    isStopPending |= names.contains(stopAt);
+    List<String> names = WaitRecords.names(wait);
+    if (!stopsAtStep && stopAt != null && names.contains(stopAt)) {
+      receiveStop();
+    }
+    checkStop();
+    if (kind.equals("call") && flow.callOptions.isUsed()) {
+      Flow.End refusal = hold(flow.job, name, flow.callOptions);
+      if (refusal != null) {
+        throw refusal.error() instanceof GiveUp invalid ? invalid : stop;
+      }
+    }
     if (isStopPending && wait.flag("Stoppable")) {
-      recordStop(kind, name);
+      recordStop(kind, names);
     } else if (kind.equals("sleep")) {
       add("sleep", name, Map.of());
     } else if (kind.equals("call")) {
-      endCall(name, called, request.has("DelaySeconds"));
+      endCall(name, flow.called, request.has("DelaySeconds"));
     } else {
       endSignalWait(names);
     }
   }
 
+  /** Throws what keeps the job from being done, or from a restart. */
+  void checkCommitted() {
+    checkStop();
+    if (!held.isEmpty() && !isCommitted) {
+      String reason = "not_committed: the job holds compensations. Give its last step commit()";
+      throw new GiveUp(reason).fromLibrary();
+    }
+  }
+
   boolean stopsRestart() {
-    return "restart".equals(stopAt) || (isStopPending && hasRestartedWithStop);
+    return (!stopsAtStep && "restart".equals(stopAt)) || (isStopPending && hasRestartedWithStop);
   }
 
   /** Returns false if a stop takes the place of the restart. */
   boolean restart(List<Outgoing> followUps) {
     if (stopsRestart()) {
-      recordStop("restart", "restart");
+      receiveStop();
+      checkStop();
+      recordStop("restart", List.of("restart"));
       return false;
     }
+    checkCommitted();
+    held.clear();
+    commit = null;
+    isCommitted = false;
     hasRestartedWithStop = isStopPending;
     sent.addAll(followUps);
     entries.clear();
     tries.clear();
     return true;
+  }
+
+  /** Returns the result of a run that the cluster has ended because of the stop. */
+  <O> TestRun.Result<O> stopped(Job job) {
+    return failed(job, stop);
+  }
+
+  <O> TestRun.Result<O> failed(Job job, Throwable error) {
+    if (commit != null && !isCommitted && Reason.decision(error) instanceof GiveUp) {
+      return result(null, new GiveUp("commit_unknown: " + Reason.describe(error)), List.of());
+    }
+    if (canRollBack() && (stop != null || Ending.isHandlersFailure(job, error))) {
+      sent.addAll(held.values());
+      add("rollback", "", Map.of("Error", stop != null ? stopReason : Reason.describe(error)));
+    }
+    return result(null, error, List.of());
   }
 
   <O> TestRun.Result<O> result(O result, Throwable error, List<Outgoing> followUps) {
@@ -127,12 +199,56 @@ final class Rehearsal implements Host {
         Optional.ofNullable(error),
         List.copyOf(progress),
         Stream.concat(sent.stream(), followUps.stream()).map(TestRun.Sent::of).toList(),
-        entries.stream().map(Fields::of).map(StepEntry::of).toList(),
+        entries.stream()
+            .map(Fields::of)
+            .map(StepEntry::of)
+            .filter(entry -> !isCommitted || !entry.kind().equals("compensation"))
+            .toList(),
         children.stream().map(TestRun.Sent::of).toList());
   }
 
-  private void recordStop(String kind, String name) {
-    add("stop", name, Map.of("Ends", kind, "Value", stopReason));
+  /** Saves the options of a step or call. Returns null, or how the run must end instead. */
+  private Flow.End hold(Job job, String name, RollbackOptions options) {
+    if (name.equals(commit) || held.containsKey(name)) {
+      return null;
+    }
+    if (commit != null || job.diedIn().isPresent()) {
+      String place = commit != null ? "after the commit \"" + commit + "\"" : "in a dead letter";
+      return Flow.End.invalid("\"" + name + "\" cannot have onRollback or commit " + place);
+    }
+    if (stop != null) {
+      return Flow.End.ROLLBACK;
+    }
+    Outgoing next = options.compensation;
+    if (next != null) {
+      held.put(name, next);
+      add("compensation", name, Map.of("Queue", next.queue.name(), "Value", next.body));
+    }
+    if (options.commits) {
+      commit = name;
+      add("commit", name, Map.of());
+    }
+    return null;
+  }
+
+  private boolean canRollBack() {
+    return !held.isEmpty() && commit == null;
+  }
+
+  private void receiveStop() {
+    isStopPending = true;
+    stop = new Stopped(stopAt, stopReason, List.of());
+  }
+
+  private void checkStop() {
+    if (stop != null && canRollBack()) {
+      throw stop;
+    }
+  }
+
+  private void recordStop(String kind, List<String> names) {
+    List<String> others = names.subList(1, names.size());
+    add("stop", names.get(0), Map.of("Ends", kind, "Value", stopReason, "OtherNames", others));
     stopAt = null;
     isStopPending = false;
   }
@@ -141,11 +257,14 @@ final class Rehearsal implements Host {
     for (int i = 0; i < signals.size(); i++) {
       if (names.contains(signals.get(i).name())) {
         Job.Signal<Object> signal = signals.remove(i);
+        if (TestRun.TIMEOUT.equals(signal.value())) {
+          break;
+        }
         add("signal", signal.name(), value(values, signal.value()));
         return;
       }
     }
-    add("timeout", names.get(0), Map.of());
+    add("timeout", names.get(0), Map.of("OtherNames", names.subList(1, names.size())));
   }
 
   private void endCall(String name, List<Outgoing> called, boolean hasTimeout) {
@@ -179,7 +298,11 @@ final class Rehearsal implements Host {
         end.putAll(value(queue.results, given.get(i)));
       }
       add("child", name, end);
+      if (name.equals(commit) && end.containsKey("Error")) {
+        throw new GiveUp(new ChildFailed(name, i, ids.get(i), (String) end.get("Error"), ""));
+      }
     }
+    isCommitted |= name.equals(commit);
   }
 
   private static Map<String, Object> value(Format<?> format, Object value) {
@@ -190,5 +313,8 @@ final class Rehearsal implements Host {
     var entry = new HashMap<>(fields);
     entry.putAll(Map.of("Kind", kind, "Name", name, "Time", Instant.now().toString()));
     entries.add(entry);
+    if (!kind.equals("compensation") && !kind.equals("commit")) {
+      hasNewEntries = true;
+    }
   }
 }

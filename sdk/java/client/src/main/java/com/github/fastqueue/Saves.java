@@ -1,5 +1,6 @@
 package com.github.fastqueue;
 
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -54,7 +55,19 @@ final class Saves implements Host {
   @Override
   public Flow.End save(
       Job job, Map<String, Object> step, List<Outgoing> sends, boolean isUnexpected) {
-    return sends.isEmpty() ? write(job, "Step", step, isUnexpected) : saveAndSend(job, step, sends);
+    if (sends.isEmpty()) {
+      return write(job, "Step", step, isUnexpected);
+    }
+    return saveWithJobs(job, step, Map.of("Step", step, "Send", FollowUps.entries(sends)), sends);
+  }
+
+  @Override
+  public Flow.End saveOptions(Job job, Map<String, Object> counter, RollbackOptions options) {
+    var fields = new LinkedHashMap<>(counter);
+    options.addTo(fields);
+    return options.compensation == null
+        ? write(job, "Try", fields, false)
+        : saveWithJobs(job, fields, Map.of("Try", fields), List.of(options.compensation));
   }
 
   @Override
@@ -98,8 +111,10 @@ final class Saves implements Host {
     return outcome(job, step, error);
   }
 
-  private Flow.End saveAndSend(Job job, Map<String, Object> step, List<Outgoing> sends) {
-    var fields = Map.<String, Object>of("Step", step, "Send", FollowUps.entries(sends));
+  /** Saves a step with its sends, or a try with its compensation. */
+  private Flow.End saveWithJobs(
+      Job job, Map<String, Object> step, Map<String, Object> fields, List<Outgoing> sends) {
+    boolean isTry = fields.containsKey("Try");
     var save = new Ending("RenewLease", fields, FollowUps.queues(sends), false, null);
     String what = "step \"" + step.get("Name") + "\"";
     FastQueueException error = request(job, fields);
@@ -107,7 +122,8 @@ final class Saves implements Host {
       job.pauses.begin();
       slots.lendSharedSlot(job);
       try {
-        error = repeat(job, save, new SendRetries(job, save, "finished " + what), error);
+        String reached = (isTry ? "reached " : "finished ") + what;
+        error = repeat(job, save, new SendRetries(job, save, reached), error);
       } finally {
         slots.reclaimSharedSlot(job, () -> pause(Shift.TICK));
         job.pauses.end();
@@ -115,6 +131,7 @@ final class Saves implements Host {
     }
     if (error == null
         || error.isInDoubt()
+        || error.is("job_stopped")
         || error.is("invalid_step")
         || Receipts.isJobGone(error)) {
       return outcome(job, step, error);
@@ -123,9 +140,10 @@ final class Saves implements Host {
     if (rejection.canPass() && job.cancellation.cause() != null) {
       return Flow.End.of(new JobCancelled(job.cancellation.cause()));
     }
-    String reason = error.code + ": a job that " + what + " sends was rejected by ";
+    String rejected = isTry ? "onRollback of " + what : "a job that " + what + " sends";
+    String reason = error.code + ": " + rejected + " was rejected by ";
     return rejection.isFinal()
-        ? Flow.End.of(new GiveUp(reason + rejection.obstacle()))
+        ? Flow.End.of(new GiveUp(reason + rejection.obstacle()).fromLibrary())
         : outcome(job, step, error);
   }
 
@@ -159,11 +177,19 @@ final class Saves implements Host {
   }
 
   private Flow.End outcome(Job job, Map<String, Object> step, FastQueueException error) {
+    if (job.mustRollBack) {
+      job.flow().end(Flow.End.ROLLBACK);
+    }
     if (error == null) {
       return null;
     }
+    if (error.is("job_stopped")) {
+      return Flow.End.ROLLBACK;
+    }
+    boolean hasOptions = step.containsKey("OnRollback") || step.containsKey("Commit");
+    String problem = hasOptions ? "cannot begin: " : "was not saved: ";
     String reason =
-        "step \"" + step.get("Name") + "\" was not saved: " + Text.cut(error.getMessage(), 300);
+        "step \"" + step.get("Name") + "\" " + problem + Text.cut(error.getMessage(), 300);
     if (Receipts.isGone(error)) {
       slots.loseJob(job, reason);
       return Flow.End.of(new JobCancelled(JobCancelled.LEASE_LOST));

@@ -191,7 +191,7 @@ final class Slots {
   }
 
   /** Takes jobs whose leases have begun at a time. Returns false if they are too old to begin. */
-  boolean deliver(List<Fields> messages, double leased, int maxAttempts, StepRules rules) {
+  boolean deliver(List<Fields> messages, double leased, int maxAttempts, Delivery delivery) {
     saves.maxAttempts = maxAttempts;
     double now = Clock.now();
     double renewAt = leased + options.visibility / 2.0;
@@ -199,7 +199,8 @@ final class Slots {
         messages.stream()
             .map(
                 message ->
-                    new Lease(new Job(handling.queue, message, saves, rules), now, leased, renewAt))
+                    new Lease(
+                        new Job(handling.queue, message, saves, delivery), now, leased, renewAt))
             .toList();
     synchronized (GATE) {
       held += leases.size();

@@ -21,6 +21,7 @@ final class Step<T> {
   private final Format<T> format;
   private final int attempts;
   private final Duration timeout;
+  private final RollbackOptions rollback;
   private final StepTimer timer;
   private final Tries tries;
   private final Map<String, Object> fields = new LinkedHashMap<>();
@@ -36,6 +37,7 @@ final class Step<T> {
     this.format = format;
     this.attempts = options.attempts;
     this.timeout = options.timeout;
+    this.rollback = options.rollback;
     this.timer = new StepTimer(job, name);
     this.tries = flow.tries(name, attempts);
   }
@@ -107,7 +109,7 @@ final class Step<T> {
         }
         flow.remove(this, isSaved ? name : null, fields.containsKey("Error"));
       }
-      if (!isSaved) {
+      if (!isSaved || flow.rollsBack()) {
         throw flow.leave(null);
       }
       fields.put("Kind", "step");
@@ -125,7 +127,9 @@ final class Step<T> {
   /** The next run gets a new failure. An older one is a GiveUp, or the runs might never end. */
   private Throwable insteadOfRestart() {
     String reason = "step \"" + name + "\" has failed beside job.restart: " + fields.get("Error");
-    return Reason.decision(lastFailure) instanceof GiveUp ? new GiveUp(reason) : lastFailure;
+    return Reason.decision(lastFailure) instanceof GiveUp
+        ? new GiveUp(reason).fromLibrary()
+        : lastFailure;
   }
 
   private Fields enter() {
@@ -136,15 +140,18 @@ final class Step<T> {
             "attempts of step \"" + name + "\" must not be negative, but is " + attempts);
       }
       flow.checkTimeout("step", name, timeout);
-      flow.checkRoom("step", name, 1);
+      rollback.prepare(flow, "step", name);
+      int records = 1 + flow.rollback.missing(name, rollback);
+      flow.checkRoom("step", name, records);
       job.host.checkAttempts(job, name, attempts);
-      flow.add(this);
+      flow.add(this, records);
     }
     return saved;
   }
 
   /** Returns null if the step is saved. */
   private Flow.End runAndSave(Callable<T> function) {
+    job.host.reached(job, name);
     Flow.End end = interruption();
     if (end != null) {
       return end;
@@ -152,9 +159,9 @@ final class Step<T> {
     fields.put("Name", name);
     String earlier = tries.earlierFailure();
     if (earlier != null) {
-      return saveFailure(new GiveUp(earlier));
+      return saveFailure(new GiveUp(earlier).fromLibrary());
     }
-    end = tries.needsCounter() ? countTry() : null;
+    end = tries.needsCounter() || rollback.isUsed() ? countTry() : null;
     if (end != null) {
       return end;
     }
@@ -169,6 +176,9 @@ final class Step<T> {
 
   /** Returns why no step may begin now, or null. */
   private Flow.End interruption() {
+    if (flow.rollsBack()) {
+      return Flow.End.ROLLBACK;
+    }
     if (job.cancellation.cause() != null) {
       return Flow.End.of(new JobCancelled(job.cancellation.cause()));
     }
@@ -177,8 +187,9 @@ final class Step<T> {
 
   /** Returns null if the try is counted, and can still begin after that write. */
   private Flow.End countTry() {
-    Flow.End end = tries.begin();
+    Flow.End end = tries.begin(rollback);
     if (end == null) {
+      flow.rollback.add(name, rollback);
       end = interruption();
     }
     return end == null ? null : withoutTry(end);
@@ -293,6 +304,9 @@ final class Step<T> {
     String reason = Reason.shortened(Reason.describe(error));
     fields.put("Error", reason);
     lastFailure = error;
+    if (rollback.commits || name.equals(flow.rollback.commit)) {
+      return failCommit(error, reason);
+    }
     boolean mayBeFromStop = Reason.decision(error) == null;
     boolean mustWait = !flow.tryTurn(this);
     boolean keepsFailure = mustWait && job.rules.hasLevel4();
@@ -306,6 +320,24 @@ final class Step<T> {
             ? keepAndSave(reason, mayBeFromStop)
             : job.host.save(job, fields, List.of(), mayBeFromStop);
     return Flow.End.STOPPED.equals(end) ? withoutTry(end) : end;
+  }
+
+  /** Only the user's GiveUp says that a commit has had no effect. No handler may catch the rest. */
+  private Flow.End failCommit(Throwable error, String reason) {
+    Log.error(job + ": step " + name + " has failed its last attempt", error);
+    if (!GiveUp.isFromUser(error)) {
+      return Flow.End.of(new GiveUp(reason).fromLibrary());
+    }
+    Flow.End end = awaitTurn(false);
+    if (end != null) {
+      return withoutTry(end); // a try without an effect is safe to repeat
+    }
+    fields.put("NoEffect", true);
+    end = job.host.save(job, fields, List.of(), false);
+    if (end == null) {
+      flow.rollback.commit = null;
+    }
+    return end;
   }
 
   private Flow.End keepAndSave(String reason, boolean mayBeFromStop) {

@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 public final class StepOptions {
   int attempts;
   Duration timeout;
+  final RollbackOptions rollback = new RollbackOptions();
 
   StepOptions(Consumer<StepOptions> given) {
     given.accept(this);
@@ -26,6 +27,32 @@ public final class StepOptions {
    */
   public StepOptions timeout(Duration timeout) {
     this.timeout = timeout;
+    return this;
+  }
+
+  /**
+   * Saves a compensation before the first try: a job that the cluster sends if this job rolls back.
+   * A stop causes that, and so does an uncaught {@link FlowFailure} or {@link GiveUp}. <b>The job
+   * must reach a {@link #commit} before it returns,</b> and its queue needs the setting workflow.
+   */
+  public <I> StepOptions onRollback(JobQueue<I, ?> to, I data) {
+    return onRollback(to, data, o -> {});
+  }
+
+  /** Saves a compensation with any options except {@code key}, {@code ifExists} and {@code set}. */
+  public <I> StepOptions onRollback(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
+    rollback.onRollback = () -> to.outgoing(data, options).to(to);
+    return this;
+  }
+
+  /**
+   * Marks the step that cannot be undone. From its first try, nothing rolls back, and its success
+   * drops the compensations. <b>Throw {@link GiveUp} only if no try has had an effect,</b> because
+   * the job can then roll back again. Any other last failure makes the job dead with
+   * "commit_unknown".
+   */
+  public StepOptions commit() {
+    rollback.commits = true;
     return this;
   }
 }

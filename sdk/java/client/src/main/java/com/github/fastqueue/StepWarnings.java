@@ -51,6 +51,44 @@ final class StepWarnings {
     warn(job, "unsent", what, what + text);
   }
 
+  static void droppedFollowUps(Job job) {
+    if (job.usedFlow() != null && !job.followUps.list().isEmpty()) {
+      String text =
+          "the follow-up jobs of job.send are dropped, because the job is not done."
+              + " To undo a step, give it onRollback, or call job.send inside a step";
+      warn(job, "dropped", "", text);
+    }
+  }
+
+  static void unreadStop(Job job, String name, String what, boolean moves) {
+    String text = "the job was stopped at \"%s\", which this run has not reached. The new %s %s";
+    String effect = moves ? "throws the stop instead" : "begins despite the stop";
+    warn(job, "unread stop", name + " " + moves, text.formatted(name, what, effect));
+  }
+
+  static void stopWithoutCleanUp(Job job, String what) {
+    String text =
+        " begins despite the stop, because the handler has run no clean-up for it."
+            + " With onRollback, a stop does not depend on the handler's waits";
+    warn(job, "no clean-up", what, what + text);
+  }
+
+  /** Warns of the stops and timeouts that a finished job has never seen. */
+  static void checkUnreadEnds(Job job) {
+    for (Fields end : job.flow().waits.unreadEnds()) {
+      String kind = end.text("Kind");
+      if (kind.equals("timeout") || (kind.equals("stop") && job.flow().stopped == null)) {
+        String text =
+            "the job is done, but has not read its %s at \"%s\". Was that wait renamed or removed?";
+        warn(
+            job,
+            "unread end",
+            kind + " " + end.text("Name"),
+            text.formatted(kind, end.text("Name")));
+      }
+    }
+  }
+
   static void sendBesideStep(Job job) {
     String text =
         "a step runs, but job.send is in another thread, so it is not saved with that step."

@@ -42,7 +42,7 @@ public final class TestRun<I, O> {
    *     check it
    * @param progress each text that it has reported
    * @param followUps the jobs of {@link Job#send}. After an error, only those of saved steps and
-   *     restarts remain
+   *     restarts remain. A rollback adds the compensations
    * @param steps the entries of its steps, waits and calls since the last restart
    * @param children the jobs that its calls have sent
    */
@@ -52,9 +52,21 @@ public final class TestRun<I, O> {
       List<String> progress,
       List<Sent> followUps,
       List<StepEntry> steps,
-      List<Sent> children) {}
+      List<Sent> children) {
+    /** Reports whether the job has rolled back. {@link #error} then has the cause. */
+    public boolean rolledBack() {
+      return steps.stream().anyMatch(StepEntry::isRollback);
+    }
 
-  /** Stands for a child that reaches the timeout of its call, in {@link #children}. */
+    /** Returns the compensations that neither a rollback has sent nor a commit has dropped. */
+    public List<StepEntry> heldCompensations() {
+      return rolledBack()
+          ? List.of()
+          : steps.stream().filter(entry -> entry.kind().equals("compensation")).toList();
+    }
+  }
+
+  /** Stands for the timeout of a child in {@link #children}, or of a wait in {@link #signal}. */
   public static final Object TIMEOUT = new Object();
 
   private final JobQueue<I, O> queue;
@@ -69,6 +81,7 @@ public final class TestRun<I, O> {
   private String topic;
   private String stopAt;
   private String stopReason;
+  private boolean stopsAtStep;
   private int maxRestarts = 100;
 
   private TestRun(JobQueue<I, O> queue, Handler<I, O> handler) {
@@ -117,7 +130,7 @@ public final class TestRun<I, O> {
     return this;
   }
 
-  /** Adds a signal. A wait without one times out. */
+  /** Adds a signal. A wait times out if it gets none, or the value {@link #TIMEOUT}. */
   public TestRun<I, O> signal(String name, Object value) {
     signals.add(new Job.Signal<>(name, value));
     return this;
@@ -131,11 +144,20 @@ public final class TestRun<I, O> {
 
   /**
    * Stops the job when it first reaches a wait or call, or "restart". If that is not stoppable, a
-   * later one throws {@link Stopped}. The reason can be null.
+   * later one throws {@link Stopped}. A job that holds compensations rolls back instead. The reason
+   * can be null.
    */
   public TestRun<I, O> stopAt(String name, String reason) {
     stopAt = name;
     stopReason = reason;
+    stopsAtStep = false;
+    return this;
+  }
+
+  /** Like {@link #stopAt}, but the stop arrives just before a step. */
+  public TestRun<I, O> stopBefore(String step, String reason) {
+    stopAt(step, reason);
+    stopsAtStep = true;
     return this;
   }
 
@@ -150,14 +172,16 @@ public final class TestRun<I, O> {
     var handling = new Handling<>(queue, handler, middleware, List.of());
     var host = new Rehearsal(isLast ? 1 : 0, queue.client.settings.codec, signals, children);
     Outgoing sent = queue.outgoing(data, options);
-    host.stopAt(stopAt, stopReason);
+    host.stopAt(stopAt, stopReason, stopsAtStep);
     int restarts = 0;
     for (int attempt = failures.size() + 1; ; attempt = 1) {
-      var job =
-          new Job(queue, message(sent, attempt, restarts > 0, host), host, StepRules.STANDARD);
+      var job = new Job(queue, message(sent, attempt, restarts, host), host, StepRules.STANDARD);
       try {
         Ending ending = handling.attempt(job);
         Fields request = Fields.of(ending.fields());
+        if (ending.equals(Ending.STOPPED)) {
+          return host.stopped(job);
+        }
         if (ending.isRestart()) {
           if (diedIn != null) {
             throw new GiveUp("invalid_step: a dead letter cannot restart");
@@ -172,20 +196,21 @@ public final class TestRun<I, O> {
             sent = new Outgoing(request.part("Restart").orElseThrow().text("MessageBody"), options);
           }
         } else if (ending.waitName() != null) {
-          host.endWait(request, job.usedFlow().called);
+          host.endWait(request, job.usedFlow());
         } else if (!host.hasNewEntries()) {
+          host.checkCommitted();
           return host.result(
               queue.results.decodeStored((String) ending.fields().getOrDefault("Result", "")),
               null,
               job.followUps.list());
         }
       } catch (Exception | JobCancelled e) {
-        return host.result(null, e, List.of());
+        return host.failed(job, e);
       }
     }
   }
 
-  private Fields message(Outgoing sent, int attempt, boolean hasRestarted, Rehearsal host) {
+  private Fields message(Outgoing sent, int attempt, int restarts, Rehearsal host) {
     var system =
         new HashMap<String, Object>(
             Map.of(
@@ -208,9 +233,10 @@ public final class TestRun<I, O> {
                 "SystemAttributes",
                 system,
                 "Failures",
-                hasRestarted ? List.of() : failures,
+                restarts > 0 ? List.of() : failures,
                 "Steps",
                 host.beginRun()));
+    message.put("Restarts", restarts);
     message.put("Tries", host.tries());
     message.put("Uncounted", attempt > 1); // the given failures count for the first step
     message.put("Attributes", sent.fields().get("MessageAttributes"));

@@ -53,9 +53,15 @@ final class Tries {
     return attempts > 0 && job.rules.hasLevel4();
   }
 
-  Flow.End begin() {
+  Flow.End begin(RollbackOptions options) {
+    if (!needsCounter()) {
+      return job.host.saveOptions(job, Map.of("Name", name), options);
+    }
     count++;
-    Flow.End end = writeCount();
+    Flow.End end =
+        options.isUsed()
+            ? job.host.saveOptions(job, Map.of("Name", name, "Count", count), options)
+            : writeCount();
     canTakeBack = end == null;
     return end;
   }

@@ -6,15 +6,16 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
-/** The records that have ended waits, and that a run has not taken. The flow's lock guards them. */
+/** The records that have ended waits, and that a run has not taken. Threads can share them. */
 final class WaitRecords {
   private final List<Fields> entries;
 
-  // Both hold indexes of entries: signals by name, and the others by kind and name of their wait.
+  // Both hold indexes of entries: the signals by name, and the sleeps, timeouts and stops.
   private final Map<String, Deque<Integer>> signals = new HashMap<>();
-  private final Map<String, Deque<Integer>> ends = new HashMap<>();
+  private final Deque<Integer> ends = new ArrayDeque<>();
 
   WaitRecords(List<Fields> entries) {
     this.entries = entries;
@@ -25,10 +26,8 @@ final class WaitRecords {
       }
       String name = entry.text("Name");
       switch (entry.text("Kind")) {
-        case "signal" -> indexes(signals, name).add(i);
-        case "sleep" -> indexes(ends, "sleep " + name).add(i);
-        case "timeout" -> indexes(ends, "signal " + name).add(i);
-        case "stop" -> indexes(ends, entry.text("Ends") + " " + name).add(i);
+        case "signal" -> signals.computeIfAbsent(name, unused -> new ArrayDeque<>()).add(i);
+        case "sleep", "timeout", "stop" -> ends.add(i);
         default -> {}
       }
     }
@@ -39,23 +38,50 @@ final class WaitRecords {
     return entry.text("Kind").equals("signal") && entry.has("Sent");
   }
 
-  /** Returns the oldest record that ends a wait, or null. Only signals count for later names. */
-  Fields take(String kind, List<String> names) {
+  /** Returns all names of a wait, or of the record of its end. */
+  static List<String> names(Fields wait) {
+    return Stream.concat(Stream.of(wait.text("Name")), wait.texts("OtherNames").stream()).toList();
+  }
+
+  /** Returns the oldest record that ends a wait, or null. */
+  synchronized Fields take(String kind, List<String> names) {
     Stream<Deque<Integer>> awaited =
         kind.equals("signal") ? names.stream().map(signals::get) : Stream.empty();
-    return Stream.concat(awaited, Stream.ofNullable(ends.get(kind + " " + names.get(0))))
-        .filter(left -> left != null && !left.isEmpty())
-        .min(Comparator.comparing(Deque::element))
-        .map(left -> entries.get(left.remove()))
-        .orElse(null);
+    Deque<Integer> oldest =
+        awaited
+            .filter(left -> left != null && !left.isEmpty())
+            .min(Comparator.comparing(Deque::element))
+            .orElse(null);
+    for (Integer index : ends) {
+      if (oldest != null && oldest.element() < index) {
+        break;
+      }
+      if (isEndOf(entries.get(index), kind, names)) {
+        ends.remove(index);
+        return entries.get(index);
+      }
+    }
+    return oldest == null ? null : entries.get(oldest.remove());
+  }
+
+  /** Returns the sleeps, timeouts and stops that no wait has taken, oldest first. */
+  synchronized List<Fields> unreadEnds() {
+    return ends.stream().map(entries::get).toList();
   }
 
   /** Returns the positions of the signals that no wait has taken, from 1. */
-  List<Integer> unreadSignals() {
+  synchronized List<Integer> unreadSignals() {
     return signals.values().stream().flatMap(Deque::stream).map(i -> i + 1).sorted().toList();
   }
 
-  private static Deque<Integer> indexes(Map<String, Deque<Integer>> all, String key) {
-    return all.computeIfAbsent(key, unused -> new ArrayDeque<>());
+  private static boolean isEndOf(Fields end, String kind, List<String> names) {
+    String ended =
+        switch (end.text("Kind")) {
+          case "stop" -> end.text("Ends");
+          case "timeout" -> "signal";
+          default -> "sleep";
+        };
+    boolean hasSameNames = names.size() > 1 && Set.copyOf(names).equals(Set.copyOf(names(end)));
+    return ended.equals(kind) && (end.text("Name").equals(names.get(0)) || hasSameNames);
   }
 }

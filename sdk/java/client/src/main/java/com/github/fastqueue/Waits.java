@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 
 /** The waits and restarts of a job. Each finds the entry of its end, or ends the run. */
 final class Waits {
@@ -53,7 +54,7 @@ final class Waits {
     return flow.locked(
         () -> {
           flow.enter("restart", "restart");
-          take(flow, "restart", List.of("restart"));
+          take(flow, "restart", List.of("restart"), List::of);
           flow.requireLevel4("job.restart");
           var restart = new LinkedHashMap<String, Object>();
           restart.put("MessageBody", payload(flow, data));
@@ -62,21 +63,16 @@ final class Waits {
           if (!flow.called.isEmpty()) {
             restart.put("Send", FollowUps.entries(flow.called));
           }
+          List<String> sends = FollowUps.queues(flow.called);
           return endRun(
-              flow, Map.of("Restart", restart), FollowUps.queues(flow.called), "job.restart");
+              flow,
+              new Ending("ReturnMessage", Map.of("Restart", restart), sends, false, "job.restart"));
         });
   }
 
-  /** Returns the positions of the signals that no wait of a finished run has taken, from 1. */
-  static List<Integer> unreadSignals(Job job) {
-    Flow flow = job.usedFlow();
-    return flow == null
-        ? new WaitRecords(job.message.list("Steps")).unreadSignals()
-        : flow.locked(flow.waits::unreadSignals);
-  }
-
   /** Returns the next entry that has ended a wait, or null. Throws a stop. Needs the lock. */
-  static Fields take(Flow flow, String kind, List<String> names) {
+  static Fields take(
+      Flow flow, String kind, List<String> names, Supplier<List<ChildResult<?>>> resultsAtStop) {
     Fields end = flow.waits.take(kind, names);
     if (end == null) {
       return null;
@@ -88,12 +84,17 @@ final class Waits {
     if (flow.awaitOthers()) {
       throw flow.leave(null);
     }
-    flow.stopped = new Stopped(end.text("Name"), end.text("Value"));
+    flow.stopped = new Stopped(end.text("Name"), end.text("Value"), resultsAtStop.get());
     throw flow.stopped;
   }
 
   /** Ends the run with a wait or a call, whose delay can be null. Needs the lock. */
-  static Error begin(Flow flow, Map<String, Object> wait, Duration delay, boolean isStoppable) {
+  static Error begin(
+      Flow flow,
+      Map<String, Object> wait,
+      List<String> signalNames,
+      Duration delay,
+      boolean isStoppable) {
     List<String> sends = wait.get("Queue") instanceof String queue ? List.of(queue) : List.of();
     String what = (sends.isEmpty() ? "wait" : "call") + " \"" + wait.get("Name") + "\"";
     if (isStoppable && flow.job.rules.hasLevel4()) {
@@ -103,15 +104,21 @@ final class Waits {
     if (delay != null) {
       fields.put("DelaySeconds", delay.isNegative() ? 0 : Checks.wholeSeconds("delay", delay));
     }
+    var ending = new Ending("ReturnMessage", fields, sends, false, what);
+    boolean isRetriedCall =
+        !sends.isEmpty() && flow.recordedCall((String) wait.get("Name")) != null;
+    if (isStoppable && !isRetriedCall) {
+      flow.movedStop.check(ending, signalNames);
+    }
     if (!flow.job.followUps.list().isEmpty()) {
       StepWarnings.unsentFollowUps(flow.job, what);
     }
-    return endRun(flow, fields, sends, what);
+    return endRun(flow, ending);
   }
 
   private static Fields await(
       Flow flow, String kind, List<String> names, Duration delay, WaitOptions options) {
-    Fields end = take(flow, kind, names);
+    Fields end = take(flow, kind, names, List::of);
     if (end != null) {
       return end;
     }
@@ -124,7 +131,7 @@ final class Waits {
     if (names.size() > 1) {
       wait.put("OtherNames", names.subList(1, names.size()));
     }
-    throw begin(flow, wait, delay, options.isStoppable);
+    throw begin(flow, wait, kind.equals("signal") ? names : List.of(), delay, options.isStoppable);
   }
 
   private static <T> T value(Flow flow, Fields end, Format<T> format) {
@@ -151,10 +158,8 @@ final class Waits {
     }
   }
 
-  private static Error endRun(
-      Flow flow, Map<String, Object> fields, List<String> sends, String what) {
-    flow.waitExit =
-        flow.leave(new Flow.End(new Ending("ReturnMessage", fields, sends, false, what), null));
+  private static Error endRun(Flow flow, Ending ending) {
+    flow.waitExit = flow.leave(new Flow.End(ending, null));
     return flow.waitExit;
   }
 }

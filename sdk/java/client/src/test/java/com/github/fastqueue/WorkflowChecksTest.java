@@ -44,6 +44,27 @@ class WorkflowChecksTest extends WorkflowFixture {
         "too old");
   }
 
+  @Test
+  void rollbackOptionsAwaitTheUpgrade() throws Exception {
+    var delay = Map.of("DelaySeconds", 60);
+    assertEquals(delay, inOldCluster(job -> step(job, "a", o -> o.onRollback(mails, "a"))));
+    assertEquals(
+        delay, inOldCluster(job -> job.callMany("a", mails, List.of("a"), c -> c.commit())));
+    assertEquals(List.of(), events);
+  }
+
+  @Test
+  void turnIdPeeksIfTheDeliveryLacksTheRestarts() throws Exception {
+    var sent =
+        run(
+            (text, job) ->
+                text.equals("a") ? job.restart("b") : job.waitFor("end", String.class, DAY));
+    untilWaiting(sent, "end");
+    var level4 = new Delivery(StepRules.STANDARD, false, 0);
+    var job = new Job(jobs, Fields.of(Map.of("MessageId", sent.id())), null, level4);
+    assertEquals(sent.id() + "-1", job.turnId());
+  }
+
   private void assertInvalid(String text, Consumer<Job> work) {
     var result = TestRun.of(jobs, Handler.of((data, job) -> work.accept(job))).run("a");
     assertContains(result.error().orElseThrow().getMessage(), "invalid_step:", text);

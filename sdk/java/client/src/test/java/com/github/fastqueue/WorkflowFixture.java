@@ -6,6 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -63,5 +64,21 @@ abstract class WorkflowFixture {
 
   static List<Object> followUps(TestRun.Result<?> result) {
     return result.followUps().stream().map(TestRun.Sent::data).toList();
+  }
+
+  /** Runs a step whose only effect is an event. */
+  void step(Job job, String name, Consumer<StepOptions> options) {
+    job.step(name, () -> events.add(name), options);
+  }
+
+  static JobStatus endOf(JobHandle<?> job) throws InterruptedException {
+    until("the job has ended", () -> job.status().hasEnded());
+    return job.status();
+  }
+
+  static Job.Action throwing(Exception error) {
+    return () -> {
+      throw error;
+    };
   }
 }

@@ -1,0 +1,53 @@
+package com.github.fastqueue;
+
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/** The options onRollback and commit of one step or call. */
+final class RollbackOptions {
+  Supplier<Outgoing> onRollback;
+  boolean commits;
+
+  /** The job of onRollback after {@link #prepare}, or null. A replay never encodes it. */
+  Outgoing compensation;
+
+  boolean isUsed() {
+    return commits || onRollback != null;
+  }
+
+  /** Checks the options before a step or call has any effect. Needs the lock of the flow. */
+  void prepare(Flow flow, String noun, String name) {
+    if (isUsed() && !flow.job.delivery.hasLevel5()) {
+      throw flow.awaitUpgrade("onRollback and commit");
+    }
+    if (onRollback == null) {
+      return;
+    }
+    try {
+      compensation = onRollback.get();
+      compensation.queue.payloads.decode(compensation.body);
+      Checks.range(
+          "The size of its payload", Text.size(compensation.body), 1, Ending.MAX_VALUE_BYTES);
+      if (Stream.of("MessageDeduplicationId", "IfExists", "Set")
+          .anyMatch(option -> compensation.option(option) != null)) {
+        throw Errors.invalid("A compensation takes no key, ifExists or set.");
+      }
+    } catch (FastQueueException e) {
+      throw flow.reject(
+          "onRollback of %s \"%s\" is invalid: %s".formatted(noun, name, e.getMessage()));
+    }
+    flow.job.settings.tracing.inject(List.of(compensation));
+  }
+
+  /** Adds the options to the fields of a try or a call. */
+  void addTo(Map<String, Object> fields) {
+    if (compensation != null) {
+      fields.put("OnRollback", FollowUps.entries(List.of(compensation)).get(0));
+    }
+    if (commits) {
+      fields.put("Commit", true);
+    }
+  }
+}

@@ -1,0 +1,32 @@
+package com.github.fastqueue;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** What a run knows about the compensations and the commit of its job. Threads can share it. */
+final class RollbackRecords {
+  /** The names of the steps and calls that have saved a compensation. */
+  final Set<String> compensated = ConcurrentHashMap.newKeySet();
+
+  /** The name of the commit that has begun, and has not given up, or null. */
+  volatile String commit;
+
+  /** Returns how many records the options of a step or call add to the job. */
+  int missing(String name, RollbackOptions options) {
+    int compensations = options.onRollback != null && !compensated.contains(name) ? 1 : 0;
+    return compensations + (options.commits && !name.equals(commit) ? 1 : 0);
+  }
+
+  void add(String name, RollbackOptions options) {
+    if (options.onRollback != null) {
+      compensated.add(name);
+    }
+    if (options.commits) {
+      commit = name;
+    }
+  }
+
+  boolean canRollBack() {
+    return !compensated.isEmpty() && commit == null;
+  }
+}
