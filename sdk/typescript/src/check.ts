@@ -1,5 +1,6 @@
 // Checks of arguments, for callers without a type checker.
 
+import { inspect } from "node:util";
 import { invalid } from "./errors.js";
 
 /** Rejects unknown options, because a misspelled one would have no effect. */
@@ -15,6 +16,11 @@ export function checkNumber(name: string, value: number, least: number, most: nu
     throw invalid(`${name} must be a number from ${least} to ${most}, but is ${String(value)}.`);
   }
   return value;
+}
+
+export function checkSwitch(name: string, value: boolean | undefined): boolean {
+  if (value == null || typeof value === "boolean") return value ?? false;
+  throw invalid(`${name} must be true or false, but is ${inspect(value, { depth: 0 })}.`);
 }
 
 export function checkText(name: string, value: unknown): string {

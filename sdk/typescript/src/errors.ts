@@ -77,16 +77,19 @@ export class JobFailedError extends FastQueueError {
   constructor(
     id: string,
     readonly state: "dead" | "cancelled" | "expired",
-    /** The error of the last failed attempt, or "". */
+    /** The error of the last failed attempt, the cause of a rollback, or "". */
     readonly reason: string,
     /** The ID of the newer job, if `ifExists` has cancelled this one. */
     readonly replacedBy?: string,
+    /** The job is cancelled, and its compensations were sent. */
+    readonly rolledBack?: boolean,
   ) {
+    const why = reason && (state === "dead" || rolledBack) ? `: ${reason}` : ".";
     super({
       code: "job_failed",
       detail: replacedBy
         ? `Job ${id} was replaced by the newer job ${replacedBy}. Wait for queue.job(error.replacedBy).`
-        : `Job ${id} is ${state}${state === "dead" && reason ? `: ${reason}` : "."}`,
+        : `Job ${id} is ${state}${rolledBack ? ", and was rolled back" : ""}${why}`,
     });
   }
 }

@@ -1,7 +1,7 @@
 export { App } from "./app/app.js";
 export { type Dead, deadOf } from "./app/dead.js";
 export type { AppJob, AppTopic } from "./app/declared.js";
-export type { AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
+export type { AppCheckOptions, AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./app/options.js";
 export { BatchError } from "./batch.js";
 export { Client } from "./client.js";
 export {
@@ -17,8 +17,8 @@ export {
   UpgradeError,
   WaitTimeoutError,
 } from "./errors.js";
-export { GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "./job.js";
-export { JobHandle, type JobState, type JobStatus } from "./job-handle.js";
+export { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "./job.js";
+export { type CancelOptions, JobHandle, type JobState, type JobStatus } from "./job-handle.js";
 export { JobSet, type SetCounts, type SetStatus } from "./job-set.js";
 export type { IfExists, Message, SendOptions } from "./message.js";
 export type { Middleware } from "./middleware.js";
@@ -28,7 +28,16 @@ export type { QueueDetails, Subscriber } from "./queue-details.js";
 export type { GivenSettings, QueueSettings, QueueUpdate } from "./queue-settings.js";
 export type { FoundJob } from "./search.js";
 export type { ClientOptions, Logger } from "./settings.js";
-export type { CallManyOptions, CallOptions, ChildOptions, Saved, SignalOptions, StepOptions, StopOptions } from "./steps/step.js";
+export type {
+  CallManyOptions,
+  CallOptions,
+  ChildOptions,
+  RollbackOptions,
+  Saved,
+  SignalOptions,
+  StepOptions,
+  StopOptions,
+} from "./steps/step.js";
 export type { StepEntry } from "./steps/step-entry.js";
 export { ChildFailedError, isFailure, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./steps/step-errors.js";
 export type { Schema } from "./values/codec.js";

@@ -1,4 +1,4 @@
-import { checkIdempotencyKey, checkOptions, checkStepName, checkText } from "./check.js";
+import { checkIdempotencyKey, checkOptions, checkStepName, checkSwitch, checkText } from "./check.js";
 import { FastQueueError, hasCode, invalid, JobFailedError, UpgradeError } from "./errors.js";
 import type { Http } from "./net/http.js";
 import { entriesOf, type StepEntry, type WireEntry } from "./steps/step-entry.js";
@@ -30,12 +30,23 @@ export interface JobStatus {
   waiting?: { kind: "sleep" | "signal" | "call"; name: string; until?: Date; children?: number; open?: number; otherNames?: string[] };
   /** Someone has called `stop`. It is recorded once it has ended a wait, call or restart, which `at` names. */
   stop?: { reason: string; by: string; recorded: boolean; at?: string };
+  /** The job is cancelled, and its compensations were sent. `stop.reason` has the cause. */
+  rolledBack?: boolean;
+  /** How far a job with onRollback or commit has come. `commit` names its step or call. */
+  rollback?: { state: "held" | "committing" | "committed" | "rolled_back"; compensations: number; commit?: string };
   /** How often the job has restarted, if at all. */
   restarts?: number;
   /** The job that has called this one, and the position in that call. */
   parent?: { queue: string; id: string; index: number };
   /** The topic from which the job is a copy. */
   topic?: string;
+}
+
+export interface CancelOptions {
+  /** Deletes even a job that holds compensations, which are then never sent. Default: false. */
+  force?: boolean | undefined;
+  /** The unread sends with `ifExists: "signal"` start a new job. Default: false, so they are dropped. */
+  keepSignals?: boolean | undefined;
 }
 
 /** @internal */
@@ -47,7 +58,9 @@ export interface Peeked {
   Progress?: string;
   Result?: string;
   KeepSeconds?: number;
-  Failures?: { Error: string }[];
+  Failures?: { Error: string; Received: string; Failed: string }[];
+  Sent?: string;
+  Set?: string;
   MessageDeduplicationId?: string;
   MessageGroupId?: string;
   DeadLetterQueueSource?: string;
@@ -59,6 +72,7 @@ export interface Peeked {
   Waiting?: { Kind: "sleep" | "signal" | "call"; Name: string; Children?: number; Open?: number; OtherNames?: string[] };
   Stop?: { Reason?: string; By?: string; Recorded?: boolean };
   Restarts?: number;
+  Rollback?: { State: NonNullable<JobStatus["rollback"]>["state"]; Compensations?: number; Commit?: string };
   Parent?: { Queue: string; MessageId: string; Index: number };
 }
 
@@ -79,6 +93,11 @@ export function statusOf(job: Peeked): JobStatus {
   if (job.Steps) status.steps = entriesOf(job.Steps);
   if (job.Parent) status.parent = { queue: job.Parent.Queue, id: job.Parent.MessageId, index: job.Parent.Index };
   if (job.Restarts) status.restarts = job.Restarts;
+  if (job.Rollback) {
+    const { State: state, Compensations: compensations = 0, Commit: commit } = job.Rollback;
+    status.rollback = { state, compensations, ...(commit && { commit }) };
+    status.rolledBack = state === "rolled_back";
+  }
   if (job.Stop) {
     const { Reason: reason = "", By: by = "", Recorded: recorded = false } = job.Stop;
     status.stop = { reason, by, recorded };
@@ -139,6 +158,9 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const look = async (wait: number, deadline: number, signal?: AbortSignal) => {
       const job = await this.#peek(name, wait, deadline, signal);
       name = { MessageId: job.MessageId }; // the key can be free when the job has ended
+      if (job.Rollback?.State === "rolled_back") {
+        throw new JobFailedError(job.MessageId, "cancelled", job.Stop?.Reason ?? "", undefined, true);
+      }
       if (job.State === "dead" || job.State === "cancelled" || job.State === "expired") {
         throw new JobFailedError(job.MessageId, job.State, job.Failures?.at(-1)?.Error ?? "", job.ReplacedBy);
       }
@@ -151,8 +173,12 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
   }
 
   /** Deletes the job and tells its worker, or returns false if it is finished. This needs the right manage, or send while it has its key. */
-  cancel(): Promise<boolean> {
-    return this.#byIdOrKey((name) => this.#delete(name));
+  async cancel(options: CancelOptions = {}): Promise<boolean> {
+    // As a callback, this method can get an event or an error.
+    if (options?.constructor === Object) checkOptions(options, ["force", "keepSignals"]);
+    const Force = await this.#level5Switch("force", options?.force);
+    const KeepSignals = await this.#level5Switch("keepSignals", options?.keepSignals);
+    return this.#byIdOrKey((name) => this.#delete(name, { Force, KeepSignals }));
   }
 
   /**
@@ -163,16 +189,21 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     options: {
       /** Up to 100 steps or calls of a dead job that run again, whatever has followed them. Default: none. */
       redo?: readonly string[] | undefined;
+      /** Up to 100 calls of a dead job whose children all run again, even the successful ones. Default: none. */
+      redoCalls?: readonly string[] | undefined;
+      /** The job gets the signal of which it has died once more. Default: false, so that signal is dropped. */
+      keepSignals?: boolean | undefined;
     } = {},
   ): Promise<void> {
-    checkOptions(options, ["redo"]);
-    const { redo = [] } = options;
-    if (!Array.isArray(redo) || redo.length > 100) throw invalid('redo must be an array of up to 100 names, such as ["ship"].');
-    const Redo = redo.length > 0 ? redo.map((name) => checkStepName(name)) : undefined;
+    checkOptions(options, ["redo", "redoCalls", "keepSignals"]);
+    const Redo = checkRedo("redo", options.redo);
+    const RedoCalls = checkRedo("redoCalls", options.redoCalls);
+    const KeepSignals = await this.#level5Switch("keepSignals", options.keepSignals);
     const { http, path } = this.#source;
-    if (Redo) await http.requireLevel(4, "redo");
+    if (RedoCalls) await http.requireLevel(5, "redoCalls");
+    else if (Redo) await http.requireLevel(4, "redo");
     else if ("Ended" in this.#name && this.#name.Ended) await http.requireLevel(3, "ended");
-    const body = { Action: "ReturnMessage", ...checked(this.#name), Redo };
+    const body = { Action: "ReturnMessage", ...checked(this.#name), Redo, RedoCalls, KeepSignals };
     const once = { hasIdempotencyKey: true, keyHeader: "Return-Idempotency-Key" } as const;
     this.#logWarnings(await http.call({ method: "POST", path, body, expect: "State", ...once }));
   }
@@ -191,17 +222,21 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     } = {},
   ): Promise<void> {
     const signal = { Action: "SignalMessage", Name: checkStepName(name), Value: new Codec("value", false).encode(value) || undefined };
+    checkOptions(options, ["idempotencyKey"]);
     await this.#tell(signal, options, 3, "signals");
   }
 
   /**
    * Asks the job to end, or returns false if it is finished. Its current or next wait or call throws
    * StoppedError, so the handler can clean up. A job that has never begun is cancelled.
+   * A job that holds compensations rolls back instead, whatever its handler does.
    * The reason has up to 256 bytes. This needs the same rights as `cancel`.
    */
   async stop(
     reason = "",
     options: {
+      /** Rolls back a job that is dead with commit_unknown. This needs the manage permission. Default: false. */
+      force?: boolean | undefined;
       /** As for `signal`. Default: a random key. */
       idempotencyKey?: string | undefined;
     } = {},
@@ -210,8 +245,10 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     if (size > maxStopReasonBytes) {
       throw invalid(`The reason has ${size} bytes, and the limit is ${maxStopReasonBytes}.`);
     }
+    checkOptions(options, ["idempotencyKey", "force"]);
+    const Force = await this.#level5Switch("force", options.force);
     try {
-      await this.#tell({ Action: "StopMessage", Reason: reason || undefined }, options, 4, "stop");
+      await this.#tell({ Action: "StopMessage", Reason: reason || undefined, Force }, options, 4, "stop");
       return true;
     } catch (error) {
       if (hasCode(error, "message_not_found")) return false;
@@ -219,17 +256,24 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     }
   }
 
+  /** Older nodes would ignore the field. */
+  async #level5Switch(option: string, value: boolean | undefined): Promise<true | undefined> {
+    if (!checkSwitch(option, value)) return undefined;
+    await this.#source.http.requireLevel(5, option);
+    return true;
+  }
+
   /** Sends a signal or a stop. */
   async #tell(fields: object, options: { idempotencyKey?: string | undefined }, level: number, feature: string): Promise<void> {
-    checkOptions(options, ["idempotencyKey"]);
     const { idempotencyKey } = options;
     if (idempotencyKey !== undefined) checkIdempotencyKey(idempotencyKey);
     const { http, path } = this.#source;
     try {
-      await this.#byIdOrKey((job) => {
+      const response = await this.#byIdOrKey<object>((job) => {
         const body = { ...fields, ...checked(job), Ended: undefined }; // both find a dead job by themselves
         return http.call({ method: "POST", path, body, expect: "MessageId", hasIdempotencyKey: true, idempotencyKey });
       });
+      this.#logWarnings(response);
     } catch (error) {
       if (!(error instanceof FastQueueError) || error.status !== 400 || error.outcome === "unknown") throw error;
       // Older nodes only say that the action is not valid.
@@ -251,10 +295,10 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     }
   }
 
-  async #delete(name: JobName): Promise<boolean> {
+  async #delete(name: JobName, fields: object): Promise<boolean> {
     const { http, path } = this.#source;
     if ("Ended" in name && name.Ended) await http.requireLevel(3, "ended");
-    const body = { Action: "DeleteMessage", ...checked(name) };
+    const body = { Action: "DeleteMessage", ...checked(name), ...fields };
     return http.delete({ method: "POST", path, body }, "message_not_found", (response) => this.#logWarnings(response));
   }
 
@@ -269,6 +313,11 @@ export class JobHandle<Out = unknown, Id extends string | undefined = string> {
     const call = { method: "POST", path, body, expect: "Messages", isRead: true, wait, deadline, signal } as const;
     return (await http.call<{ Messages: [Peeked] }>(call)).Messages[0];
   }
+}
+
+function checkRedo(option: string, names: readonly string[] = []): string[] | undefined {
+  if (!Array.isArray(names) || names.length > 100) throw invalid(`${option} must be an array of up to 100 names, such as ["ship"].`);
+  return names.length > 0 ? names.map((name) => checkStepName(name)) : undefined;
 }
 
 function checked(name: JobName): JobName {

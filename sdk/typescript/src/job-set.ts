@@ -1,5 +1,6 @@
 import { checkName, checkOptions } from "./check.js";
 import { type FastQueueError, hasCode, invalid, toError } from "./errors.js";
+import { isDryRun } from "./net/dry-run.js";
 import { camelCase, type Http, pathOf } from "./net/http.js";
 import type { Queue } from "./queue.js";
 import { type FoundJob, membersOf } from "./search.js";
@@ -159,7 +160,7 @@ export class JobSet {
   /** The API knows a set only by its name, so this looks first. */
   async #beforeChange(): Promise<void> {
     this.#http.sealedSets.delete(this.name);
-    if (this.#own) await this.status();
+    if (this.#own && !isDryRun()) await this.status();
   }
 
   async #look(wait: number, deadline: number, signal?: AbortSignal): Promise<Shown> {

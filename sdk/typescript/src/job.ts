@@ -45,7 +45,7 @@ export interface Job<In = unknown> extends Steps {
   send<Data>(queue: string | Target<Data>, data: NoInfer<Data>, options?: SendOptions): void;
 }
 
-/** What every handler gets. Job lacks these methods, so that your own fakes of Job need not have them. */
+/** Every handler gets these methods. Job lacks them, so that your own fakes of Job need not have them. */
 export interface WorkflowJob<In = unknown, Sent = In> extends Job<In> {
   /**
    * Like `waitFor` for the oldest signal with one of 1 to 16 names. Other signals stay.
@@ -58,6 +58,15 @@ export interface WorkflowJob<In = unknown, Sent = In> extends Job<In> {
    * and no steps. The ID, the key and unread signals stay. Write `return job.restart(data)`.
    */
   restart(data: Sent): Promise<never>;
+}
+
+/** What every handler gets. It is a subtype for the same reason as WorkflowJob. */
+export interface DurableJob<In = unknown, Sent = In> extends WorkflowJob<In, Sent> {
+  /**
+   * Names this piece of work, for idempotency keys and sets. It lasts across retries, and changes at
+   * a restart. Before the first restart, it equals `id`.
+   */
+  readonly turnId: string;
 }
 
 /** A failed attempt. */

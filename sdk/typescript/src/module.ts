@@ -20,6 +20,11 @@ export function moduleUrl(module: Module): string {
   throw invalid(`The module "${text}" must be an absolute path or a file URL. ${advice}`);
 }
 
+/** @internal Returns a function that is given as such, or imports its module into this process. */
+export async function functionOf<F>(given: unknown): Promise<F> {
+  return isModule(given) ? (await importFunction<F>(moduleUrl(given))).default : (given as F);
+}
+
 /** @internal Returns the exports of a module, whose default one is a function. */
 export async function importFunction<F>(url: string): Promise<{ default: F; queue?: unknown }> {
   let exports: { default?: unknown; queue?: unknown };

@@ -22,6 +22,9 @@ export interface Destination {
   name: string;
   payload: Codec;
   result: Codec;
+  /** Only the declarations of an App have a kind and options. */
+  kind?: string;
+  options?: Pick<SendOptions, "ifExists">;
   /** A job of an App adds its declared key and group. */
   optionsFor?(data: unknown, given: SendOptions, isChild: boolean): SendOptions;
 }

@@ -2,7 +2,7 @@ import { BatchError, jobsOf, sendEntries } from "./batch.js";
 import { checkKey, checkName, checkOptions } from "./check.js";
 import { type QueueParts, workOn } from "./engine/work.js";
 import { FastQueueError, hasCode, invalid, UnavailableError } from "./errors.js";
-import type { WorkflowJob } from "./job.js";
+import type { DurableJob } from "./job.js";
 import { JobHandle, type JobSource } from "./job-handle.js";
 import { JobSet } from "./job-set.js";
 import { type Entry, type Message, type SendOptions, toEntry } from "./message.js";
@@ -16,7 +16,7 @@ import { checkTopics, differences, withNames } from "./queue-setup.js";
 import type { Logger, Settings } from "./settings.js";
 import { Trace } from "./trace.js";
 import { Codec, type Schema } from "./values/codec.js";
-import { type Warn, warnOnce } from "./warnings.js";
+import { type Warn, warnOfSignal, warnOnce } from "./warnings.js";
 import type { WorkOptions } from "./work-options.js";
 
 export interface QueueOptions<In = unknown, Out = unknown, Sent = In, Returned = Out> {
@@ -111,6 +111,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
   send(data: Sent, options: SendOptions = {}): Promise<JobHandle<Out>> {
     return this.#traced(async (trace) => {
       const entry = await toEntry(this.payload, data, options);
+      warnOfSignal(entry, this.#warn);
       trace?.inject(entry);
       const source = this.#source;
       const [job] =
@@ -133,6 +134,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
         }
         const { data, ...own } = message;
         const entry = await toEntry(this.payload, data, { ...options, ...own });
+        warnOfSignal(entry, this.#warn);
         trace?.inject(entry);
         entries.push(entry);
       }
@@ -229,7 +231,7 @@ export class Queue<In = unknown, Out = unknown, Sent = In, Returned = Out> {
    * A job can run twice. If the handler throws, the settings of the queue decide on the next attempt.
    * The handler is a function, or a module that exports one as default. A module runs in child processes.
    */
-  work(handler: ((job: WorkflowJob<In, Sent>) => Returned | PromiseLike<Returned>) | Module, options: WorkOptions = {}): Promise<void> {
+  work(handler: ((job: DurableJob<In, Sent>) => Returned | PromiseLike<Returned>) | Module, options: WorkOptions = {}): Promise<void> {
     return workOn(this.parts, handler, options);
   }
 

@@ -20,6 +20,9 @@ export interface Pushed {
   MaxAttempts?: number;
   /** The setting of the queue, from its frame. It is undefined below level 4. */
   Workflow?: boolean;
+  /** From its frame. It is undefined below level 5, where Restarts is unknown. */
+  Rollbacks?: boolean;
+  Restarts?: number;
   Tries?: Try[];
   /** One of its attempts has failed in a worker that did not count tries. */
   Uncounted?: boolean;
@@ -30,19 +33,30 @@ export interface StepOutcome {
   Name: string;
   Value?: string;
   Error?: string;
+  /** The function of a commit has given up, so the job can roll back again. */
+  NoEffect?: true;
+}
+
+/** The options onRollback and commit of a try or a call. */
+export interface RollbackFields {
+  OnRollback?: Entry & { Queue: string };
+  Commit?: true;
 }
 
 /** How often an unsaved step has begun, and a last failure that could not be saved yet. */
-export interface Try {
+export interface Try extends RollbackFields {
   Name: string;
-  Count: number;
+  Count?: number;
   Error?: string;
 }
 
 export type StepWrite = { Step: StepOutcome; Send?: { Queue: string }[] } | { Try: Try; Send?: never };
 
-/** Why a step was not saved. With "stopping", the job returns without using an attempt. */
-export type Unsaved = Failure | "stopping" | Rejection;
+/**
+ * Why a step was not saved. With "stopping", the job returns without using an attempt.
+ * "rollingBack" ends the run, too, but can also follow a successful save.
+ */
+export type Unsaved = Failure | "stopping" | "rollingBack" | Rejection;
 
 /** The error of a job whose write the cluster has rejected. */
 export interface Rejection {
@@ -54,7 +68,7 @@ export interface Rejection {
 export type Call =
   | { type: "progress"; text: string }
   | { type: "log"; text: string; once?: string }
-  | { type: "isStopping" }
+  | { type: "isStopping"; step: string }
   /** The function of a step with a timeout begins, or has ended if ms is undefined. */
   | { type: "stepTimeout"; step: string; ms: number | undefined }
   | { type: "decided"; ending: Ending }
@@ -76,6 +90,9 @@ export interface ReturnFields {
   Restart?: Restart;
   /** The handler has not caught a stop, so the job is cancelled. */
   Stopped?: true;
+  /** With Dead: this kind of failure sends the compensations. */
+  RollBack?: true;
+  UnreadSignals?: number[];
 }
 
 export interface Restart {
@@ -84,7 +101,7 @@ export interface Restart {
   UnreadSignals?: number[];
 }
 
-export interface Wait {
+export interface Wait extends RollbackFields {
   Kind: "sleep" | "signal" | "call";
   Name: string;
   OtherNames?: string[];

@@ -81,7 +81,8 @@ export async function* membersOf(http: Http, set: string, given: Map<string, Rea
   if (forbidden && !hasFound) throw forbidden;
 }
 
-async function* peekAll(http: Http, queue: string, Filter: object): AsyncGenerator<Peeked> {
+/** @internal */
+export async function* peekAll(http: Http, queue: string, Filter: object): AsyncGenerator<Peeked> {
   const body = { Action: "PeekMessage", Filter, After: undefined as string | undefined };
   const call = { method: "POST", path: pathOf("queue", queue), body, expect: "Messages", isRead: true } as const;
   do {

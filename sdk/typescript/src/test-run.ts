@@ -5,16 +5,17 @@ import { checkOptions } from "./check.js";
 import { Attempt, type Channel, type Task } from "./engine/attempt.js";
 import type { Ending, Pushed } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
-import type { Job, WorkflowJob } from "./job.js";
+import type { DurableJob, Job } from "./job.js";
 import { toEntry } from "./message.js";
 import { type Middleware, wrap } from "./middleware.js";
-import { importFunction, isModule, moduleUrl } from "./module.js";
+import { functionOf } from "./module.js";
 import type { Queue } from "./queue.js";
 import { invalidStep } from "./steps/run-end.js";
 import { entriesOf, type StepEntry } from "./steps/step-entry.js";
 import type { TestSend } from "./test-send.js";
 import { testId, World } from "./test-world.js";
 import { Codec } from "./values/codec.js";
+import { fatal } from "./verdict.js";
 import { type Warn, warnOnce } from "./warnings.js";
 
 /** Describes the job that `run` gives to the handler. */
@@ -43,12 +44,14 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
   key?: string | undefined;
   /** The value of `job.set`. Default: none. */
   set?: string | undefined;
-  /** For each name, the values that `job.waitFor` gets one after the other. Default: none, so it times out. */
+  /** For each name, the values that `job.waitFor` gets one after the other, or `timedOut`. Default: none, so it times out. */
   signals?: Record<string, readonly unknown[]> | undefined;
   /** For the name of each call, the results of its children. An Error or `timedOut` fails its child. Default: none, so a call throws. */
   children?: Record<string, readonly unknown[]> | undefined;
   /** Stops the job at the wait or call with this name, once it has no signal left, or at "restart". Default: none. */
   stop?: { at: string; reason?: string | undefined } | undefined;
+  /** Stops the job just before the step with this name. Default: none. */
+  stopBefore?: string | undefined;
   /** `run` throws if the job restarts more often. Default: 100. */
   maxRestarts?: number | undefined;
 }
@@ -57,11 +60,17 @@ export interface TestRunOptions<In = unknown, Out = unknown, Sent = In, Returned
 export interface TestRun<Out = unknown> {
   /** "retry" becomes "dead" in a last attempt, unless the attempt does not count. */
   state: "done" | "retry" | "dead";
-  /** A stop has left the handler. `state` is then "dead", whereas a cluster cancels the job. */
+  /** A stop has ended the job. `state` is then "dead", whereas a cluster cancels the job. */
   stopped?: true;
+  /** The job has sent its compensations. `state` is then "dead", whereas a cluster cancels the job. */
+  rolledBack?: true;
+  /** The jobs of onRollback that a rollback has sent. */
+  compensations?: TestSend[];
+  /** The jobs of onRollback that a dead or retrying job still holds. */
+  heldCompensations?: TestSend[];
   /** As the producer of a kept job gets it. */
   result: Out | undefined;
-  /** What the handler has thrown, or a GiveUp for an invalid payload, result or follow-up job. */
+  /** What the handler has thrown, or a GiveUp for an invalid payload, result or follow-up job, not_committed or commit_unknown. */
   error: unknown;
   /** Each text of `job.progress`, also in replays. */
   progress: string[];
@@ -104,17 +113,16 @@ export function run<In, Out, Sent>(
  * happens several times. A step that throws ends the attempt.
  */
 export function run<In, Returned, Out = Awaited<Returned>, Sent = In>(
-  handler: (job: WorkflowJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>,
+  handler: (job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>,
   data: NoInfer<Sent>,
   options?: TestRunOptions<In, Out, Sent, Returned>,
 ): Promise<TestRun<Out>>;
 export async function run(first: unknown, data: unknown, given: TestRunOptions = {}): Promise<TestRun> {
   const declared = typeof first === "object" && Object(first).kind === "job" ? (first as AppJob) : undefined;
-  let handler = declared?.handler ?? first;
-  if (declared && isModule(handler)) handler = (await importFunction(moduleUrl(handler))).default;
+  const handler = declared ? await functionOf(declared.handler) : first;
   if (typeof handler !== "function")
     throw invalid("The first argument of run must be the function that runs a job. It can also be a job from app.job.");
-  checkOptions(given, [...optionNames, "signals", "children", "stop", "maxRestarts"]);
+  checkOptions(given, [...optionNames, "signals", "children", "stop", "stopBefore", "maxRestarts"]);
   const options: TestRunOptions = (declared?.optionsFor(data, { ifExists: "ignore", ...given }) as TestRunOptions) ?? given;
   const plain = { queue: "test", payload: new Codec("payload", false), result: new Codec("result", false) };
   const { queue, payload, result } = (declared ?? options.queue)?.parts ?? plain;
@@ -123,22 +131,41 @@ export async function run(first: unknown, data: unknown, given: TestRunOptions =
   const wrapped = wrap(handler as (job: Job) => unknown, options.middleware);
   const app = declared && { hasParent: async () => false };
   const task = { queue, payload, result, app, handler: wrapped, context: new AsyncResource("fastqueue.work") };
-  const world = new World(options);
+  const world = new World({ ...options, allowsRollback: !options.diedIn && declared?.settings.workflow !== false });
   const warn = warnOnce(options.queue?.parts.connection?.logger, queue);
   const message = { ...messageOf(MessageBody, options), Workflow: declared?.settings.workflow ?? false };
   const { ending, error, progress } = await replay(task, message, world, warn, options.signal);
   const { followUps, restarts, sent: children } = world;
   const steps = entriesOf(world.entries);
   const done = { error, progress, steps, children, followUps, ...(restarts > 0 && { restarts }) };
-  if (ending?.action === "ReturnMessage") {
-    if (ending.fields.Stopped) return { state: "dead", stopped: true, result: undefined, ...done };
-    const isDead = ending.fields.Dead || (options.lastAttempt && ending.fields.Error);
-    return { state: isDead ? "dead" : "retry", result: undefined, ...done };
+  if (ending?.action === "ReturnMessage" || world.rollback.canRollBack) {
+    return { result: undefined, ...done, ...failureOf(ending, error, world, options.lastAttempt) };
   }
   const text = ending?.fields.Result;
   world.send(ending?.fields.Send);
   const value = await (text ? result.decode(text) : result.decodeMissing());
   return { state: "done", result: value, ...done };
+}
+
+/** Returns what the cluster makes of a job that is not done. */
+function failureOf(
+  ending: Ending | undefined,
+  error: unknown,
+  world: World,
+  isLast = false,
+): Pick<TestRun, "state"> & Partial<TestRun<never>> {
+  const { held, canRollBack, isCommitting } = world.rollback;
+  const fields = ending?.action === "ReturnMessage" ? ending.fields : undefined;
+  const compensations = [...held.values()];
+  const stop = fields?.Stopped || world.mustRollBack ? { stopped: true as const } : undefined;
+  if (canRollBack && (stop || fields?.RollBack)) return { state: "dead", ...stop, rolledBack: true, compensations };
+  if (stop) return { state: "dead", ...stop };
+  const kept = held.size > 0 && { heldCompensations: compensations };
+  if (!fields || fields.Restart) {
+    return { state: "dead", ...kept, error: fatal("not_committed: The job holds compensations. Give a step or call the option commit.") };
+  }
+  if (!fields.Dead && !(isLast && fields.Error)) return { state: "retry", ...kept };
+  return { state: "dead", ...kept, error: isCommitting ? fatal(`commit_unknown: ${fields.Error}`) : error };
 }
 
 type Replayed = Pick<TestRun, "error" | "progress"> & { ending: Ending | undefined };
@@ -152,19 +179,22 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
       if (call.type === "progress") progress.push(call.text);
       // The max_attempts of a test is made up, so a warning about it would be wrong.
       if (call.type === "log" && !call.once?.startsWith("attempts ")) warn(call.text, call.once);
+      if (call.type === "isStopping") return world.stopsBefore(call.step);
       if (call.type !== "save") return undefined;
-      world.save(call.fields);
-      if ("Try" in call.fields) return undefined;
+      const unsaved = world.save(call.fields);
+      if (unsaved || "Try" in call.fields) return unsaved;
       return ++saves === attempt.flow?.begun && !attempt.flow.isClosing ? "stopping" : undefined;
     };
-    const attempt: Attempt = new Attempt(task, { ...message, Steps: world.entries.slice(), Tries: [...world.tries.values()] }, channel);
+    const Steps = world.entries.map((entry) => ({ ...entry }));
+    const attempt: Attempt = new Attempt(task, { ...message, Steps, Restarts: world.restarts, Tries: [...world.tries.values()] }, channel);
     const ignoreAbort = signal && onAbort(signal, () => attempt.tell("lease_lost"));
     if (signal?.aborted) attempt.tell("lease_lost");
     const ending = await attempt.run();
     ignoreAbort?.();
     const end = await attempt.flow?.outcome();
     if (!end || "error" in end) return { ending, error: attempt.thrown, progress };
-    const { Restart } = end.fields;
+    const { Restart, Stopped } = end.fields;
+    if (Stopped || world.mustRollBack || (Restart && world.rollback.canRollBack)) return { ending, error: undefined, progress };
     if (Restart && message.SystemAttributes.DeadLetterQueueSource) {
       const error = invalidStep("A dead letter cannot restart.");
       return { ending: { action: "ReturnMessage", fields: { Dead: true } }, error, progress };
@@ -172,7 +202,8 @@ async function replay(task: Task, message: Pushed, world: World, warn: Warn, sig
     if (Restart && world.restart(Restart)) {
       message = { ...message, Body: Restart.MessageBody, Failures: [], Uncounted: false };
     }
-    await world.endWait(end.fields);
+    const fields = await world.endWait(end.fields);
+    if (fields) return { ending: { action: "ReturnMessage", fields }, error: fields.Error && fatal(fields.Error), progress };
     message.SystemAttributes.ApproximateReceiveCount = "1";
   }
 }
@@ -188,6 +219,7 @@ function messageOf(Body: string, options: Omit<TestRunOptions, "queue">): Pushed
     Topic: options.topic,
     Confirm: options.lastAttempt,
     MaxAttempts: options.lastAttempt ? 1 : 0,
+    Rollbacks: true,
     Uncounted: attempt > 1,
     Failures: failures.map((text) => ({ Error: text, Worker: "test", Received: now.toISOString(), Failed: now.toISOString() })),
     SystemAttributes: {

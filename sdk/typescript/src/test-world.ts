@@ -1,9 +1,10 @@
 import { checkNumber, checkOptions, checkStepName } from "./check.js";
-import type { Restart, ReturnFields, StepWrite, Try } from "./engine/protocol.js";
+import type { Restart, ReturnFields, RollbackFields, StepWrite, Try, Unsaved, Wait } from "./engine/protocol.js";
 import { invalid } from "./errors.js";
 import { type FollowUp, type Outgoing, origin } from "./outgoing.js";
 import { hashOf } from "./steps/call-items.js";
 import type { WireEntry } from "./steps/step-entry.js";
+import { FakeRollback } from "./test-rollback.js";
 import { describeSent, type TestSend } from "./test-send.js";
 import { timedOut } from "./timed-out.js";
 import { Codec } from "./values/codec.js";
@@ -15,6 +16,9 @@ interface Script {
   children?: Lists;
   stop?: { at: string; reason?: string };
   maxRestarts?: number;
+  stopBefore?: string;
+  /** The job is no dead letter, and its queue has the setting workflow. */
+  allowsRollback: boolean;
 }
 
 /** Stands in for the cluster, the clock, the producers and the other workers in testing.run. */
@@ -24,6 +28,9 @@ export class World {
   readonly sent: TestSend[] = [];
   readonly followUps: TestSend[] = [];
   restarts = 0;
+  rollback = new FakeRollback(this.entries);
+  readonly #allowsRollback: boolean;
+  readonly #stopBefore: string | undefined;
   readonly #maxRestarts: number;
   /** Until it is recorded. */
   #stop: Script["stop"];
@@ -32,21 +39,53 @@ export class World {
   readonly #signals: Map<string, unknown[]>;
   readonly #children: Map<string, unknown[]>;
 
-  constructor({ signals = {}, children = {}, stop, maxRestarts = 100 }: Script) {
+  constructor({ signals = {}, children = {}, stop, stopBefore, allowsRollback, maxRestarts = 100 }: Script) {
     if (stop !== undefined) {
       checkOptions(stop, ["at", "reason"]);
       checkStepName(stop.at);
     }
-    this.#stop = stop;
+    if (stop && stopBefore !== undefined) throw invalid("A job has one stop, so give either stop or stopBefore.");
+    this.#stop = stopBefore === undefined ? stop : { at: checkStepName(stopBefore) };
+    this.#stopBefore = stopBefore;
+    this.#allowsRollback = allowsRollback;
     this.#maxRestarts = checkNumber("maxRestarts", maxRestarts, 0, Infinity);
     this.#signals = copyLists("signals", signals);
     this.#children = copyLists("children", children);
   }
 
-  save(write: StepWrite): void {
-    if ("Try" in write) this.tries.set(write.Try.Name, write.Try);
-    else this.entries.push({ Kind: "step", Time: new Date().toISOString(), ...write.Step, Sent: write.Send?.length });
-    this.send(write.Send);
+  /** A stop has come, and the end of the run sends the compensations. */
+  get mustRollBack(): boolean {
+    return this.#stopPendingSince !== undefined && this.rollback.canRollBack;
+  }
+
+  /** Reports whether a rollback keeps a step from beginning. */
+  stopsBefore(step: string): boolean {
+    if (step === this.#stopBefore) this.#stopPendingSince ??= this.restarts;
+    return this.mustRollBack;
+  }
+
+  save(write: StepWrite): Unsaved | undefined {
+    if ("Try" in write) {
+      const end = this.#mark(write.Try.Name, write.Try);
+      if (end) return end.Error ? { Error: end.Error, Dead: true } : "rollingBack";
+      this.tries.set(write.Try.Name, write.Try);
+    } else {
+      this.entries.push({ Kind: "step", Time: new Date().toISOString(), ...write.Step, Sent: write.Send?.length });
+      this.rollback.end(write.Step);
+      this.send(write.Send);
+    }
+    return this.mustRollBack ? "rollingBack" : undefined;
+  }
+
+  /** Stores the options of a try or call, or returns how they end the job. */
+  #mark(name: string, fields: RollbackFields): ReturnFields | undefined {
+    if (!fields.OnRollback && !fields.Commit) return undefined;
+    const rule = "onRollback and commit need the setting workflow, and do not work in a dead letter.";
+    const obstacle = this.#allowsRollback ? this.rollback.obstacle(name, fields) : rule;
+    if (obstacle) return { Error: `invalid_step: "${name}": ${obstacle}`, Dead: true };
+    if (this.#stopPendingSince !== undefined && !this.rollback.isCommitting) return { Stopped: true };
+    this.rollback.begin(name, fields);
+    return undefined;
   }
 
   send(followUps: { Queue: string }[] = []): void {
@@ -63,6 +102,7 @@ export class World {
     }
     this.entries.length = 0;
     this.tries.clear();
+    this.rollback = new FakeRollback(this.entries);
     this.send(Send);
     return true;
   }
@@ -73,28 +113,40 @@ export class World {
     const { at, reason } = this.#stop;
     if (at === Name || otherNames.includes(at)) this.#stopPendingSince ??= this.restarts;
     if (this.#stopPendingSince === undefined || !isStoppable) return false;
-    this.entries.push({ Kind: "stop", Name, Time: new Date().toISOString(), Ends, Value: reason });
+    this.entries.push({ Kind: "stop", Name, Time: new Date().toISOString(), Ends, Value: reason, OtherNames: otherNames });
     this.#stop = undefined;
     return true;
   }
 
-  /** Adds the entries that a cluster would add by the end of a wait, if the return has one. */
-  async endWait({ Wait, DelaySeconds = 0 }: ReturnFields): Promise<void> {
+  /** Adds the entries that a cluster would add by the end of a wait, if the return has one. Returns how the wait ends the job. */
+  async endWait({ Wait, DelaySeconds = 0 }: ReturnFields): Promise<ReturnFields | undefined> {
     if (!Wait) return;
-    const entry = { Kind: Wait.Kind, Name: Wait.Name, Time: new Date().toISOString() };
-    const names = Wait.Kind === "signal" ? [Wait.Name, ...(Wait.OtherNames ?? [])] : [];
-    for (const [Name, values] of this.#signals) {
-      if (!names.includes(Name) || values.length === 0) continue;
-      const Value = await new Codec("value", false).encode(values.shift());
-      this.entries.push({ ...entry, Name, Value });
+    const entry = { Kind: Wait.Kind, Name: Wait.Name, OtherNames: Wait.OtherNames, Time: new Date().toISOString() };
+    const signal = Wait.Kind === "signal" ? this.#takeSignal(Wait) : undefined;
+    if (signal && signal.value !== timedOut) {
+      this.entries.push({ ...entry, Name: signal.name, Value: await new Codec("value", false).encode(signal.value) });
       return;
     }
-    if (this.#recordStop(Wait.Kind, Wait.Name, Wait.Stoppable === true, Wait.OtherNames)) return;
+    const isStopped = !signal && this.#recordStop(Wait.Kind, Wait.Name, Wait.Stoppable === true, Wait.OtherNames);
+    const end = this.mustRollBack ? { Stopped: true as const } : this.#mark(Wait.Name, Wait);
+    if (end || isStopped) return end;
     if (Wait.Kind === "call") {
       await this.#endCall({ ...entry, Queue: Wait.Queue }, Wait.Children as Outgoing[], DelaySeconds > 0);
+      const failed = Wait.Commit && this.entries.find((one) => one.Name === Wait.Name && one.Error);
+      if (failed) return { Error: `Child ${failed.Index} of call "${Wait.Name}" has failed: ${failed.Error}`, Dead: true };
+      this.rollback.end(Wait);
     } else {
       const Time = new Date(Date.parse(entry.Time) + 1000 * DelaySeconds).toISOString();
       this.entries.push({ ...entry, Kind: Wait.Kind === "sleep" ? "sleep" : "timeout", Began: entry.Time, Time });
+    }
+  }
+
+  /** A signal does not overtake a stop that has come before a step. */
+  #takeSignal({ Name, OtherNames = [], Stoppable }: Wait): { name: string; value: unknown } | undefined {
+    const isPending = this.#stop && this.#stopPendingSince !== undefined;
+    if (this.#stopBefore && isPending && Stoppable) return undefined;
+    for (const [name, values] of this.#signals) {
+      if ([Name, ...OtherNames].includes(name) && values.length > 0) return { name, value: values.shift() };
     }
   }
 

@@ -4,6 +4,22 @@ import { membersOf } from "./reason.js";
 /** Ends the search in errors that never end. */
 const maxErrors = 100_000;
 
+const fatalKey = Symbol.for("fastqueue.fatal");
+
+/** Returns a GiveUp that the library has decided. It neither rolls back nor says that a commit had no effect. */
+export function fatal(reason: string | Error): GiveUp {
+  return Object.defineProperty(new GiveUp(reason), fatalKey, {});
+}
+
+export function isUsersGiveUp(thrown: unknown): boolean {
+  const verdict = verdictOf(thrown);
+  return verdict instanceof GiveUp && !(fatalKey in verdict);
+}
+
+export function copyGiveUp(original: GiveUp, reason = original.reason): GiveUp {
+  return fatalKey in original ? fatal(reason) : new GiveUp(reason);
+}
+
 /**
  * Returns the GiveUp or RetryAfter in what a job has thrown, also from a cause or an AggregateError.
  * GiveUp wins, and then the longest delay. Another error in the same group makes the attempt count.
@@ -15,7 +31,7 @@ export function verdictOf(thrown: unknown): GiveUp | RetryAfter | undefined {
     const errors = new Set([thrown]);
     for (const error of errors) {
       const kind = kindOf(error);
-      if (kind === "GiveUp") return new GiveUp((error as GiveUp).reason);
+      if (kind === "GiveUp") return copyGiveUp(error as GiveUp);
       if (kind === "RetryAfter") {
         seconds = Math.max(seconds ?? 0, (error as RetryAfter).seconds);
         reason ||= (error as RetryAfter).reason;

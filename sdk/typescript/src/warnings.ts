@@ -1,11 +1,12 @@
 // Warnings about mistakes that would otherwise be repeated for each job.
 
+import type { Entry } from "./message.js";
 import type { Logger } from "./settings.js";
 
 /** Of the texts with the same `once`, only the first is logged. */
 export type Warn = (text: string, once?: string) => void;
 
-/** A warning in the response to a delete or a return. */
+/** A warning in the response to a write. */
 export interface WireWarning {
   Code: string;
   Detail: string;
@@ -28,10 +29,21 @@ export function warnOnce(logger: Logger = console, queue?: string): Warn {
   };
 }
 
-/** Unread signals are lost data, so they are logged for each job. */
+/** These codes report lost data, or a job that needs attention, so they are logged for each job. */
+const aboutOneJob = /^(unread_signals|not_committed|already_stopped|child_not_cleaned_up|key_has_two_jobs|stop_.+|.+_dropped)$/;
+
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {
   for (const { Code, Detail, Names = [] } of warnings ?? []) {
+    if (Code === "job_stopped") continue; // a rollback is no mistake
     const names = Names.length > 0 ? ` (${Names.join(", ")})` : "";
-    warn(`job ${job}: ${Code}${names}: ${Detail}`, Code === "unread_signals" ? undefined : Code);
+    warn(`job ${job}: ${Code}${names}: ${Detail}`, aboutOneJob.test(Code) ? undefined : Code);
   }
+}
+
+/** Warns of the options that a send loses if it becomes a signal. */
+export function warnOfSignal(entry: Entry, warn: Warn): void {
+  if (entry.IfExists !== "signal") return;
+  const rule = 'If a job has the key, a send with ifExists "signal"';
+  if (entry.DelaySeconds || entry.ReadyAt) warn(`${rule} ignores its delay. Let a delayed job make the send.`);
+  if (entry.Set) warn(`${rule} does not join its set, so the set can complete early.`);
 }

@@ -1,7 +1,7 @@
 import { checkOptions } from "./check.js";
 import { type Assignment, assign, work } from "./engine/work.js";
 import { invalid } from "./errors.js";
-import type { WorkflowJob } from "./job.js";
+import type { DurableJob } from "./job.js";
 import type { Module } from "./module.js";
 import type { Queue } from "./queue.js";
 import { checkWorkerOptions, type HandlerOptions, handlerOptionNames, runOptionNames, type WorkerOptions } from "./work-options.js";
@@ -21,7 +21,7 @@ export class Worker {
   /** Adds a queue before `run`. The handler is a function, or a module for child processes that exports one as default. */
   add<In, Out, Sent, Returned>(
     queue: Queue<In, Out, Sent, Returned>,
-    handler: ((job: WorkflowJob<NoInfer<In>, NoInfer<Sent>>) => NoInfer<Returned> | PromiseLike<NoInfer<Returned>>) | Module,
+    handler: ((job: DurableJob<NoInfer<In>, NoInfer<Sent>>) => NoInfer<Returned> | PromiseLike<NoInfer<Returned>>) | Module,
     options: HandlerOptions = {},
   ): this {
     if (this.#isRunning) throw invalid("The worker is running. Add all queues before run.");

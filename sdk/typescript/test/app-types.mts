@@ -52,3 +52,17 @@ app.job("a", { payload: z.string(), on: [ready] }, () => {});
 app.job("a", { result: Doc }, () => ({ id: 1 }));
 // @ts-expect-error
 app.job("a", { maxAtempts: 1 }, () => {});
+app.job("saga", async (job) => {
+  (await job.step("a", () => 1, { onRollback: [size, job.turnId] })) satisfies number;
+  (await job.step<number>("b", () => 1, { onRollback: [bare, null], commit: true })) satisfies number;
+  (await job.call("c", remote, "a", { onRollback: [mail, doc] })) satisfies number;
+  (await job.callMany("d", remote, [], { onRollback: ["plain", 1] })) satisfies number[];
+  // @ts-expect-error
+  await job.step("e", () => 1, { onRollback: [size, 1] });
+  // @ts-expect-error
+  await job.step("f", () => doc, { result: Doc, onRollback: [mail, { id: 1 }] });
+  // @ts-expect-error
+  await job.call("g", remote, "a", { onRollback: [typed, "a"] });
+  // @ts-expect-error
+  await job.callMany("h", remote, [], { onRollback: [size.queue, 1] });
+});

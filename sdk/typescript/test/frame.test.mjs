@@ -22,6 +22,12 @@ test.for([true, false])("a frame with Workflow %s is skimmed, too", (Workflow, t
   t.expect(parseFrame(text)).toEqual({ ...head, Messages: [receipt(1)] });
 });
 
+test("a frame with Rollbacks is skimmed, too", (t) => {
+  const head = { Time: 1798000000009, Subscription: 3, MaxAttempts: 5, Workflow: true, Rollbacks: true };
+  const text = JSON.stringify({ ...head, Messages: [{ ...receipt(1), Body: "1" }] });
+  t.expect(parseFrame(text).Messages).toEqual([receipt(1)]);
+});
+
 test("unusual frames are parsed whole", (t) => {
   for (const frame of [
     frameOf({ ...receipt(1), Attributes: receipt(9) }),

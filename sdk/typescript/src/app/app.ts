@@ -1,6 +1,6 @@
 import type { Client } from "../client.js";
 import { invalid, UnavailableError } from "../errors.js";
-import type { WorkflowJob } from "../job.js";
+import type { DurableJob } from "../job.js";
 import { isModule, type Module } from "../module.js";
 import { snakeCase } from "../net/http.js";
 import type { Saved } from "../steps/step.js";
@@ -9,13 +9,14 @@ import { boundClient, defaultClient } from "./binding.js";
 import { checked, checkQueueName, checkTogether } from "./checks.js";
 import { AppJob, AppTopic, type Declared, type Owner } from "./declared.js";
 import { type Declarations, Deployment } from "./deployment.js";
-import type { AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
+import type { AppCheckOptions, AppOptions, AppWorkOptions, JobOptions, RemoteOptions, TopicOptions } from "./options.js";
+import { checkApp } from "./replay-check.js";
 import { optionNames, scheduleOf, settingsOf, withDefaults } from "./settings.js";
 import { noNodeAdvice, workApp } from "./work.js";
 
 // biome-ignore lint/suspicious/noConfusingVoidType: void lets send() omit its argument
 type None = null | void;
-type Handler<In, Sent, Returned> = ((job: WorkflowJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
+type Handler<In, Sent, Returned> = ((job: DurableJob<In, NoInfer<Sent>>) => Returned | PromiseLike<Returned>) | Module;
 
 /** Declares each job type once, with its queue, settings and handler. Declaring makes no request. */
 export class App {
@@ -113,6 +114,14 @@ export class App {
       if (error instanceof UnavailableError) error.message += ` ${noNodeAdvice}`;
       throw error;
     });
+  }
+
+  /**
+   * Replays a sample of waiting jobs against this code, and returns a summary. It throws unless each
+   * job reaches its present wait. No step runs and the cluster gets no write, but code outside steps does run.
+   */
+  async check(options: AppCheckOptions = {}): Promise<string> {
+    return checkApp(this.#declarations(), options);
   }
 
   /** Returns the queues and schedules as JSON for `fastqueue apply -f -`. It needs no node. */

@@ -1,7 +1,7 @@
 import type { Client } from "../client.js";
 import type { QueueParts } from "../engine/work.js";
 import { hasCode, invalid } from "../errors.js";
-import type { JobHandle } from "../job-handle.js";
+import type { CancelOptions, JobHandle } from "../job-handle.js";
 import type { Message, SendOptions } from "../message.js";
 import type { Queue } from "../queue.js";
 import type { QueueSettings } from "../queue-settings.js";
@@ -149,9 +149,16 @@ export class AppJob<In = unknown, Out = unknown, Sent = In> extends Declared<In,
   /** Returns the handle of the open job with this key, or else of the newest finished one. */
   job(key: string | number | bigint): JobHandle<Out, undefined> {
     const name = { key: labelOf("The key", key) };
+    const handle = this.queue.job({ ...name, ended: true });
     // With `ended`, a cancel would need the permission manage, and delete a finished job.
-    const cancel = () => this.queue.job(name).cancel();
-    return Object.assign(this.queue.job({ ...name, ended: true }), { cancel });
+    const cancel = async (options?: CancelOptions) => {
+      if (await this.queue.job(name).cancel(options)) return true;
+      if (!options?.force && !options?.keepSignals) return false;
+      // Both options are also meant for a dead job, which only `ended` finds.
+      const found = await handle.status().catch((error) => (hasCode(error, "message_not_found") ? undefined : Promise.reject(error)));
+      return found?.state === "dead" && this.queue.job(found.id).cancel(options);
+    };
+    return Object.assign(handle, { cancel });
   }
 }
 

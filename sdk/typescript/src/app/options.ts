@@ -56,3 +56,8 @@ export interface AppWorkOptions extends WorkerOptions {
   /** For `node --watch`: a stop returns running jobs at once, and a node on loopback is synced. Default: false. */
   reload?: boolean | undefined;
 }
+
+export interface AppCheckOptions extends Pick<WorkerOptions, "middleware"> {
+  /** How many waiting jobs of each type are replayed. Default: 100. */
+  sample?: number | undefined;
+}

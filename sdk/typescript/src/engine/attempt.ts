@@ -1,17 +1,18 @@
 import { AsyncResource } from "node:async_hooks";
 import { FastQueueError, InvalidError, invalid } from "../errors.js";
-import { GiveUp, type Job, type JobFailure, RetryAfter, type WorkflowJob } from "../job.js";
+import { type DurableJob, GiveUp, type Job, type JobFailure, RetryAfter } from "../job.js";
 import { noteFollowUp, type SetCounts } from "../job-set.js";
 import type { SendOptions } from "../message.js";
 import { collectFollowUps, type Destination, destinationOf, type FollowUp, maxOutgoing, toOutgoing } from "../outgoing.js";
 import { reasonOf } from "../reason.js";
-import { unreadSignals } from "../steps/entries.js";
+import { findUnread, isSend, unreadSignals } from "../steps/entries.js";
 import { Flow } from "../steps/flow.js";
 import type { End } from "../steps/run-end.js";
 import { failuresIn, isStop } from "../steps/step-errors.js";
 import { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { verdictOf } from "../verdict.js";
+import { fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
+import { warnOfSignal } from "../warnings.js";
 import { type AppRules, bodyOf } from "./app-rules.js";
 import { cutProgress, progressText } from "./progress.js";
 import { type Call, type Cause, type Ending, leaseLost, type Pushed, type ReturnFields } from "./protocol.js";
@@ -46,10 +47,12 @@ export type Running = Pick<Attempt, "hasReturned" | "tell" | "run"> & {
   killStep?(step: string): Promise<void>;
 };
 
+type Return = Ending & { action: "ReturnMessage" };
+
 const copyContext = () => new AsyncResource("fastqueue.job");
 
 /** Runs a handler once, and decides what happens to the message. Most fields are computed on demand, because most jobs read few. */
-export class Attempt implements WorkflowJob {
+export class Attempt implements DurableJob {
   readonly id: string;
   readonly queue: string;
   data: unknown;
@@ -86,6 +89,13 @@ export class Attempt implements WorkflowJob {
       ]),
     );
     return this.#attributes;
+  }
+
+  get turnId(): string {
+    const { Workflow, Rollbacks, Restarts } = this.#message;
+    // At level 4, a job can restart, but its delivery does not say so.
+    if (Workflow !== undefined && !Rollbacks) this.#steps().requireLevel5("job.turnId");
+    return Restarts ? `${this.id}-${Restarts}` : this.id;
   }
 
   get attempt(): number {
@@ -168,11 +178,11 @@ export class Attempt implements WorkflowJob {
     return this.#steps().waitFor as Job["waitFor"];
   }
 
-  get waitAny(): WorkflowJob["waitAny"] {
-    return this.#steps().waitAny as WorkflowJob["waitAny"];
+  get waitAny(): DurableJob["waitAny"] {
+    return this.#steps().waitAny as DurableJob["waitAny"];
   }
 
-  get restart(): WorkflowJob["restart"] {
+  get restart(): DurableJob["restart"] {
     return this.#steps().restart;
   }
 
@@ -234,7 +244,10 @@ export class Attempt implements WorkflowJob {
     }
     const set = typeof options?.set === "object" ? options.set?.name : options?.set;
     if (set && set !== this.set) noteFollowUp(step ?? this, set);
-    const followUp = toOutgoing(target, data, options).then((entry) => ({ ...entry, Queue: target.name }));
+    const followUp = toOutgoing(target, data, options).then((entry) => {
+      warnOfSignal(entry, (text) => this.#warn(`job.send to ${target.name}: ${text}`, `${target.name} ${text}`));
+      return { ...entry, Queue: target.name };
+    });
     followUp.catch(() => {}); // its error fails the attempt when the step or the handler has returned
     followUps.push(followUp);
     if (!step) this.#followUps = followUps;
@@ -262,6 +275,7 @@ export class Attempt implements WorkflowJob {
   async #run(): Promise<Ending | undefined> {
     const { payload, handler, app } = this.#task;
     let trace: Trace | undefined;
+    let hasBegun = false;
     try {
       trace = this.#trace = Trace.ofJob(this);
       try {
@@ -270,10 +284,12 @@ export class Attempt implements WorkflowJob {
       } catch (error) {
         throw app ? retriable(error) : final(error);
       }
+      hasBegun = true;
       const value = await (trace ? trace.run(() => handler(this)) : handler(this));
       if (value instanceof GiveUp || value instanceof RetryAfter) throw value; // returned instead of thrown
       this.#hasReturned = true;
       if (this.#flow && (await this.#flow.close())) return await this.#endSteps(this.#flow, undefined);
+      this.#warnOfUnread();
       const hasResult = (value !== undefined || this.#task.result.hasSchema) && this.#message.SystemAttributes.KeepSeconds !== undefined;
       const { Steps, Workflow } = this.#message;
       const unread = Steps && (this.#followUps || Workflow !== undefined) ? unreadSignals(Steps) : undefined;
@@ -284,31 +300,71 @@ export class Attempt implements WorkflowJob {
       if (hasResult && this.#task.isCheckedByWorker) await this.#channel({ type: "checkResult", ending, isMissing: value === undefined });
       return ending;
     } catch (thrown) {
+      const hasGivenUp = hasBegun && !this.#hasReturned && isUsersGiveUp(thrown);
       this.#hasThrown = true;
       this.#hasReturned = true;
-      return this.#flow ? await this.#endSteps(this.#flow, thrown) : this.#return({ error: thrown });
+      if (!this.#flow) return this.#fail(thrown, hasGivenUp);
+      const ending = await this.#endSteps(this.#flow, thrown, hasGivenUp);
+      this.#warnOfDroppedSends(ending.fields);
+      return ending;
     } finally {
       trace?.end();
     }
   }
 
   /** What the steps have decided comes before the handler's error. */
-  async #endSteps(flow: Flow, thrown: unknown): Promise<Ending> {
+  async #endSteps(flow: Flow, thrown: unknown, hasGivenUp = false): Promise<Return> {
     const end = await flow.outcome();
     if (end) return this.#return(end);
     const failures = failuresIn(thrown);
     const failed = failures.find((failure) => !isStop(failure))?.step;
     if (failures.length > 0 && failed === undefined && flow.isStopped) {
+      const instead = await flow.afterUncaughtStop();
+      if (instead) return this.#return(instead);
       this.#thrown = thrown;
       return { action: "ReturnMessage", fields: { Stopped: true } };
     }
-    if (failed === undefined || !flow.has(failed)) return this.#return({ error: thrown });
+    if (failed === undefined || !flow.has(failed)) return this.#fail(thrown, hasGivenUp);
     const { Error: reason = reasonOf(thrown) } = this.#return({ error: thrown }).fields;
-    return { action: "ReturnMessage", fields: { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) } };
+    const death = { Error: reason, Dead: true, FailedStep: flow.siblings.firstFailure(failed) };
+    return { action: "ReturnMessage", fields: { ...death, ...this.#rollBack(), ...this.#unreadSends() } };
   }
 
-  #return(end: End): Ending & { action: "ReturnMessage" } {
+  #fail(error: unknown, hasGivenUp: boolean): Return {
+    return this.#return({ error, blame: hasGivenUp ? this.#rollBack() : {} });
+  }
+
+  #rollBack(): ReturnFields {
+    return this.#steps().rollback.targets.size > 0 ? { RollBack: true } : {};
+  }
+
+  /** Lets a delete of the dead job report or keep the sends that the job has not read. */
+  #unreadSends(): ReturnFields {
+    const { Rollbacks, Steps } = this.#message;
+    return Rollbacks && Steps?.some(isSend) ? unreadSignals(Steps) : {};
+  }
+
+  #warn(text: string, once?: string): void {
+    this.#channel({ type: "log", text: `job ${this.id}: ${text}`, once });
+  }
+
+  #warnOfUnread(): void {
+    if (!this.#message.Steps || this.#flow?.isStopped) return;
+    const end = findUnread(this.#message, "stop") ?? findUnread(this.#message, "timeout");
+    const advice = "Run app.check before a deploy, and clean up with onRollback.";
+    if (end) this.#warn(`It has finished without reading its ${end.Kind} at "${end.Name}". ${advice}`);
+  }
+
+  #warnOfDroppedSends({ Stopped, Dead, Error: reason }: ReturnFields): void {
+    const isFinal = Stopped || Dead || (reason && this.lastAttempt);
+    if (!isFinal || (this.#followUps?.length ?? 0) <= (this.#flow?.sendsAtFailure ?? Infinity)) return;
+    const advice = "To clean up, use onRollback, or call job.send inside a step.";
+    this.#warn(`The follow-up jobs of job.send are dropped, because the job has not succeeded. ${advice}`);
+  }
+
+  #return(end: End): Return {
     const fields = this.#fieldsOf(end);
+    if (fields.Restart) this.#warnOfUnread();
     if ("fields" in end) return { action: "ReturnMessage", fields };
     this.#thrown = end.error;
     if (fields.Error) this.#trace?.fail(end.error);
@@ -318,6 +374,7 @@ export class Attempt implements WorkflowJob {
   #fieldsOf(end: End): ReturnFields {
     if ("fields" in end) return this.#withProgress(end.fields);
     const fields = { ...this.#returnFields(verdictOf(end.error) ?? end.error), ...end.blame };
+    if (fields.Error) Object.assign(fields, this.#unreadSends());
     return fields.Error && end.step ? { ...fields, Error: reasonOf(`${end.step}: ${fields.Error}`) } : fields;
   }
 
@@ -336,7 +393,7 @@ export class Attempt implements WorkflowJob {
     } catch (error) {
       const { app, result } = this.#task;
       if (!app || result.hasSchema || (await app.hasParent(this.id))) throw final(error);
-      this.#channel({ type: "log", text: `job ${this.id}: its result is dropped: ${(error as Error).message}`, once: "dropped result" });
+      this.#warn(`its result is dropped: ${(error as Error).message}`, "dropped result");
       return "";
     }
   }
@@ -372,5 +429,5 @@ function retriable(error: unknown): unknown {
 
 /** Another attempt cannot repair an invalid payload, result or follow-up job. An exception inside a schema is an ordinary failure. */
 export function final(error: unknown): unknown {
-  return error instanceof InvalidError ? new GiveUp(error.message) : error;
+  return error instanceof InvalidError ? fatal(error.message) : error;
 }

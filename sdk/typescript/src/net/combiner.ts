@@ -3,6 +3,7 @@
 import { clearTimeout, setTimeout } from "../clock.js";
 import { FastQueueError, InvalidError, UnavailableError, UpgradeError } from "../errors.js";
 import { type Entry, sizeOf } from "../message.js";
+import { isDryRun } from "./dry-run.js";
 import type { Http } from "./http.js";
 import { laneWidth } from "./lane.js";
 import { isRejection } from "./response.js";
@@ -47,7 +48,7 @@ export class Combiner {
   /** Returns the response that a request with only this entry would get. */
   async send(path: string, entry: Entry): Promise<SendResponse> {
     const bytes = sizeOf(entry);
-    const share = bytes > maxSendBytes ? "alone" : await this.#join(path, entry, bytes);
+    const share = bytes > maxSendBytes || isDryRun() ? "alone" : await this.#join(path, entry, bytes);
     if (share instanceof FastQueueError) throw share;
     return share === "alone" ? requestSend(this.#http, path, [entry]) : share;
   }

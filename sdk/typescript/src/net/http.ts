@@ -6,6 +6,7 @@ import { clearTimeout, performance, setTimeout, sleep } from "../clock.js";
 import { type Failure, hasCode, isTemporary, isWrongAddress, nameQueue, toError, tooOld, UnavailableError } from "../errors.js";
 import { Credential, type Settings } from "../settings.js";
 import { isSameCaller } from "./caller.js";
+import { dryResponse, isDryRun } from "./dry-run.js";
 import { Lane, laneWidth } from "./lane.js";
 import { asOutage, backoff, isRejection, networkFailure, readObject, responseFailure } from "./response.js";
 
@@ -69,6 +70,7 @@ export class Http {
   }
 
   async call<T>(call: Call): Promise<T> {
+    if (!call.isRead && isDryRun()) return dryResponse(call.body) as T;
     if (call.wait) return this.#retry(call); // waitFor has entered the other lane
     if (!this.#calls.tryEnter()) await this.#queueUp(call);
     try {

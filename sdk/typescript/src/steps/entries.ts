@@ -1,6 +1,7 @@
 import { invalid } from "../errors.js";
 import type { Pushed, ReturnFields, StepOutcome } from "../run-protocol.js";
 import type { WireEntry } from "./step-entry.js";
+import type { Names } from "./wait-arguments.js";
 
 /** Signals and stops count for neither limit. */
 const usualLimits = { entries: 1000, bytes: 1 << 20 };
@@ -11,15 +12,24 @@ const maxValueBytes = 256 << 10;
 export const fewerChildren =
   "Put several items into one child, let children make calls in turn, or use a set. A loop can go on with job.restart.";
 
-/** The entries that waits have taken. Each delivery has its own objects. */
+/** The entries that the run has taken. Each delivery has its own objects. */
 const taken = new WeakSet<WireEntry>();
 
 /** Returns the field of a delete whose signals go to the follow-up job with the same key, or into a warning. */
 export function unreadSignals(entries: readonly WireEntry[] = []): { UnreadSignals?: number[] } {
   const positions = entries.flatMap((entry, i) => (entry.Kind === "signal" && !entry.Voided && !taken.has(entry) ? [i + 1] : []));
   // The node loses no payload that has become a signal, so it needs even an empty list.
-  const hasPayloads = entries.some(({ Kind, Sent }) => Kind === "signal" && Sent);
-  return positions.length > 0 || hasPayloads ? { UnreadSignals: positions } : {};
+  return positions.length > 0 || entries.some(isSend) ? { UnreadSignals: positions } : {};
+}
+
+export function isSend({ Kind, Sent }: WireEntry): boolean {
+  return Kind === "signal" && Boolean(Sent);
+}
+
+/** Returns a stop or timeout that the run has not taken. Those of a dead letter were meant for another handler. */
+export function findUnread({ Steps, SystemAttributes }: Pushed, kind: "stop" | "timeout"): WireEntry | undefined {
+  if (SystemAttributes.DeadLetterQueueSource) return undefined;
+  return Steps?.find((entry) => entry.Kind === kind && !entry.Voided && !taken.has(entry));
 }
 
 /** The entries of a delivery by name, and the room that the job has left. */
@@ -46,6 +56,7 @@ export class Entries {
         this.#count++;
         this.#bytes += sizeOf(entry);
       }
+      if (Kind === "compensation" || Kind === "commit") continue;
       if (!Voided && Kind !== "child" && entry.Ends !== "restart") this.names.add(Name);
       if (Kind === "step" || Kind === "call") {
         if (!this.#named.has(Name)) this.#named.set(Name, entry);
@@ -65,6 +76,25 @@ export class Entries {
     return known?.Voided ? undefined : known;
   }
 
+  hasStep(name: string): boolean {
+    return this.#named.get(name)?.Kind === "step";
+  }
+
+  /** Whether a step or call is saved, so that there can be something to undo. */
+  get hasWork(): boolean {
+    return [...this.#named.values()].some(({ Voided }) => !Voided);
+  }
+
+  /** Reports whether this run has reached each step, call, sleep and timeout that is older than a stop. */
+  hasReached(stop: WireEntry): boolean {
+    return this.#all.slice(0, this.#all.indexOf(stop)).every((entry) => {
+      const isStoppedCall = stop.Ends === "call" && entry.Kind === "call" && entry.Name === stop.Name;
+      if (entry.Voided || isStoppedCall) return true;
+      if (entry.Kind === "step" || entry.Kind === "call") return this.#used.has(entry.Name);
+      return taken.has(entry) || (entry.Kind !== "sleep" && entry.Kind !== "timeout");
+    });
+  }
+
   /** Returns the newest entry of a call, even a void one. */
   lastCall(name: string): WireEntry | undefined {
     return this.#all.findLast(({ Kind, Name }) => Kind === "call" && Name === name);
@@ -72,16 +102,28 @@ export class Entries {
 
   /** Returns the stop that has ended a call or a restart, once. */
   takeStop(ends: "call" | "restart", name: string): WireEntry | undefined {
-    return this.#list(ends, name).pop();
+    const stop = this.#list(ends, name).pop();
+    if (stop) taken.add(stop);
+    return stop;
   }
 
-  /** Returns the oldest end of a wait that this run has not taken. Of other names, only signals count. */
-  takeWait(kind: "sleep" | "signal", name: string, otherNames: string[]): WireEntry | undefined {
-    let entry = this.#list(kind, name).at(-1);
-    for (const other of otherNames) {
-      const signal = this.#list(kind, other).findLast(({ Kind }) => Kind === "signal");
-      if (signal && (!entry || this.#all.indexOf(signal) < this.#all.indexOf(entry))) entry = signal;
+  /**
+   * Returns the oldest end of a wait that this run has not taken. A timeout or stop must have the
+   * same first name, or the same names in another order.
+   */
+  findWait(kind: "sleep" | "signal", names: Names): WireEntry | undefined {
+    const fits = ({ Kind, OtherNames = [] }: WireEntry) =>
+      Kind === "signal" || (OtherNames.length === names.length - 1 && OtherNames.every((name) => names.includes(name)));
+    let entry = this.#list(kind, names[0]).at(-1);
+    for (const other of names.slice(1)) {
+      const end = this.#list(kind, other).findLast(fits);
+      if (end && (!entry || this.#all.indexOf(end) < this.#all.indexOf(entry))) entry = end;
     }
+    return entry;
+  }
+
+  takeWait(kind: "sleep" | "signal", names: Names): WireEntry | undefined {
+    const entry = this.findWait(kind, names);
     if (!entry) return undefined;
     const list = this.#list(kind, entry.Name);
     list.splice(list.lastIndexOf(entry), 1);
@@ -121,9 +163,9 @@ export class Entries {
   }
 
   /** Counts the bytes of a step, or throws if they do not fit. */
-  reserveBytes(outcome: StepOutcome): void {
+  reserveBytes(outcome: StepOutcome, what = "value"): void {
     const size = Buffer.byteLength(outcome.Value ?? "");
-    if (size > maxValueBytes) throw invalid(`The value has ${size} bytes, and the limit is ${maxValueBytes}. Store it elsewhere.`);
+    if (size > maxValueBytes) throw invalid(`The ${what} has ${size} bytes, and the limit is ${maxValueBytes}. Store it elsewhere.`);
     this.#bytes = this.#checkBytes(sizeOf(outcome));
   }
 

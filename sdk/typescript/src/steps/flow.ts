@@ -1,6 +1,6 @@
 // The rules of durable steps, which are the same in a worker, a child process and a test.
 
-import { checkNumber, checkOptions, checkStepName, longestTimer } from "../check.js";
+import { checkNumber, checkOptions, checkStepName, checkSwitch, longestTimer } from "../check.js";
 import { nextTurn } from "../clock.js";
 import { InvalidError, invalid, tooOld } from "../errors.js";
 import { type Message, toEntry } from "../message.js";
@@ -9,15 +9,17 @@ import type { Restart, ReturnFields, StepOutcome, Wait } from "../run-protocol.j
 import { Codec, type Schema } from "../values/codec.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, risks } from "./call-items.js";
-import { Entries, fewerChildren, unreadSignals } from "./entries.js";
+import { decode, failureOf, resultsAtStop } from "./call-results.js";
+import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
+import { type Marks, marksOf, Rollback } from "./rollback.js";
 import { awaitUpgrade, type End, invalidStep, isWait, notAwaited, Severity, severityOf } from "./run-end.js";
 import { Siblings } from "./siblings.js";
 import type { CallManyOptions, CallOptions, SignalOptions, StepOptions, StopOptions } from "./step.js";
 import type { WireEntry } from "./step-entry.js";
 import { ChildFailedError, RunEnded, SignalTimeoutError, StepFailedError, StoppedError } from "./step-errors.js";
 import { type RunningStep, type StepHost, StepRunner } from "./step-runner.js";
-import { callSeconds, checkNames, checkStoppable, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
+import { callSeconds, checkNames, type Names, sleepSeconds, timeoutSeconds } from "./wait-arguments.js";
 
 const awaitAll = "Await all branches first, for example with Promise.allSettled.";
 
@@ -41,6 +43,9 @@ export class Flow {
   begun = 0;
   /** The handler has returned, and `close` waits for the steps that it has left behind. */
   isClosing = false;
+  /** How many follow-up jobs there were at the first failure or stop. Later ones can be clean-up. */
+  sendsAtFailure: number | undefined;
+  readonly rollback: Rollback;
   readonly siblings = new Siblings();
   readonly #host: Host;
   readonly #entries: Entries;
@@ -51,12 +56,16 @@ export class Flow {
   /** The label of each step, wait and call whose promise nobody has looked at. */
   readonly #unawaited = new Map<Promise<unknown>, string>();
   #end: End | undefined;
+  /** Begins the wait or call to which a stop has moved, unless the handler has reacted with a step, wait or call. */
+  #beginInstead: (() => Promise<unknown>) | undefined;
 
   constructor(host: Host) {
     this.#host = host;
     this.#entries = new Entries(host.message);
+    this.rollback = new Rollback(this.#entries, host.message.Steps);
     this.#order = new ReplayOrder(host.message.Steps);
     this.#runner = new StepRunner(host, this.#entries, this.siblings, {
+      rollback: this.rollback,
       end: () => this.#end,
       finish: (end) => this.#finish(end),
       warn: (kind, name, text) => this.#warn(kind, "step", name, text),
@@ -75,25 +84,22 @@ export class Flow {
 
   readonly step = (name: string, run: () => unknown, options: StepOptions & { result?: Schema } = {}): Promise<unknown> =>
     this.#enter("step", name, async () => {
-      checkOptions(options, ["attempts", "result", "timeout"]);
+      checkOptions(options, ["attempts", "result", "timeout", "onRollback", "commit"]);
       if (typeof run !== "function") throw invalid("A step needs a function, such as () => charge(order).");
       const attempts = checkNumber("attempts", options.attempts ?? Infinity, 1, Infinity);
       const seconds = options.timeout ?? Infinity;
       if (seconds !== Infinity) checkNumber("timeout", seconds, 0.001, longestTimer);
       const codec = new Codec("value", false, options.result);
+      const marks = marksOf(options, this.#host.payload);
       const entry = this.#entries.take("step", name);
       let saved: StepOutcome;
       if (entry) {
+        this.#compare("step", entry, marks);
         const turn = this.#replay("step", entry);
         if (turn) await turn;
         saved = entry;
       } else {
-        this.#reserve(name, 1);
-        const step = this.#runner.newStep(name, seconds);
-        this.begun++;
-        this.siblings.run(step);
-        const work = this.#track("step", name, this.#runner.run(step, run, attempts, codec));
-        saved = await work.finally(() => this.siblings.end(step));
+        saved = await this.#runStep(this.#runner.newStep(name, seconds, marks), run, attempts, codec);
       }
       if (!saved.Error) return decode(codec, saved);
       await this.siblings.allEnded();
@@ -104,6 +110,7 @@ export class Flow {
     this.#enter("wait", name, async () => {
       checkOptions(options, ["stoppable"]);
       const entry = this.#takeWait("sleep", [name], sleepSeconds(until), options);
+      if (entry instanceof Promise) return entry;
       if (entry.Kind === "stop") return this.#throwStop("wait", entry);
       await this.#replay("wait", entry);
     });
@@ -170,9 +177,35 @@ export class Flow {
     return this.#end;
   }
 
+  /** Returns the end of a run that a stop has left, if that stop must not cancel the job. */
+  async afterUncaughtStop(): Promise<End | undefined> {
+    await this.#beginInstead?.().catch(() => {}); // its error is the end of the run
+    return this.#end;
+  }
+
+  requireLevel5(feature: string): void {
+    if (!this.#host.message.Rollbacks) throw this.#awaitUpgrade(feature);
+  }
+
+  #runStep(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
+    if (step.marks) this.requireLevel5("onRollback and commit");
+    this.#reserve(step.name, 1);
+    this.begun++;
+    this.siblings.run(step);
+    const work = this.#track("step", step.name, this.#runner.run(step, run, attempts, codec));
+    return work.finally(() => this.siblings.end(step));
+  }
+
+  /** app.check fails at this kind of warning. */
+  #compare(noun: Noun, entry: WireEntry, marks: Marks | undefined): void {
+    const change = !this.#host.job.diedIn && this.rollback.describeChange(entry, marks);
+    if (change) this.#warn("options", noun, entry.Name, change);
+  }
+
   /** Checks the rules that hold with and without an entry. The body begins at once, so the order of the calls counts. */
   #enter<T>(noun: Noun, name: string, body: () => Promise<T>): Promise<T> {
     this.#warnIfLate(noun, name);
+    this.#beginInstead = undefined;
     if (this.isClosing && (!this.#end || severityOf(this.#end) === Severity.dead) && !this.#spoil()) {
       this.#finish(notAwaited(labelOf(noun, name)));
       return new Promise(() => {}); // nobody would catch an error, so it would end the process
@@ -190,7 +223,7 @@ export class Flow {
     return this.#watch(labelOf(noun, name), entered());
   }
 
-  /** The worker logs each kind of warning once for a queue and a name. */
+  /** The worker logs each kind of warning once for a queue and a name, or each time if `once` is empty. */
   #warn(kind: string, noun: Noun, name: string, text: string, once?: string): void {
     const label = labelOf(noun, name);
     this.#host.channel({ type: "log", text: `job ${this.#host.job.id}: ${label}: ${text}`, once: once ?? `${kind} ${label}` });
@@ -240,10 +273,15 @@ export class Flow {
 
   /** Returns what the handler gets for an error. Bad input makes the job dead, because each run would repeat it. */
   #leave(noun: Noun, name: string, error: unknown, blame: ReturnFields = {}): unknown {
-    if ([RunEnded, StepFailedError, SignalTimeoutError, ChildFailedError].some((type) => error instanceof type)) return error;
+    if (error instanceof RunEnded) return error;
+    if ([StepFailedError, SignalTimeoutError, ChildFailedError].some((type) => error instanceof type)) {
+      this.sendsAtFailure ??= this.#host.followUps()?.length ?? 0;
+      return error;
+    }
     const label = labelOf(noun, name);
     if (!(error instanceof InvalidError)) return this.#finish({ error, step: label });
-    return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}`), blame });
+    const advice = blame.FailedSignal ? "\nA retry drops this signal, unless it has keepSignals (--keep-signals)." : "";
+    return this.#finish({ error: invalidStep(`${label}: ${error.message.replace(/^invalid\w*: /, "")}${advice}`), blame });
   }
 
   /** The first end holds, unless a later one is more severe. */
@@ -288,12 +326,49 @@ export class Flow {
   }
 
   /** Like a step's failure, a stop comes only when no step runs, so that none follows the clean-up. */
-  async #throwStop(noun: Noun, stop: WireEntry): Promise<never> {
+  async #throwStop(noun: Noun, stop: WireEntry, ofChildren?: Promise<unknown[]>): Promise<never> {
     await this.#replay(noun, stop);
+    const results = ofChildren && (await ofChildren);
     await this.siblings.allEnded();
     if (this.#end) throw new RunEnded();
     this.isStopped = true;
-    throw new StoppedError(stop.Name, stop.Value ?? "");
+    throw new StoppedError(stop.Name, stop.Value ?? "", results);
+  }
+
+  /**
+   * Begins a wait or call that has no record. A deploy can have removed the place of a recorded stop, which
+   * then moves here. But a deploy can also have inserted this wait before the try block that handles the stop.
+   * So if the handler lets a moved stop pass without any clean-up, the wait begins after all.
+   */
+  #beginOrStop(wait: Wait, begin: () => Promise<never>): Promise<never> {
+    const unread = () => (this.isStopped ? undefined : findUnread(this.#host.message, "stop"));
+    const stop = wait.Stoppable && unread();
+    if (!stop) return begin();
+    const noun = wait.Kind === "call" ? "call" : "wait";
+    const warn = (text: string) => {
+      this.#warn("stop", noun, wait.Name, `The job was stopped at "${stop.Name}", which this run has not reached. ${text}`, "");
+    };
+    const goOn = async () => {
+      warn("The job goes on, and may miss its stop. With onRollback, a stop does not depend on the code.");
+      return begin();
+    };
+    if (this.siblings.names().length > 0) return goOn();
+    return this.#afterOtherBranches(noun, wait.Name).then(() => {
+      if (!unread()) return begin();
+      if (this.siblings.names().length > 0 || !this.#entries.hasReached(stop)) return goOn();
+      const isSameWait = wait.Kind === "signal" && stop.Ends === "signal" && sharesName(wait, stop);
+      const hasWork = this.#entries.hasWork || this.hasSaved;
+      if (hasWork && !isSameWait) this.#beginInstead = () => this.#track(noun, wait.Name, goOn());
+      warn("The handler gets the stop here.");
+      this.isStopped = true;
+      throw new StoppedError(wait.Name, stop.Value ?? "");
+    });
+  }
+
+  /** Lets the other branches of a replay take their own records first. */
+  async #afterOtherBranches(noun: Noun, name: string): Promise<void> {
+    await this.#track(noun, name, nextTurn());
+    if (this.#end) throw new RunEnded();
   }
 
   /** A callback shapes the result, because one more await could change the winner of a race. */
@@ -305,7 +380,11 @@ export class Flow {
   ): Promise<unknown> {
     checkOptions(options, ["result", "stoppable"]);
     const json = new Codec("value", false, options.result);
+    const found = this.#entries.findWait("signal", names);
+    const isReordered = found && found.Kind !== "signal" && found.Name !== names[0];
+    if (isReordered) await this.#afterOtherBranches("wait", names[0]);
     const entry = this.#takeWait("signal", names, timeoutSeconds(timeout), options);
+    if (entry instanceof Promise) return entry;
     if (entry.Kind === "stop") return this.#throwStop("wait", entry);
     await this.#replay("wait", entry);
     if (entry.Kind === "timeout") throw new SignalTimeoutError(entry.Name);
@@ -319,15 +398,17 @@ export class Flow {
   }
 
   /** Returns the entry that has ended a wait, or begins the wait. */
-  #takeWait(Kind: "sleep" | "signal", names: Names, DelaySeconds: number | undefined, options: StopOptions): WireEntry {
+  #takeWait(Kind: "sleep" | "signal", names: Names, DelaySeconds: number | undefined, options: StopOptions): WireEntry | Promise<never> {
     const [name, ...others] = names;
-    const isStoppable = checkStoppable(options.stoppable);
-    const entry = this.#entries.takeWait(Kind, name, others);
+    const isStoppable = checkSwitch("stoppable", options.stoppable ?? true);
+    const entry = this.#entries.takeWait(Kind, names);
     if (entry) return entry;
-    this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
     const Wait = this.#newWait(Kind, name, isStoppable);
     if (others.length > 0) Wait.OtherNames = others;
-    throw this.#finish({ fields: { Wait, DelaySeconds } });
+    return this.#beginOrStop(Wait, () => {
+      this.#reserve(name, DelaySeconds === undefined ? 0 : 1);
+      throw this.#finish({ fields: { Wait, DelaySeconds } });
+    });
   }
 
   #newWait(Kind: Wait["Kind"], Name: string, isStoppable: boolean): Wait {
@@ -343,36 +424,54 @@ export class Flow {
     name: string,
     queue: string | Destination,
     children: Iterable<Message<unknown>>,
-    { timeout, stoppable, ...options }: CallOptions,
+    { timeout, stoppable, onRollback, commit, ...options }: CallOptions,
     returnErrors: boolean,
   ): Promise<unknown[]> {
     const target = destinationOf(queue, this.#host.payload);
     const seconds = callSeconds(timeout);
-    const isStoppable = checkStoppable(stoppable);
+    const isStoppable = checkSwitch("stoppable", stoppable ?? true);
+    const marks = marksOf({ onRollback, commit }, this.#host.payload);
     const ends = this.#entries.children(name);
-    const entry = this.#entries.take("call", name);
+    // A commit without items is saved as a step, because a call needs children.
+    const isEmptyCommit = this.rollback.commit === name && this.#entries.hasStep(name);
+    const entry = this.#entries.take(isEmptyCommit ? "step" : "call", name);
+    const made = entry ?? this.#entries.lastCall(name);
+    if (made) this.#compare("call", made, marks);
+    if (isEmptyCommit && checkChildren(children, options, this.#entries.free).length > 0) {
+      throw invalid("It has items, but has committed without any. Compute the items in a step.");
+    }
     const stop = this.#entries.takeStop("call", name);
-    if (stop) return this.#throwStop("call", stop);
+    if (stop) {
+      const order = made && matchItems(made, children, target.payload).order;
+      return this.#throwStop("call", stop, made && resultsAtStop(made, order, target.result, this.#entries));
+    }
     if (!entry) {
       const messages = checkChildren(children, options, this.#entries.free);
-      const voided = this.#entries.lastCall(name);
+      const voided = made;
       if (voided) this.#match(voided, messages, target);
       if (voided && messages.length === 0) {
         throw invalid("It has no items, but had some before the retry. Compute the items in a step.");
       }
-      if (messages.length === 0) return [];
+      if (messages.length === 0) {
+        if (commit) await this.#runStep(this.#runner.newStep(name, Infinity, marks), () => {}, Infinity, new Codec("value", false));
+        return [];
+      }
+      if (marks) this.requireLevel5("onRollback and commit");
+      if (target.options?.ifExists === "once") {
+        const text = `${target.name} is declared with ifExists "once", but a child has no key, so each call runs it again.`;
+        this.#warn("once", "call", name, text, `once ${target.name}`);
+      }
       if (seconds) this.#requireLevel4("the timeout of a call");
       const reusesEntries = voided && this.#hasLevel4;
       this.#reserve(name, reusesEntries ? 0 : 1 + messages.length - ends.length, fewerChildren);
       const wait = { ...this.#newWait("call", name, isStoppable), Queue: target.name };
-      return this.#track("call", name, this.#beginCall(wait, seconds, target, messages));
+      return this.#beginOrStop(wait, () => this.#track("call", name, this.#beginCall(wait, seconds, target, messages, marks)));
     }
     const ordered = this.#match(entry, children, target)?.flatMap((index) => ends[index] ?? []) ?? ends;
     await this.#replay("call", entry);
     const results = [];
     for (const [index, end] of ordered.entries()) {
-      const advice = end.Error === "result_too_large" ? this.#entries.explainLargeResult() : undefined;
-      const failure = end.Error && new ChildFailedError(name, index, end.MessageId ?? "", end.Error, advice);
+      const failure = failureOf(end, index, this.#entries);
       if (failure && !returnErrors) throw failure;
       results.push(failure || (await decode(target.result, end)));
     }
@@ -392,9 +491,16 @@ export class Flow {
   }
 
   /** Schemas can be slow, so the run ends before its children are encoded. */
-  async #beginCall(Wait: Wait, DelaySeconds: number | undefined, target: Destination, messages: Message<unknown>[]): Promise<never> {
+  async #beginCall(
+    Wait: Wait,
+    DelaySeconds: number | undefined,
+    target: Destination,
+    messages: Message<unknown>[],
+    marks?: Marks,
+  ): Promise<never> {
     this.#end = { fields: { Wait, DelaySeconds } };
     const encoded = await Promise.all(messages.map(({ data, ...options }) => toOutgoing(target, data, options, true)));
+    if (marks) Object.assign(Wait, await this.rollback.encode(Wait.Name, marks, this.#host.trace));
     Wait.Children = fitTogether("children", encoded, this.#host.trace);
     throw new RunEnded();
   }
@@ -411,8 +517,8 @@ export class Flow {
   }
 }
 
-function decode(codec: Codec, { Value }: StepOutcome): unknown {
-  return Value ? codec.decode(Value) : codec.decodeMissing();
+function sharesName(wait: Wait, stop: WireEntry): boolean {
+  return [wait.Name, ...(wait.OtherNames ?? [])].some((name) => name === stop.Name || stop.OtherNames?.includes(name));
 }
 
 function labelOf(noun: Noun, name: string): string {

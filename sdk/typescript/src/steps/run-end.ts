@@ -1,6 +1,6 @@
 import { GiveUp, RetryAfter } from "../job.js";
 import type { ReturnFields } from "../run-protocol.js";
-import { verdictOf } from "../verdict.js";
+import { fatal, verdictOf } from "../verdict.js";
 
 /** Why a run cannot go on: an error that takes the place of the handler's, or a return that is no failure. */
 export type End = { error: unknown; step?: string; blame?: ReturnFields } | { fields: ReturnFields };
@@ -24,6 +24,8 @@ export function isWait(end: End | undefined): boolean {
 }
 
 export const stopping: End = { fields: { DelaySeconds: 0 } };
+/** The job was stopped, and its rollback waits for the end of this run. */
+export const rollingBack: End = { fields: { Stopped: true } };
 /** Failures would use up the attempts before the level rises. */
 export const awaitUpgrade: End = { fields: { DelaySeconds: 60 } };
 
@@ -32,5 +34,5 @@ export function notAwaited(label: string): End {
 }
 
 export function invalidStep(text: string): GiveUp {
-  return new GiveUp(`invalid_step: ${text}`);
+  return fatal(`invalid_step: ${text}`);
 }

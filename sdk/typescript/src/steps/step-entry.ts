@@ -34,7 +34,7 @@ export interface StepEntry {
 
 /** @internal An entry with the field names of the API. */
 export interface WireEntry {
-  Kind: StepEntry["kind"] | "stop";
+  Kind: StepEntry["kind"] | "stop" | "compensation" | "commit";
   Name: string;
   Time: string;
   Value?: string;
@@ -47,14 +47,17 @@ export interface WireEntry {
   Index?: number;
   MessageId?: string;
   SavedIn?: string;
+  OtherNames?: string[];
   Hashes?: string[];
   Ends?: "sleep" | "signal" | "call" | "restart";
   Sent?: number;
 }
 
-/** @internal Leaves out a stop, because programs rely on the list of kinds being complete. */
+/** @internal Leaves out the newer kinds, because programs rely on the list of kinds being complete. */
 export function entriesOf(entries: readonly WireEntry[]): StepEntry[] {
-  return entries.flatMap((wire) => (wire.Kind === "stop" ? [] : entryOf(wire.Kind, wire)));
+  return entries.flatMap((wire) =>
+    wire.Kind === "stop" || wire.Kind === "compensation" || wire.Kind === "commit" ? [] : entryOf(wire.Kind, wire),
+  );
 }
 
 function entryOf(kind: StepEntry["kind"], wire: WireEntry): StepEntry {

@@ -58,6 +58,8 @@ export class StoppedError extends StepFailedError {
     override readonly step: string,
     /** The argument of `stop`, or "". */
     override readonly reason: string,
+    /** For each item of a stopped call, its result or its ChildFailedError. Empty if no children were sent. */
+    readonly results: unknown[] = [],
   ) {
     const detail = `The job was stopped at "${step}"${reason ? `: ${reason}` : "."}`;
     super(step, reason, { code: "job_stopped", detail });
@@ -84,6 +86,7 @@ const maxErrors = 10_000;
  * Reports whether a step, wait or call has failed for good. The job can then go on, for example to undo earlier steps.
  * If such an error leaves the handler, the job is dead at once, and a retry repeats what has failed.
  * It is also true for StoppedError, a subclass of StepFailedError that cancels the job instead.
+ * So use it only for clean-up. A fallback or a reminder must test for its own error, or it swallows the stop.
  */
 export function isFailure(error: unknown): error is StepFailedError | SignalTimeoutError | ChildFailedError {
   const { code, step } = Object(error); // unlike instanceof, this knows other copies of the package

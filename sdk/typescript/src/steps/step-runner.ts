@@ -6,9 +6,10 @@ import { reasonOf } from "../reason.js";
 import type { Call, Pushed, StepOutcome, StepWrite, Unsaved } from "../run-protocol.js";
 import type { Trace } from "../trace.js";
 import type { Codec } from "../values/codec.js";
-import { verdictOf } from "../verdict.js";
+import { fatal, isUsersGiveUp, verdictOf } from "../verdict.js";
 import type { Entries } from "./entries.js";
-import { type End, Severity, severityOf, stopping } from "./run-end.js";
+import type { Marks, Rollback } from "./rollback.js";
+import { type End, rollingBack, Severity, severityOf, stopping } from "./run-end.js";
 import type { Siblings } from "./siblings.js";
 import { RunEnded } from "./step-errors.js";
 import { StepTimeout } from "./step-timeout.js";
@@ -25,6 +26,7 @@ export interface StepHost {
 
 /** What a step needs of its Flow. */
 interface Owner {
+  rollback: Rollback;
   end(): End | undefined;
   finish(end: End): RunEnded;
   warn(kind: string, name: string, text: string): void;
@@ -35,6 +37,7 @@ export interface RunningStep {
   readonly runner: StepRunner;
   readonly name: string;
   readonly timeoutSeconds: number;
+  readonly marks: Marks | undefined;
   readonly followUps: Promise<FollowUp>[];
   timeout?: StepTimeout;
   hasReturned: boolean;
@@ -66,13 +69,13 @@ export class StepRunner {
     return step?.runner === this && !step.hasReturned ? step : undefined;
   }
 
-  newStep(name: string, timeoutSeconds: number): RunningStep {
-    return { runner: this, name, timeoutSeconds, followUps: [], hasReturned: false, isSpoiled: false };
+  newStep(name: string, timeoutSeconds: number, marks: Marks | undefined): RunningStep {
+    return { runner: this, name, timeoutSeconds, marks, followUps: [], hasReturned: false, isSpoiled: false };
   }
 
   async run(step: RunningStep, run: () => unknown, attempts: number, codec: Codec): Promise<StepOutcome> {
     const { name } = step;
-    const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping" }));
+    const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping", step: name }));
     if (obstacle) throw this.#owner.finish(obstacle);
     const most = this.#host.message.MaxAttempts;
     if (most && attempts > most && attempts < Infinity) {
@@ -80,14 +83,15 @@ export class StepRunner {
     }
     const tries = new Tries(name, attempts, this.#host, this.#write);
     const earlier = tries.earlierFailure();
-    if (!earlier && tries.areCounted) await this.#countTry(tries);
-    const result = earlier ? { error: new GiveUp(earlier) } : await this.#callStep(name, run, step);
+    if (!earlier && (tries.areCounted || step.marks)) await this.#beginTry(step, tries);
+    const result = earlier ? { error: fatal(earlier) } : await this.#callStep(name, run, step);
     if (step.isSpoiled) throw new RunEnded();
     const outcome: StepOutcome = { Name: name };
     const write: StepWrite = { Step: outcome };
     const isUnexpected = "error" in result && !verdictOf(result.error);
     if ("error" in result) {
       outcome.Error = await this.#failStep(step, tries, result.error, isUnexpected);
+      if (this.#owner.rollback.commit === name) outcome.NoEffect = true;
     } else {
       outcome.Value = (await codec.encode(result.value)) || undefined;
       if (step.followUps.length > 0) {
@@ -105,8 +109,9 @@ export class StepRunner {
   readonly #write = async (fields: StepWrite, isUnexpected = false): Promise<void> => {
     const unsaved = (await this.#host.channel({ type: "save", fields, isUnexpected })) as Unsaved | undefined;
     if (unsaved === "stopping") throw this.#owner.finish(stopping);
+    if (unsaved === "rollingBack") throw this.#owner.finish(rollingBack);
     if (unsaved && "Error" in unsaved) {
-      throw this.#owner.finish({ error: unsaved.Dead ? new GiveUp(unsaved.Error) : unsaved.Error });
+      throw this.#owner.finish({ error: unsaved.Dead ? fatal(unsaved.Error) : unsaved.Error });
     }
     if (unsaved) throw toError(unsaved);
   };
@@ -115,13 +120,17 @@ export class StepRunner {
   #obstacle(isStopping: unknown): End | undefined {
     const error = this.#host.told();
     if (error) return { error };
+    if (this.#owner.end() === rollingBack) return rollingBack;
     return isStopping ? stopping : undefined;
   }
 
   /** A stop or the time limit can come during the write. */
-  async #countTry(tries: Tries): Promise<void> {
-    await tries.begin();
-    const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping" }));
+  async #beginTry({ name, marks }: RunningStep, tries: Tries): Promise<void> {
+    const { rollback } = this.#owner;
+    const fields = marks && (await rollback.encode(name, marks, this.#host.trace));
+    await tries.begin(fields);
+    if (fields) rollback.noteSaved(name, fields);
+    const obstacle = this.#obstacle(await this.#host.channel({ type: "isStopping", step: name }));
     if (!obstacle) return;
     this.#owner.finish(obstacle);
     await tries.takeBack();
@@ -164,6 +173,10 @@ export class StepRunner {
       throw new RunEnded();
     }
     const reason = reasonOf(verdict ? verdict.reason : error);
+    // A commit may have had its effect, so the handler must not undo anything. Only its GiveUp is ever held.
+    if (this.#owner.rollback.commit === step.name && !isUsersGiveUp(error) && !tries.holdsFailure) {
+      throw this.#owner.finish({ error: fatal(reason), step: `step "${step.name}"` });
+    }
     const hold = () => tries.hold(reason, isUnexpected);
     await this.#siblings.fail(step, hold);
     const end = this.#owner.end();

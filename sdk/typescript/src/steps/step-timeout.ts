@@ -3,7 +3,7 @@ import { clearTimeout, performance, setTimeout } from "../clock.js";
 import { FastQueueError } from "../errors.js";
 import { GiveUp, RetryAfter } from "../job.js";
 import { reasonOf } from "../reason.js";
-import { verdictOf } from "../verdict.js";
+import { copyGiveUp, verdictOf } from "../verdict.js";
 import { RunEnded } from "./step-errors.js";
 
 /** The timeout of one try of a step. It only tells the function, and the step awaits its end. */
@@ -36,7 +36,7 @@ export class StepTimeout {
     const verdict = verdictOf(thrown);
     if (!verdict) return new Error(this.#error.message, { cause: thrown });
     const reason = `${this.#error.message}\n${reasonOf(verdict.reason ?? verdict.message)}`;
-    return verdict instanceof GiveUp ? new GiveUp(reason) : new RetryAfter(verdict.seconds, reason);
+    return verdict instanceof GiveUp ? copyGiveUp(verdict, reason) : new RetryAfter(verdict.seconds, reason);
   }
 
   end(): void {

@@ -1,3 +1,4 @@
+import type { Target } from "../job.js";
 import type { Message, SendOptions } from "../message.js";
 import type { Schema } from "../values/codec.js";
 import type { ChildFailedError } from "./step-errors.js";
@@ -15,8 +16,24 @@ export type Saved<T> = 0 extends 1 & T
         ? { [Key in keyof T]: Saved<T[Key]> }
         : T;
 
+/** The options of steps and calls that make a job commit or roll back. They need the queue setting workflow. */
+export interface RollbackOptions<Undo = unknown> {
+  /**
+   * A declared job or a queue, and a payload of up to 256 KiB. The cluster saves this compensation before the
+   * first try. It sends the compensation if a stop, an uncaught failure or GiveUp ends the job before its commit.
+   * Default: none.
+   */
+  onRollback?: readonly [target: string | Target<Undo>, data: NoInfer<Undo>] | undefined;
+  /**
+   * Marks the first step or call that cannot be undone, or else the last one. From its first try, nothing rolls
+   * back, unless its function throws GiveUp. Any other last failure makes the job dead with commit_unknown.
+   * Default: false.
+   */
+  commit?: boolean | undefined;
+}
+
 /** The options of `job.step`. */
-export interface StepOptions {
+export interface StepOptions<Undo = unknown> extends RollbackOptions<Undo> {
   /**
    * After this many tries, the step throws StepFailedError. Crashes count, and failures of other steps do not.
    * Each try costs one more write. The option cannot raise maxAttempts of the queue.
@@ -51,7 +68,7 @@ export interface ValueOptions<Given, Out> {
 export type ChildOptions = Omit<SendOptions, "key" | "ifExists">;
 
 /** The options of `job.call`. */
-export interface CallOptions extends ChildOptions, StopOptions {
+export interface CallOptions<Undo = unknown> extends ChildOptions, StopOptions, RollbackOptions<Undo> {
   /**
    * Seconds, rounded up, after which open children are stopped or cancelled. When all have ended,
    * a cancelled one gives ChildFailedError with the reason "timeout". Default: none.
@@ -60,7 +77,7 @@ export interface CallOptions extends ChildOptions, StopOptions {
 }
 
 /** The options of `job.callMany`, for the children that lack their own. */
-export interface CallManyOptions<ReturnsErrors extends boolean = boolean> extends CallOptions {
+export interface CallManyOptions<ReturnsErrors extends boolean = boolean, Undo = unknown> extends CallOptions<Undo> {
   /** A failed child gives a ChildFailedError in place of its result. Default: false, so the first one is thrown. */
   returnErrors?: ReturnsErrors | undefined;
 }
@@ -76,11 +93,11 @@ export interface ChildQueue<Data, Out> {
  * from its first line, so effects, the time and random values belong in steps.
  *
  * A wait, and a step that fails its attempt, leave the handler with RunEnded. No later step runs then.
- * So begin each catch with `if (!isFailure(error)) throw error`.
+ * So each catch must throw again what it does not expect, as in `if (!(error instanceof SignalTimeoutError)) throw error`.
  */
 export interface Steps {
   /** Like the form without a schema, and returns the output of the schema. */
-  step<Out>(name: string, run: () => unknown, options: StepOptions & ValueOptions<unknown, Out>): Promise<Out>;
+  step<Out, Undo = unknown>(name: string, run: () => unknown, options: StepOptions<Undo> & ValueOptions<unknown, Out>): Promise<Out>;
   /**
    * Returns the value that the job has saved under the name. Without one, it calls `run`, and first saves the value as
    * JSON of up to 256 KiB. A step can still run twice, if the worker dies before the save.
@@ -92,7 +109,7 @@ export interface Steps {
    * A missing await or a repeated name makes the job dead, as does a step or wait inside `run`.
    * A `job.send` inside `run` is sent exactly once, with the save.
    */
-  step<T>(name: string, run: () => T, options?: StepOptions): Promise<Saved<Awaited<T>>>;
+  step<T, Undo = unknown>(name: string, run: () => T, options?: StepOptions<Undo>): Promise<Saved<Awaited<T>>>;
 
   /**
    * Continues after some seconds or at a Date, rounded up to whole seconds. The job frees its worker, and uses no attempt.
@@ -111,17 +128,22 @@ export interface Steps {
    * Sends a child job, waits for it, and returns its result or throws ChildFailedError. The worker needs the right send
    * for the queue. A queue that is given by name uses the option text of this job's queue.
    */
-  call<Data, Out = unknown>(name: string, queue: string | ChildQueue<Data, Out>, data: NoInfer<Data>, options?: CallOptions): Promise<Out>;
+  call<Data, Out = unknown, Undo = unknown>(
+    name: string,
+    queue: string | ChildQueue<Data, Out>,
+    data: NoInfer<Data>,
+    options?: CallOptions<Undo>,
+  ): Promise<Out>;
 
   /**
    * Like `call` for up to 500 children, which are given as in sendMany. It waits for all, and returns their results in order.
    * Every run must give the same children, in any order, because a retry of the job sends only the failed ones again.
    */
-  callMany<Data, Out = unknown, ReturnsErrors extends boolean = false>(
+  callMany<Data, Out = unknown, ReturnsErrors extends boolean = false, Undo = unknown>(
     name: string,
     queue: string | ChildQueue<Data, Out>,
     children: Iterable<Omit<Message<NoInfer<Data>>, "key" | "ifExists">>,
-    options?: CallManyOptions<ReturnsErrors>,
+    options?: CallManyOptions<ReturnsErrors, Undo>,
   ): Promise<(ReturnsErrors extends true ? Out | ChildFailedError : Out)[]>;
 
   /**

@@ -1,5 +1,5 @@
 import type { Job } from "../job.js";
-import type { Pushed, StepWrite } from "../run-protocol.js";
+import type { Pushed, RollbackFields, StepWrite } from "../run-protocol.js";
 
 /** The reasons of attempts in which a step could not save its failure. */
 const cutOff = /time limit|^lease_expired|^process_died/;
@@ -62,8 +62,8 @@ export class Tries {
     return `attempts_used: The step has used ${this.#count} of ${this.#limit} attempts, and the last one has left no result.`;
   }
 
-  begin(): Promise<void> {
-    return this.#write({ Try: { Name: this.#name, Count: ++this.#count } });
+  begin(fields: RollbackFields | undefined): Promise<void> {
+    return this.#write({ Try: { Name: this.#name, Count: this.areCounted ? ++this.#count : undefined, ...fields } });
   }
 
   /** Undoes `begin` in a run that has ended. A failed write must not replace that end. */

@@ -25,11 +25,6 @@ export function callSeconds(timeout: number | undefined): number | undefined {
   return seconds;
 }
 
-export function checkStoppable(stoppable: boolean | undefined): boolean {
-  if (stoppable == null || typeof stoppable === "boolean") return stoppable ?? true;
-  throw invalid(`stoppable must be true or false, but is ${inspect(stoppable, { depth: 0 })}.`);
-}
-
 /** Returns the names of waitAny without repeats. */
 export function checkNames(names: readonly string[]): Names {
   const unique = Array.isArray(names) ? [...new Set(names)] : [];

@@ -1,6 +1,6 @@
 import { checkText } from "../check.js";
 import { hasCode, invalid } from "../errors.js";
-import { GiveUp } from "../job.js";
+import { fatal } from "../verdict.js";
 import { type Warn, warnOnce } from "../warnings.js";
 import { changedNumbers, guardNumbers, type Loss, lostInText } from "./json.js";
 
@@ -117,7 +117,7 @@ export class Codec {
   #rejectNumber(text: string): never {
     const advice = `Send it as a string${this.#what === "value" ? "" : ", or open the queue with the option { text: true }"}.`;
     const error = this.#invalid(`The ${this.#what} contains the number ${text.slice(0, 40)}, which JavaScript would change. ${advice}`);
-    if (this.#what !== "result") error.cause = new GiveUp(error.message);
+    if (this.#what !== "result") error.cause = fatal(error.message);
     throw error;
   }
 

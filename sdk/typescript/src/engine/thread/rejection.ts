@@ -2,7 +2,7 @@
 
 import { describe, type Failure, isTemporary, lacksIfExists } from "../../errors.js";
 import { reasonOf } from "../../reason.js";
-import type { Ending, Plan, Rejection, StepWrite } from "../protocol.js";
+import type { Ending, Plan, Rejection, StepWrite, Try } from "../protocol.js";
 
 const goneCodes = ["message_not_found", "receipt_superseded", "message_not_leased"];
 /** Between two lines of the log about a job that waits for room. */
@@ -33,8 +33,14 @@ export interface SaveWrite {
 
 type Write = Ending | SaveWrite;
 
-function followUpsOf({ action, fields }: Write): { Queue: string }[] | undefined {
+export function followUpsOf({ action, fields }: Write): { Queue: string }[] | undefined {
+  if ("Try" in fields) return fields.Try.OnRollback && [fields.Try.OnRollback];
   return action === "ReturnMessage" ? fields.Restart?.Send : fields.Send;
+}
+
+/** Returns the try of a step with onRollback or commit. */
+function markedTryOf({ fields }: Write): Try | undefined {
+  return "Try" in fields && (fields.Try.OnRollback || fields.Try.Commit) ? fields.Try : undefined;
 }
 
 export function isGone({ code }: Failure): boolean {
@@ -66,6 +72,7 @@ export function describeWait(write: Write, failure: Failure): { text: string; pr
 }
 
 function stateAndLoad(write: Write): [string, string] {
+  if (markedTryOf(write)) return ["reached a step", "compensation"];
   const jobs = followUpsOf(write) && "follow-up jobs";
   if (write.action === "RenewLease") return ["run a step", jobs ?? "step"];
   if (write.action === "DeleteMessage") return ["finished", jobs ?? "result"];
@@ -80,9 +87,8 @@ export function hasOnlyResult({ action, fields }: Write): boolean {
 /** Reports whether what a write carries was rejected, so that the job is still leased. */
 export function isRejected(write: Write, failure: Failure): boolean {
   const { action, fields } = write;
-  const isPlainSave = action === "RenewLease" && !fields.Send;
-  if (isPlainSave || hasOnlyResult(write)) return failure.code === "disk_low";
-  if (!(action === "ReturnMessage" ? (fields.Wait ?? fields.Restart) : fields.Send)) return false;
+  const load = action === "ReturnMessage" ? (fields.Wait ?? fields.Restart) : (fields.Send ?? markedTryOf(write));
+  if (!load) return (action === "RenewLease" || hasOnlyResult(write)) && failure.code === "disk_low";
   return !goneCodes.includes(failure.code) && (lacksRoom(failure) || !isTemporary(failure)) && failure.outcome !== "unknown";
 }
 
@@ -101,7 +107,9 @@ function deathReason(write: Write, failure: Failure): string {
   }
   detail = lacksIfExists(failure) ?? detail;
   let what = `follow_up_rejected: A follow-up job for ${queue}`;
-  if (Wait?.Queue) what = `invalid_step: call "${Wait.Name}" for ${Wait.Queue}`;
+  const step = markedTryOf(write);
+  if (step) what = `invalid_step: step "${step.Name}" with ${step.OnRollback ? `onRollback for ${queue}` : "commit"}`;
+  else if (Wait?.Queue) what = `invalid_step: call "${Wait.Name}" for ${queue}`;
   else if (Wait) what = `invalid_step: wait "${Wait.Name}"`;
   else if (Restart && (!Restart.Send || failure.code === "invalid_step")) {
     what = "invalid_step: The restart";
@@ -112,7 +120,7 @@ function deathReason(write: Write, failure: Failure): string {
 /** Returns the queue and the text of an error. Nodes give the position of a follow-up job instead of its queue. */
 export function obstacleOf(write: Write, { detail }: Failure): { queue: string; detail: string } {
   const wait = write.action === "ReturnMessage" && write.fields.Wait;
-  if (wait) return { queue: wait.Queue ?? "", detail };
+  if (wait) return { queue: (detail.includes("OnRollback") && wait.OnRollback?.Queue) || (wait.Queue ?? ""), detail };
   const followUps = followUpsOf(write);
   const rejected = followUps?.[Number(position.exec(detail)?.[1])];
   if (rejected) return { queue: rejected.Queue, detail: detail.replace(position, "") };

@@ -5,6 +5,7 @@ import type { Lease } from "./leases.js";
 import {
   type Backoff,
   describeWait,
+  followUpsOf,
   isGone,
   isRejected,
   lateTargetMs,
@@ -53,11 +54,13 @@ export class Saves {
 
   send(save: Save): void {
     const { job, write, backoff } = save;
-    const hasShownWait = backoff && write.fields.Send;
+    const hasShownWait = backoff && followUpsOf(write);
     const Progress = hasShownWait ? (job.ownProgress ?? "") : undefined;
     this.#owner.renew(job, { ...write.fields, Progress }, (failure, warnings) => {
       logWarnings(job.messageId, warnings, this.#owner.log);
-      if (failure) this.#failed(save, failure);
+      const isStopped = failure?.code === "job_stopped" || warnings?.some(({ Code }) => Code === "job_stopped");
+      if (isStopped) this.#finish(save, "rollingBack");
+      else if (failure) this.#failed(save, failure);
       else this.#finish(save, undefined);
     });
   }
@@ -99,7 +102,7 @@ export class Saves {
     this.#waiting.add(save);
     this.#owner.notify({ type: "saveWaits", number: save.number });
     if (save.backoff.report === last?.report) return;
-    if (write.fields.Send) {
+    if (followUpsOf(write)) {
       const { text, progress } = describeWait(write, failure);
       this.#owner.log(`job ${job.messageId} has ${text}`);
       this.#owner.renew(job, { Progress: progress }, () => {});

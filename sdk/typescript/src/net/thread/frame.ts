@@ -16,7 +16,8 @@ export interface Frame {
   Messages?: Receipt[];
 }
 
-const head = /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?(?:"Workflow":(true|false),)?"Messages":\[\{"MessageId":/;
+const head =
+  /^\{"Time":(\d+),"Subscription":(\d+),(?:"MaxAttempts":(\d+),)?(?:"Workflow":(true|false),)?(?:"Rollbacks":true,)?"Messages":\[\{"MessageId":/;
 /** No body can contain this, because its quotes are escaped. An attribute of this name matches only the second part. */
 const receipt = /[[,]\{"MessageId":"([^"\\]+)","ReceiptHandle":"([^"\\]+)"|"ReceiptHandle"/g;
 /** A part of a text keeps the whole text in memory while its job runs. */

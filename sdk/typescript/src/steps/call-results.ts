@@ -1,0 +1,34 @@
+// Turns the records of a call's children into what the handler gets.
+
+import type { StepOutcome } from "../run-protocol.js";
+import type { Codec } from "../values/codec.js";
+import { untyped } from "../values/json.js";
+import type { Entries } from "./entries.js";
+import type { WireEntry } from "./step-entry.js";
+import { ChildFailedError } from "./step-errors.js";
+
+export function decode(codec: Codec, { Value }: StepOutcome): unknown {
+  return Value ? codec.decode(Value) : codec.decodeMissing();
+}
+
+export function failureOf(end: WireEntry, index: number, entries: Entries): ChildFailedError | undefined {
+  if (!end.Error) return undefined;
+  const advice = end.Error === "result_too_large" ? entries.explainLargeResult() : undefined;
+  return new ChildFailedError(end.Name, index, end.MessageId ?? "", end.Error, advice);
+}
+
+/** Never rejects, because the handler must get its stop. `order` has the stored index of each item. */
+export function resultsAtStop(call: WireEntry, order: number[] | undefined, codec: Codec, entries: Entries): Promise<unknown[]> {
+  const { Name, Children: ids = [] } = call;
+  const ends = new Map(entries.children(Name).map((end) => [end.Index ?? 0, end]));
+  const results = (order ?? [...ids.keys()]).map(async (stored, index) => {
+    const end = ends.get(stored); // a retry has voided the records of failed children
+    if (!end) return new ChildFailedError(Name, index, ids[stored] ?? "", "cancelled");
+    try {
+      return failureOf(end, index, entries) ?? (await decode(codec, end));
+    } catch {
+      return end.Value && untyped(end.Value);
+    }
+  });
+  return Promise.all(results);
+}

@@ -1,0 +1,94 @@
+// Stops and timeouts after a deploy, and what a clean-up learns, without a node.
+
+import { test } from "vitest";
+import { z } from "zod";
+import { App, isFailure } from "../dist/index.js";
+import { run, timedOut } from "../dist/testing.js";
+import { nothing } from "./app-helpers.mjs";
+import { deliver } from "./deliver.mjs";
+
+const charged = { Kind: "step", Name: "charge" };
+const stop = (Ends, Name, ...OtherNames) => ({ Kind: "stop", Ends, Name, OtherNames });
+const timeout = (Name, ...OtherNames) => ({ Kind: "timeout", Name, OtherNames });
+const call = { Kind: "call", Name: "old", Children: ["1", "2", "3"] };
+const pack = (job, options) => job.wait("pack", 1, options);
+const caught = (error) => (isFailure(error) ? error : Promise.reject(error));
+const summary = ({ writes, Wait, Stopped }) =>
+  [...writes.map(({ Step }) => Step.Name), Wait?.Name ?? (Stopped ? "cancelled" : "end")].join(" ");
+
+const order = (inside, before) => async (job) => {
+  await job.step("charge", nothing);
+  await before?.(job);
+  try {
+    await inside(job);
+  } catch (error) {
+    await job.step("refund", nothing);
+    throw error;
+  }
+  await job.step("ship", nothing);
+};
+const old = (job) => job.wait("old", 1);
+const atOld = stop("sleep", "old");
+
+test.for([
+  ["a removed wait", order(pack), [atOld], "refund cancelled", /gets the stop here/],
+  ["a removed call", order((job) => job.call("new", "q", 1)), [call, stop("call", "old")], "refund cancelled", /gets the stop here/],
+  ["a wait before the try block", order(old, pack), [atOld], "pack", /onRollback/],
+  ["a call before the try block", order(old, (job) => job.call("new", "q", 1)), [atOld], "new", /onRollback/],
+  ["a new first name", order(nothing, (job) => job.waitAny(["c", "b"], 1)), [stop("signal", "a", "b")], "cancelled", /here/],
+  ["swapped names", order((job) => job.waitAny(["b", "a"], 1)), [timeout("a", "b")], "refund end", /^$/],
+  ["an unreached step", order(pack), [{ Kind: "step", Name: "later" }, atOld], "pack", /may miss/],
+  ["a running step", order((job) => Promise.all([job.step("s", nothing), pack(job)])), [atOld], "s pack", /may miss/],
+  ["an unstoppable wait", order((job) => pack(job, { stoppable: false })), [atOld], "pack", /^$/],
+  ["no wait", order(nothing), [atOld], "ship end", /without reading its stop/],
+  ["no wait for its timeout", order(nothing), [timeout("a")], "ship end", /without reading its timeout/],
+])("a job meets new code with %s", async ([, handler, records, expected, log], { expect }) => {
+  const ending = await deliver(handler, { Steps: [charged, ...records] });
+  expect(summary(ending)).toBe(expected);
+  expect(ending.log).toMatch(log);
+});
+
+test("a stop moves once in a run, and never in a dead letter", async ({ expect }) => {
+  const Steps = [atOld];
+  expect(summary(await deliver(pack, { Steps }))).toBe("cancelled");
+  expect(summary(await deliver((job) => pack(job).catch(() => job.call("undo", "q", 1)), { Steps }))).toBe("undo");
+  expect(summary(await deliver(pack, { Steps, attributes: { DeadLetterQueueSource: "q" } }))).toBe("pack");
+});
+
+test("concurrent waits with the same names get their own records", async ({ expect }) => {
+  const wait = async (job, ...names) => (await job.waitAny(names, 1).catch(caught)).code;
+  const Steps = [timeout("b", "a"), stop("signal", "a", "b")];
+  const { Result } = await deliver((job) => Promise.all([wait(job, "a", "b"), wait(job, "b", "a")]), { Steps });
+  expect(Result).toBe('["job_stopped","signal_timeout"]');
+});
+
+test("a stopped call has its results, even one that does not fit", async ({ expect }) => {
+  const book = new App("a").remote("book", { result: z.string().toUpperCase() });
+  const ends = [{ Value: '"hotel"' }, { Error: "cancelled" }, { Value: "7" }].map((end, Index) => ({
+    Kind: "child",
+    Name: "old",
+    Index,
+    ...end,
+  }));
+  const trip = async (job) => (await job.callMany("old", book, [{ data: 1 }, { data: 2 }, { data: 3 }]).catch(caught)).results;
+  const { Result } = await deliver(trip, { Steps: [call, ...ends, stop("call", "old")] });
+  expect(JSON.parse(Result)).toMatchObject(["HOTEL", { code: "child_failed", index: 1 }, 7]);
+  expect((await deliver(trip, { Steps: [stop("call", "old")] })).Result).toBe("[]");
+});
+
+test.for([stop("signal", "a"), timeout("a")])("a send that is dropped after a $Kind is logged", async (record, { expect }) => {
+  const { log } = await deliver((job) => job.waitFor("a", 1).finally(() => job.send("refunds", 1)), { Steps: [record] });
+  expect(log).toMatch(/job.send are dropped.*onRollback/);
+});
+
+test("options that stop applying are logged", async ({ expect }) => {
+  const pay = new App("a").remote("pay", { key: String, ifExists: "once" });
+  expect((await deliver((job) => job.call("c", pay, 1))).log).toMatch(/"once", but a child/);
+  const { log } = await deliver((job) => job.send("q", 1, { key: "k", ifExists: "signal", delay: 1, set: "s" }));
+  expect(log).toMatch(/ignores its delay.*\n.*does not join its set/);
+});
+
+test("a test run can answer after a timeout", async ({ expect }) => {
+  const review = async (job) => [(await job.waitFor("a", 1).catch(caught)).code, await job.waitFor("a", 1)];
+  expect((await run(review, 0, { signals: { a: [timedOut, "ada"] } })).result).toEqual(["signal_timeout", "ada"]);
+});
