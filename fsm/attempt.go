@@ -70,7 +70,8 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 // lease becomes invalid, and the message no longer expires.
 func (s *state) restart(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	died, delay := dies(q, m, r), int64(r.GetDelayS())*1000
-	m.resumes, m.overdue, m.mustEnd = false, false, false
+	m.resumes, m.overdue = false, false
+	m.allowRetry()
 	s.storeTries(q, m, nil)
 	if m.waitsOn == noWait || died {
 		m.output = ""

@@ -90,7 +90,8 @@
 //     releases, and quota.go sums them up by prefix. demand.go has the number for autoscalers.
 //     quota_share.go and quota_stall.go let accepted work end, and blocked.go shows what it waits for.
 //   - Results and sets: peek_one.go reads one job, and set_name.go separates sets with one name.
-//   - Steps: step_state.go counts records, step_delete.go deletes long lists, step_retry.go
+//   - Steps: step_suspension.go has the states of waits and stops, with a diagram, and
+//     step_encoding.go stores them. step_state.go counts records, step_delete.go deletes long lists, step_retry.go
 //     invalidates a failure, and step_successor.go passes signals to a follow-up job.
 //     step_redo.go reruns what an operator names, step_try.go counts the tries of a step, and
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.

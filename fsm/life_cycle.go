@@ -61,7 +61,8 @@ func (s *state) stopsRunningIn(q *queue, m *message) {
 		s.warn(WarnChildrenContinue, m.waitName)
 	}
 	q.noteUnblocked(m.number)
-	m.resumes, m.overdue, m.mustEnd, m.postponed = false, false, false, 0
+	m.resumes, m.overdue, m.postponed = false, false, 0
+	m.allowRetry()
 }
 
 // queueEmptied tells all features that the jobs of a queue are about to be deleted. Their keys and

@@ -171,14 +171,16 @@ func (r *rewind) messages(q *queue) {
 		at, before := m.at, m.finishedJob()
 		// A deadline from before the jump is right. But in a FIFO queue, later messages must not overtake it.
 		if m.since > r.to || q.isFIFO() || m.state > dead {
-			m.at, m.dueMS, m.deadlineMS = r.time(at), r.time(m.dueMS), r.time(m.deadlineMS)
+			m.at, m.dueMS = r.time(at), r.time(m.dueMS)
+			m.shiftDeadline(r.time)
 		}
 		if m.readyMS == at { // an operator has delayed it
 			m.readyMS = m.at
 		} else {
 			m.readyMS = r.time(m.readyMS)
 		}
-		m.first, m.received, m.since, m.waitMS = r.time(m.first), r.time(m.received), r.time(m.since), r.time(m.waitMS)
+		m.first, m.received, m.since = r.time(m.first), r.time(m.received), r.time(m.since)
+		m.shiftWaitStart(r.time)
 		r.set(key, m.encode())
 		if m.state > dead {
 			r.finished(id, before, m.finishedJob())

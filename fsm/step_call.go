@@ -62,7 +62,7 @@ func (c *call) parentOf(index int) *fsmpb.Parent {
 
 // await makes the parent expect the reports of open children.
 func (c *call) await(open int) {
-	c.parent.items, c.parent.open = uint16(len(c.Children)), uint16(open)
+	c.parent.expectChildren(len(c.Children), open)
 	c.parent.binds = c.from.isWorkflow()
 }
 

@@ -174,10 +174,7 @@ func (s *state) revive(c *call, f *failedItem, n *fsmpb.NewMessage) {
 		s.join(set, q)
 	}
 	m.child, m.cleanedUp = openChild, false
-	if m.stop != stopRecorded { // for example by the timeout of the earlier call
-		m.stop, m.stopText = noStop, ""
-		m.releaseSignals()
-	}
+	m.withdrawStop() // for example by the timeout of the earlier call
 	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
 	s.addToList(s.childrenIn(q), m.number, s.encode(content.Parent))
 	s.storeState(q, m)

@@ -85,7 +85,7 @@ func (s *state) tellParent(r *report) {
 	if q == nil { // it was cancelled or purged
 		return
 	}
-	m.open--
+	m.childReports()
 	if m.timedOut && r.reason == strings.ToLower(cancelled.String()) {
 		r.reason = ChildTimeout
 	}

@@ -154,7 +154,9 @@ func (s *state) release(link *fsmpb.Link, number uint64) {
 	switch q, m := s.locate(s.byID[link.Queue], number); {
 	case q == nil || m.source != "":
 	case m.child == openChild && m.counted && (m.began || m.state == leased):
-		m.mustEnd = m.mustEnd || !m.began
+		if !m.began {
+			m.forbidRetry()
+		}
 		s.stopJob(q, &m, stopText(stopByParent, ""))
 	case m.child == openChild || m.state == dead:
 		s.finish(q, &m, cancelled, "")

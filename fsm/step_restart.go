@@ -55,7 +55,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 	for _, e := range unread {
 		s.appendStep(q, m, e) // a pending stop holds all, so that a backlog cannot delay it
 	}
-	m.late = min(late, m.held)
+	m.limitLateSignals(late)
 	m.size = uint32(len(stored.Content))
 	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(stored))
 	if !q.isFIFO() { // at its old position, a loop would keep all newer jobs from running
@@ -79,9 +79,6 @@ func (s *state) clearTurn(q *queue, m *message) {
 	}
 	s.storeTries(q, m, nil)
 	s.deleteSlots(q, m.number, &m.workflow)
-	next := control{restarts: m.restarts + 1, once: m.once, mustEnd: m.mustEnd}
-	if m.stop == stopPending {
-		next.stop, next.stopText = stopCarried, m.stopText
-	}
-	m.workflow = workflow{began: true, child: m.child, progressIn: m.progressIn, control: next}
+	next := control{restarts: m.restarts + 1, once: m.once}
+	m.workflow = workflow{began: true, child: m.child, progressIn: m.progressIn, suspension: m.nextTurn(), control: next}
 }

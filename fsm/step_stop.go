@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/fastqueue/fastqueue/fsm/fsmpb"
 )
@@ -12,15 +11,6 @@ import (
 // or call, and is then recorded as the end of that one. So every replay finds it in the same place,
 // no step is interrupted, and the waits of a compensation work as usual.
 
-type stopState uint8
-
-const (
-	noStop stopState = iota
-	stopPending
-	stopCarried // pending, and it has outlasted a restart
-	stopRecorded
-)
-
 // stopByParent is the reason for a child whose parent has ended.
 const stopByParent = "parent_ended"
 
@@ -28,15 +18,6 @@ const stopByParent = "parent_ended"
 const heldBackMS = 5_000
 
 func stopText(reason, by string) string { return reason + nameSeparator + by }
-
-// shownStop returns the stop of a job, or nil.
-func (c *control) shownStop() *fsmpb.Stop {
-	if c.stop == noStop {
-		return nil
-	}
-	reason, by, _ := strings.Cut(c.stopText, nameSeparator)
-	return &fsmpb.Stop{Reason: reason, By: by, Recorded: c.stop == stopRecorded}
-}
 
 // hasPendingStop is false for a dead letter, because a stop is meant for the job's own handler.
 func (m *message) hasPendingStop() bool {
@@ -70,14 +51,12 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	isFirst := m.stop == noStop
 	if isFirst && m.state != leased && !m.began && !m.failed && !m.hasDied() { // nothing to undo
 		if m.once { // see freesOnceKey
-			m.stop, m.stopText = stopPending, text
+			m.requestStop(text)
 		}
 		s.finish(q, m, cancelled, "")
 		return
 	}
-	if isFirst {
-		m.stop, m.stopText = stopPending, text
-	}
+	m.requestStop(text)
 	switch {
 	case !isFirst || m.state != delayed || m.source != "" || m.waitsOn != noWait && !m.stoppable:
 		s.storeState(q, m)
@@ -101,7 +80,7 @@ func (s *state) recordStop(q *queue, m *message, ends fsmpb.StepKind, name strin
 	if ends == fsmpb.StepKind_SIGNAL && m.held > 0 {
 		s.putStopFirst(q, m)
 	}
-	m.stop, m.mustEnd = stopRecorded, false // its compensation gets all retries
+	m.deliverStop()
 }
 
 // hasFailedChild looks at the call of a job whose last child has reported.
@@ -125,9 +104,7 @@ func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
 // links. The parent has left its state. It waits on until all children have reported, so that its
 // compensation cannot overtake them.
 func (s *state) callDue(q *queue, m *message) int {
-	if m.deadlineMS != 0 && m.deadlineMS <= s.now {
-		m.deadlineMS, m.timedOut = 0, true
-	}
+	m.passDeadline(s.now)
 	s.enter(q, m, delayed, cmp.Or(m.deadlineMS, s.now+untilLeaseEnds))
 	children := s.linkedChildren(m.number, 0, int(m.links))
 	for _, number := range children {
@@ -150,6 +127,6 @@ func (s *state) timeOutChild(q *queue, m *message) {
 		s.finish(q, m, cancelled, "")
 		return
 	}
-	m.mustEnd = m.stop != stopRecorded
+	m.forbidRetry()
 	s.stopJob(q, m, stopText(ChildTimeout, ""))
 }

@@ -13,18 +13,6 @@ import (
 // show the signals that came after the stop as void, and the handler asks the node to wait. They
 // are held until the job begins a wait for a signal that the stop does not end.
 
-func (w *workflow) waitsForSignal() bool { return w.waitsOn == onSignal || w.waitsOn == onSignalOrTime }
-
-// holdSignal counts a signal that is being appended, if it comes after a stop.
-func (w *workflow) holdSignal() {
-	if w.stop != noStop && !w.waitsForSignal() {
-		w.held++
-		w.late++
-	}
-}
-
-func (c *control) releaseSignals() { c.held, c.late = 0, 0 }
-
 // voidHeld marks the held signals among the entries of a delivery.
 func voidHeld(d *fsmpb.Delivery) {
 	held := d.HeldSignals

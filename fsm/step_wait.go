@@ -92,14 +92,14 @@ func (s *state) endRun(q *queue, m *message) {
 
 // enterWait delays a job whose run has ended.
 func (s *state) enterWait(q *queue, m *message, kind waitKind, r *fsmpb.MessageReturn) {
-	m.waitsOn, m.waitName, m.stoppable = kind, r.Wait.Name, r.Wait.Stoppable
-	for _, name := range r.Wait.OtherNames {
-		m.otherNames += nameSeparator + name
+	delay, deadline := int64(r.GetDelayS())*1000, int64(0)
+	if kind == onChildren && delay > 0 {
+		deadline = s.now + delay
 	}
-	switch delay := int64(r.GetDelayS()) * 1000; {
-	case kind == onChildren && delay > 0:
-		m.deadlineMS = s.now + delay
-		s.enter(q, m, delayed, m.deadlineMS)
+	m.beginWaiting(kind, r.Wait, deadline)
+	switch {
+	case deadline != 0:
+		s.enter(q, m, delayed, deadline)
 	case m.isEndless():
 		s.enter(q, m, delayed, s.now+untilLeaseEnds)
 	case delay > 0:
@@ -172,7 +172,7 @@ func (s *state) waitDue(q *queue, m *message) (children int) {
 		return s.callDue(q, m)
 	}
 	if m.isEndless() { // the clock has jumped by years
-		m.waitMS = cmp.Or(m.waitMS, m.since)
+		m.keepWaitStart(m.since)
 		s.enter(q, m, delayed, s.now+untilLeaseEnds)
 		return 0
 	}
@@ -194,7 +194,7 @@ func (s *state) mayEndWait(m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
 
 // returnWaiting is the part of restart for a job that waits. It returns the delay in ms. A move keeps the deadline, and a delay replaces it.
 func (s *state) returnWaiting(q *queue, m *message, r *fsmpb.MessageReturn) (delay int64) {
-	m.waitMS = cmp.Or(m.waitMS, m.since)
+	m.keepWaitStart(m.since)
 	switch delay = int64(r.GetDelayS()) * 1000; {
 	case r.Queue != "":
 		return max(1, m.at-s.now)
@@ -203,8 +203,8 @@ func (s *state) returnWaiting(q *queue, m *message, r *fsmpb.MessageReturn) (del
 	case delay == 0:
 		s.timeOut(q, m)
 		m.resumes = q.resumesFirst()
-	case m.waitsOn == onSignal:
-		m.waitsOn = onSignalOrTime
+	default:
+		m.limitWait()
 	}
 	return delay
 }
