@@ -68,8 +68,8 @@ func (n *Node) receiveAfter(ctx context.Context, c *fsmpb.Command, wait time.Dur
 	delay, received := lease.Age(), result.GetReceive()
 	last := n.lastAttempts(c.GetReceiveMessage(), received)
 	if lease = (Lease{lease.Began.Add(extra), lease.Length - extra}); !lease.IsHalfOver() {
-		// If the level has risen meanwhile, the worker would run these jobs like one of version 0.4.
-		if sent != longer && n.Level() >= fsm.WorkflowLevel {
+		// If the level has risen meanwhile, the worker would run these jobs like one of an older version.
+		if sent != longer && !proto.Equal(sent, n.withKnownFields(longer)) {
 			return n.receiveAgain(ctx, c, received, wait-time.Since(began), late)
 		}
 		if latest := n.late.Load(); latest != nil && delay <= latest.allowed {

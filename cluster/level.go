@@ -179,12 +179,14 @@ func (n *Node) learnLevel(level uint32) {
 	}
 }
 
-// withKnownFields returns a receive without Tries if the leader may still reject that field.
+// withKnownFields returns a receive without the features of its worker that the leader may still reject.
 func (n *Node) withKnownFields(c *fsmpb.Command) *fsmpb.Command {
-	if !c.GetReceiveMessage().GetTries() || n.Level() >= fsm.WorkflowLevel {
+	r, level := c.GetReceiveMessage(), n.Level()
+	tries, rollbacks := r.GetTries() && level >= fsm.WorkflowLevel, r.GetRollbacks() && level >= fsm.RollbackLevel
+	if tries == r.GetTries() && rollbacks == r.GetRollbacks() {
 		return c
 	}
 	older := proto.CloneOf(c)
-	older.GetReceiveMessage().Tries = false
+	older.GetReceiveMessage().Tries, older.GetReceiveMessage().Rollbacks = tries, rollbacks
 	return older
 }

@@ -44,6 +44,8 @@ var (
 	descQueueUnheard   = queueDescs.add("queue_unheard_messages_total", "Published messages that found no subscriber. Topics only.", "queue")
 	descQueueMissed    = queueDescs.add("queue_missed_messages_total", "Messages that a subscriber could not take. A topic counts those of its temporary subscribers.", "queue")
 
+	descQueueRolledBack = queueDescs.add("queue_rolled_back_jobs_total", "Jobs that were cancelled by a rollback, which sends their compensations.", "queue")
+
 	descQueuePendingNotices = queueDescs.add("queue_pending_notices", "Notices of deaths that wait because the queue in on_dead is full or missing.", "queue")
 	descQueueDroppedNotices = queueDescs.add("queue_dropped_notices_total", "Notices of deaths that were dropped because too many were waiting.", "queue")
 
@@ -65,7 +67,7 @@ func (n *Node) QueueMetrics(match func(queue string) bool) prometheus.Collector 
 
 // queueSum holds the values of one queue or the sum of several.
 type queueSum struct {
-	delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting uint64
+	delayed, ready, leased, dead, maxLength, longPolls, expired, finished, trimmed, waiting, rolledBack uint64
 
 	published, unheard, missed uint64
 	hasTopic, hasSubscriber    bool
@@ -95,6 +97,7 @@ func (s *queueSum) add(q *fsmpb.QueueInfo, longPolls int, clusterPaused bool) {
 	s.expired += q.GetExpired()
 	s.finished += q.GetFinished()
 	s.trimmed += q.GetTrimmed()
+	s.rolledBack += q.GetRolledBack()
 	s.waiting += q.GetWaiting()
 	s.published += q.GetTopics().GetPublished()
 	s.unheard += q.GetTopics().GetUnheard()
@@ -159,6 +162,7 @@ func (c *queueCollector) show(out chan<- prometheus.Metric, queue string, s queu
 	gauge(out, descQueueFinished, float64(s.finished), queue)
 	gauge(out, descQueueWaiting, float64(s.waiting), queue)
 	out <- prometheus.MustNewConstMetric(descQueueTrimmed, prometheus.CounterValue, float64(s.trimmed), queue)
+	out <- prometheus.MustNewConstMetric(descQueueRolledBack, prometheus.CounterValue, float64(s.rolledBack), queue)
 	gauge(out, descQueueDemand, float64(s.demand), queue)
 	gauge(out, descQueueStalled, boolValue(s.isStalled), queue)
 	gauge(out, descQueueHeldBack, float64(s.heldBack), queue)

@@ -64,8 +64,8 @@ func proposeRequest(command []byte) *clusterpb.Request {
 // Receive applies the deletes first. If no message is ready, it then starts a long poll. An error
 // of the long poll is not an error of Receive, because the deletes are committed.
 //
-// The field Tries is ignored until the cluster has its level. Only a late last attempt (see
-// lastAttempts) can still come without it after that.
+// The fields Tries and Rollbacks are ignored until the cluster has their level. Only a late last
+// attempt (see lastAttempts) can still come without them after that.
 func (n *Node) Receive(ctx context.Context, c *fsmpb.Command, wait time.Duration) (*fsmpb.Result, error) {
 	if n.diskStage() >= pressure.NoNewJobs && n.growth.Stopped(c.GetReceiveMessage().GetQueue()) {
 		return n.receiveNothing(ctx, c, wait)

@@ -20,6 +20,16 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	if r == nil && !neverBegan(q, m) {
 		reason = LeaseExpired
 	}
+	if m.mustRollBack() {
+		if reason != "" {
+			s.recordFailure(q, m, reason, cancelled, 0)
+		}
+		s.rollBack(q, m)
+		return
+	}
+	if died && m.phase == sagaCommitting {
+		reason = m.unknownCommit(reason)
+	}
 	delay := int64(r.GetDelayS()) * 1000
 	if r.GetError() != "" && r.DelayS == nil {
 		delay = backOff(q.rec.Settings, m)
@@ -63,6 +73,7 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 		s.takeKey(to, m, key, 0)
 		s.batch.Set(store.StateKey(to.rec.Id, m.number), m.encode())
 	}
+	s.rollBackIfDue(to, m)
 	return nil
 }
 

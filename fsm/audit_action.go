@@ -23,10 +23,16 @@ func auditAction(c *fsmpb.Command) *fsmpb.AuditRecord {
 		if !op.SignalMessage.Stop {
 			return nil
 		}
+		if op.SignalMessage.Force {
+			return onQueue("stop_message", op.SignalMessage.Queue)
+		}
 		return byID("stop_message", op.SignalMessage.Queue, op.SignalMessage.Job)
 	case *fsmpb.Command_ReceiveMessage:
 		return byID("delete_messages", op.ReceiveMessage.Queue, op.ReceiveMessage.Delete...)
 	case *fsmpb.Command_DeleteMessage:
+		if op.DeleteMessage.Cancel.GetForce() {
+			return onQueue("delete_messages", op.DeleteMessage.Queue)
+		}
 		return byID("delete_messages", op.DeleteMessage.Queue, op.DeleteMessage.Receipts...)
 	case *fsmpb.Command_ReturnMessage:
 		for _, r := range op.ReturnMessage.Returns {

@@ -97,6 +97,9 @@
 //     step_move.go takes records to another queue. source_right.go checks writes to dead letters.
 //     step_stop.go has stops and the timeouts of calls, and step_restart.go begins a job again.
 //     step_signal_shared.go lets a job and its replacement share the signals for their key.
+//   - Rollbacks: step_saga.go has their states, step_commit.go saves compensations and commits, and
+//     step_rollback.go sends the compensations. step_advice.go warns handlers that clean up themselves.
+//     if_exists_unread.go counts or passes on the unread sends of a cancelled job.
 //   - Children: step_link.go finds them, step_call_again.go revives them, and step_list.go tells
 //     parents and children of a purge.
 //   - Trusted issuers: issuer.go grants permissions to their tokens.

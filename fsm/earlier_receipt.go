@@ -31,7 +31,7 @@ func (m *message) voided() uint32 {
 // deleteEarlier deletes the message of a receipt that was rejected with err, if the receipt is lenient and valid.
 func (s *state) deleteEarlier(q *queue, r *fsmpb.Receipt, result string, err *fsmpb.Error) *fsmpb.Error {
 	in, m := s.earlier(q, r, err)
-	if in == nil || m.hasSends { // only the latest worker can say which it has read
+	if in == nil || m.hasSends || m.isSaga() { // only the latest worker can say what it has read or committed
 		return err
 	}
 	s.finish(in, &m, done, result)

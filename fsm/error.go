@@ -79,6 +79,17 @@ const (
 	CodeNotStoppable       = "invalid.stoppable" // its receive has not said that the worker knows stops
 	CodeRestartOfLetter    = "invalid_step.restart"
 	CodeSignalsUnreported  = "invalid_step.unread_signals"
+	CodeNeedsWorkflow      = "invalid_step.workflow"
+	CodeAfterCommit        = "invalid_step.after_commit"
+	CodeCommitUnknown      = "invalid_step.commit_unknown" // the failure of a commit cannot be saved
+	CodeRollbackOfLetter   = "invalid_step.rollback_of_letter"
+	CodeRollbackTarget     = "invalid_step.rollback_target"
+	CodeRedoOfOptions      = "invalid_step.redo_options"
+	CodeNoCallToRedo       = "invalid_step.redo_call"
+	CodeNoRollbackQueue    = "queue_not_found.rollback"
+	CodeJobStopped         = "job_stopped"
+	CodeCompensationsHeld  = "compensations_held"
+	CodeStillCommits       = "job_not_dead.commit"
 	CodeSignalsFull        = "queue_full.signals"
 	CodeSignalTooLong      = "message_too_long.signal"
 	CodeOnDeadConflict     = "invalid.on_dead"

@@ -79,6 +79,12 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	if outcome := s.deleteUnsettled(q, &m, receipt, c); outcome == noError {
+		result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{noError}, Warnings: s.takeWarnings()}
+		return &fsmpb.Result{Value: &fsmpb.Result_Delete{Delete: result}}
+	} else if outcome != nil {
+		return &fsmpb.Result{Error: outcome}
+	}
 	if slices.ContainsFunc(c.Send, func(f *fsmpb.QueuedMessage) bool { return f.Message.GetIfExists() == fsmpb.IfExists_ONCE }) {
 		s.ending = s.ownKey(q, &m)
 	}
@@ -96,6 +102,9 @@ func (s *state) replace(by *caller, q *queue, c *fsmpb.DeleteMessage) *fsmpb.Res
 		return followUpRejected(0, err)
 	}
 	unread := s.unreadNames(q, &m, receipt, c.UnreadSignals)
+	if isID(receipt) {
+		s.adviseDroppedSends(q, &m)
+	}
 	s.finish(q, &m, endBy(receipt), resultOf(c, 0))
 	result := &fsmpb.DeleteResult{Errors: []*fsmpb.Error{{}}, Sent: s.sendChecked(by, room, c.Send)}
 	if lost := s.passOn(q, h); m.hasSends {

@@ -34,6 +34,9 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m)
 	}
+	if c.outcome == done && m.hasPendingStop() && !m.isSaga() {
+		s.advise(WarnStopIgnored)
+	}
 	if m.shared > 0 && m.waitsFor != 0 && c.ends() {
 		s.leaveSharedSignals(c.from, m)
 	}
@@ -60,6 +63,7 @@ func (s *state) stopsRunningIn(q *queue, m *message) {
 	if m.waitsOn == onChildren && !m.binds {
 		s.warn(WarnChildrenContinue, m.waitName)
 	}
+	s.adviseAbandoned(m)
 	q.noteUnblocked(m.number)
 	m.resumes, m.overdue, m.postponed = false, false, 0
 	m.allowRetry()

@@ -111,10 +111,10 @@ func (s *state) applyOperation(p *fsmpb.Principal, by *caller, queue string, o *
 				out.Message, out.Duplicate = m.Number, m.Duplicate
 			}
 		}
-	case o.Signal != nil && !(o.Signal.Stop && isID(o.Signal.Job)): // see isDelivery
+	case o.Signal != nil && !o.Signal.Force && !(o.Signal.Stop && isID(o.Signal.Job)): // see isDelivery
 		o.Signal.Queue = queue
 		result = s.applySignalMessage(by, o.Signal)
-		out.Message = result.GetSignalled()
+		out.Message, out.Warnings = result.GetSignalled(), result.Warnings
 	case isDelivery(o.Delete):
 		result = s.applyDeleteMessage(by, &fsmpb.DeleteMessage{
 			Queue: queue, Receipts: []*fsmpb.Receipt{o.Delete}, Results: []string{o.Result}, Send: o.FollowUps, IdempotencyKey: o.IdempotencyKey,

@@ -52,7 +52,7 @@ func (s *state) applyReceiveMessage(by *caller, c *fsmpb.ReceiveMessage) *fsmpb.
 	}
 	if c.History && len(result.Deliveries) > 0 {
 		all.attempts = q.rec.Settings.GetMaxAttempts()
-		result.MaxAttempts = &all.attempts
+		result.MaxAttempts, result.Rollbacks = &all.attempts, c.Rollbacks
 		if c.Tries {
 			all.workflow, result.Workflow = q.isWorkflow(), &all.workflow
 		}
@@ -120,6 +120,9 @@ func (s *state) lease(q *queue, c *fsmpb.ReceiveMessage, visibility int64, resul
 		if m.child == openChild || isRedone { // so that its worker sends the result
 			d.KeepS = max(d.KeepS, 1)
 		}
+		if c.Rollbacks {
+			d.Restarts = m.restarts
+		}
 		if c.History {
 			d.Last, d.Failed = isLastAttempt(q, &m), m.failed
 		}
@@ -159,6 +162,9 @@ func (s *state) deliver(m *message, worker string, until int64, d *fsmpb.Deliver
 
 func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Result {
 	q, err := s.queueToFinish(by, fsmpb.Verb_SEND, c.Queue, c.Receipts)
+	if err == nil && c.Cancel.GetForce() {
+		err = by.lacks(fsmpb.Verb_MANAGE, c.Queue)
+	}
 	if err != nil {
 		return &fsmpb.Result{Error: err}
 	}
@@ -168,10 +174,7 @@ func (s *state) applyDeleteMessage(by *caller, c *fsmpb.DeleteMessage) *fsmpb.Re
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Receipts))}
 	for i, r := range c.Receipts {
 		result.Errors[i] = s.deleteMessage(q, r, resultOf(c, i), c)
-		for _, w := range s.takeWarnings() {
-			w.Index = uint32(i)
-			result.Warnings = append(result.Warnings, w)
-		}
+		s.addWarnings(result, i)
 	}
 	if isPutOff(result.Errors) {
 		return rejected(CodeTooManyCopies)
@@ -217,13 +220,20 @@ func (s *state) deleteMessage(q *queue, r *fsmpb.Receipt, result string, c *fsmp
 	if err != nil {
 		return s.deleteEarlier(q, r, result, err)
 	}
+	if outcome := s.deleteUnsettled(q, &m, r, c); outcome != nil {
+		return outcome
+	}
 	if m.hasSends && !isID(r) {
 		return s.finishWithSends(q, &m, result, c)
 	}
 	if names := s.unreadNames(q, &m, r, c.GetUnreadSignals()); names != nil {
 		s.warn(WarnUnreadSignals, names...)
 	}
-	s.finish(q, &m, endBy(r), result)
+	if isID(r) && m.hasSends {
+		s.cancel(q, &m, c.GetCancel())
+	} else {
+		s.finish(q, &m, endBy(r), result)
+	}
 	s.countEnd(q, &m, &q.activity.Deleted)
 	return noError
 }
@@ -314,6 +324,10 @@ func (s *state) applyChangeVisibility(by *caller, c *fsmpb.ChangeVisibility) *fs
 	result := &fsmpb.DeleteResult{Errors: make([]*fsmpb.Error, len(c.Changes))}
 	for i, change := range c.Changes {
 		result.Errors[i] = s.changeVisibility(by, q, change, result)
+		if isSave := change.Step != nil || change.Try != nil; isSave && result.Errors[i].Code == "" {
+			s.addWarnings(result, i)
+		}
+		s.warnings = nil
 	}
 	if isPutOff(result.Errors) {
 		return rejected(CodeTooManyCopies)
@@ -338,9 +352,12 @@ func (s *state) changeVisibility(by *caller, q *queue, c *fsmpb.VisibilityChange
 			return err
 		}
 	} else if c.Try != nil {
-		if err := s.setTry(q, &m, c.Try); err != nil {
+		if err := s.beginTry(by, q, &m, c); err != nil {
 			return err
 		}
+	}
+	if m.mustRollBack() {
+		s.warn(WarnJobStopped)
 	}
 	until := s.now + int64(c.VisibilityTimeoutS)*1000
 	if c.Renewal && m.state == leased {

@@ -107,6 +107,11 @@ func (s *state) returnMessage(by *caller, q *queue, r *fsmpb.MessageReturn) *fsm
 		err = reject(CodeInvalid)
 	case searched > 0 && s.moved > 0 && s.moved+searched > s.budget.movedBytes:
 		err = reject(CodeTooManyMoves)
+	case err == nil && (r.Stopped || r.Restart != nil) && m.received != 0 && m.cannotFinish():
+		if r.Stopped {
+			m.requestStop(stopText("", m.worker))
+		}
+		s.finishUnsettled(q, &m)
 	case err == nil && r.Stopped && m.received != 0:
 		s.finishStopped(q, &m)
 	case err == nil && r.Restart != nil && m.received != 0:
@@ -144,7 +149,7 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 			return nil, err
 		}
 	}
-	if err := s.checkRedo(q, m, r.Redo); err != nil {
+	if err := s.checkRedo(q, m, r); err != nil {
 		return nil, err
 	}
 	if err := s.mayRedo(by, q, m, r.Redo); err != nil {
@@ -152,6 +157,12 @@ func (s *state) returnJob(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	}
 	if r.FailedStep != "" && !isID(r.Receipt) {
 		s.noteWorker(by, m)
+	}
+	if !isID(r.Receipt) {
+		m.stopByFailure(r)
+		if r.Unread != nil {
+			s.noteUnread(q, m, append(r.Unread.Positions, r.FailedSignal))
+		}
 	}
 	to, err := s.destination(q, m, r)
 	if !isID(r.Receipt) {

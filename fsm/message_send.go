@@ -79,7 +79,8 @@ type admission struct {
 	parent *fsmpb.Parent // nil: it is no child
 	topic  string        // from which it is a copy; empty: none
 
-	borrowed bool // see quota_share.go
+	borrowed     bool // see quota_share.go
+	neverExpires bool
 }
 
 // admitMessage checks a new message. With an exception, it is not stored even if the queue has room.
@@ -131,7 +132,7 @@ func (s *state) push(sender uint64, q *queue, n *fsmpb.NewMessage, a admission) 
 		s.join(a.set, q)
 	}
 	m := readySinceSent(s.nextNumber, content)
-	m.borrowed = a.borrowed || s.borrowers[q]
+	m.borrowed, m.kept = a.borrowed || s.borrowers[q], a.neverExpires
 	s.nextNumber++
 	s.batch.Add(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
 	delay := int64(q.rec.Settings.GetDelayS())

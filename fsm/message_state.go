@@ -43,7 +43,7 @@ type message struct {
 
 	stored bool // the store has a record of the state: the message was received or delayed once, or needsRecord
 	failed bool // the store has failures of the message
-	kept   bool // it has no retention, because an operator has returned it, or see if_exists_signal.go
+	kept   bool // it has no retention, because an operator has returned it, it is a compensation, or see if_exists_signal.go
 
 	unconfirmed bool // it was pushed, and its worker has not renewed the lease (see pushed.go)
 	counted     bool // its latest worker counts the tries of steps (see step_try.go)
@@ -109,7 +109,7 @@ const maxContentRead = 4 << 10
 // needsRecord reports whether a new message needs a record of its state although it is ready. Without one, the group and the
 // priority are only stored with the content. To find a message by its ID, that must not be large. The record of a group has no room for extras.
 func (m *message) needsRecord() bool {
-	return m.uniqueKey != "" || m.once || m.borrowed || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
+	return m.uniqueKey != "" || m.once || m.borrowed || m.kept || m.child != noChild || m.entries > 0 || m.size > maxContentRead && m.hasOrder() || m.group != "" && m.extras != extras{}
 }
 
 // Bits of the first byte, which also has the state.

@@ -14,12 +14,13 @@ import (
 func (s *state) destination(q *queue, m *message, r *fsmpb.MessageReturn) (*queue, *fsmpb.Error) {
 	died, to := dies(q, m, r), q
 	switch {
-	case m.isReplaced(): // it is cancelled
+	case m.isReplaced(), m.mustRollBack(): // it is cancelled
 	case r.GetQueue() != "":
 		to = s.queues[r.Queue]
 	case died && q.rec.Settings.GetOnDead() != "" && !s.mayCopy(m):
 		return nil, reject(CodeTooManyMoves)
 	case died && m.hasSends: // only its own handler knows which of them it has read
+	case died && m.isSaga(): // a dead-letter handler would drop its compensations, or refund after its commit
 	case died:
 		to = s.deadLettersOf(q)
 	case m.waitsOn != noWait: // only its wait ends

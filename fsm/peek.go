@@ -222,7 +222,7 @@ func (v *View) peeked(q *fsmpb.Queue, m *message, content *fsmpb.Message, failur
 	p := &fsmpb.PeekedMessage{
 		Number: m.number, Message: content, State: m.state, SinceMs: m.since, Attempts: m.attempts, Failures: failures, Source: m.source,
 		KeepS: keepOf(q, m), WaitsFor: m.waitsFor, ReplacedBy: m.replacedBy, Waiting: m.waiting(), StepCount: uint32(m.entries),
-		Stop: m.shownStop(), Restarts: m.restarts,
+		Stop: m.shownStop(), Restarts: m.restarts, Rollback: m.shownRollback(),
 	}
 	if m.state < dead {
 		p.Progress = m.output

@@ -308,7 +308,7 @@ func info(rec *fsmpb.Queue) *fsmpb.QueueInfo {
 	return &fsmpb.QueueInfo{
 		Name: rec.Name, Settings: rec.Settings,
 		Ready: rec.Ready, Leased: rec.Leased, Delayed: rec.Delayed, Dead: rec.Dead,
-		CreatedMs: rec.CreatedMs, ModifiedMs: rec.ModifiedMs, Expired: rec.Expired,
+		CreatedMs: rec.CreatedMs, ModifiedMs: rec.ModifiedMs, Expired: rec.Expired, RolledBack: rec.Steps.GetRolledBack(),
 		Finished: rec.Finished.GetCount(), Trimmed: rec.Finished.GetTrimmed(), Waiting: rec.Steps.GetWaiting(),
 		PendingNotices: pendingNotices(rec), DroppedNotices: rec.Notices.GetDropped(),
 		OpenBytes: rec.OpenBytes, FinishedBytes: rec.FinishedBytes, Stalled: rec.StalledAbove != 0, HeldBack: heldBack(rec),

@@ -35,7 +35,11 @@ func (s *state) stepsOf(q *queue) *fsmpb.QueueSteps {
 
 // sizeOfStep returns what an entry counts for MaxStepsBytes or MaxSignalsBytes.
 func sizeOfStep(e *fsmpb.Step) int {
-	return len(e.Name) + len(e.Value) + len(e.Error) + len(e.GetLateValue())
+	size := len(e.Name) + len(e.Value) + len(e.Error) + len(e.GetLateValue()) + len(e.Job)
+	for _, name := range e.OtherNames {
+		size += len(name)
+	}
+	return size
 }
 
 // isVoid reports whether the workers of a job's present queue skip an entry.
@@ -47,6 +51,10 @@ func indexName(e *fsmpb.Step) string {
 	switch {
 	case e.Kind == fsmpb.StepKind_STEP || e.Kind == fsmpb.StepKind_CALL:
 		return e.Name
+	case e.Kind == fsmpb.StepKind_COMPENSATION:
+		return compensationPrefix + e.Name
+	case e.Kind == fsmpb.StepKind_COMMIT:
+		return commitPrefix + e.Name
 	case len(e.Key) > 0:
 		return nameSeparator + string(e.Key)
 	}
@@ -143,7 +151,7 @@ func (s *state) searchesSteps(q *queue, m *message, r *fsmpb.MessageReturn) bool
 	case r.Wait.GetKind() == fsmpb.StepKind_SIGNAL:
 		return m.signals > m.seen
 	}
-	return r.FailedStep != ""
+	return r.FailedStep != "" || r.Unread != nil && m.hasSends
 }
 
 func hashOfStep(name string) (hash uint32, bucket int) {
@@ -205,6 +213,9 @@ func (s *state) saveStep(by *caller, q *queue, m *message, change *fsmpb.Visibil
 	case !isVoid(known):
 		return nil
 	}
+	if m.commitsWith(c.Name) && c.Error != "" && !c.NoEffect {
+		return reject(CodeCommitUnknown)
+	}
 	e := &fsmpb.Step{Name: c.Name, Value: c.Value, Error: c.Error, By: m.worker, Sent: uint32(len(change.Send))}
 	if err := s.noRoomForSteps(m, 1, sizeOfStep(e)); err != nil {
 		return err
@@ -213,26 +224,36 @@ func (s *state) saveStep(by *caller, q *queue, m *message, change *fsmpb.Visibil
 	if err != nil {
 		return err
 	}
-	result.Sent, result.Warnings = sent, s.takeWarnings()
+	result.Sent = sent
 	s.noteWorker(by, m)
 	s.jobMayGrow(q)
 	s.appendStep(q, m, e)
 	s.forgetTry(q, m, c.Name)
+	if m.commitsWith(c.Name) {
+		s.commitStepEnds(q, m, e)
+	}
 	s.advances(q, m)
 	return nil
 }
 
 // advances notes that a job has saved a step or begins a wait. It then has all its attempts again.
 func (s *state) advances(q *queue, m *message) {
+	s.begins(q, m)
+	m.progressIn, m.attempts = m.deliveries, 1
+	q.noteUnblocked(m.number)
+	s.adviseAbandoned(m)
+}
+
+// begins notes that a job may have had an effect, so that it neither expires nor is replaced.
+func (s *state) begins(q *queue, m *message) {
 	if s.hasLevel(WorkflowLevel) {
 		m.handled = m.source != ""
 		if m.child != noChild && m.source == "" && (m.progressIn == 0 || m.child == reportedChild) {
 			s.childBegins(q, m)
 		}
 	}
-	m.began, m.progressIn, m.attempts = true, m.deliveries, 1
+	m.began = true
 	s.beginDrain(q, m)
-	q.noteUnblocked(m.number)
 }
 
 // slots returns the slots of all records of a job under store.StepKey.
@@ -257,7 +278,7 @@ func (v *View) steps(queue, number uint64, count uint32) ([]*fsmpb.Step, bool) {
 			return nil, false
 		}
 		e := all[position]
-		e.VoidMs, e.LateValue, e.Key = cmp.Or(e.VoidMs, e.HiddenMs), nil, nil
+		e.VoidMs, e.LateValue, e.Key, e.Job = cmp.Or(e.VoidMs, e.HiddenMs), nil, nil, nil
 	}
 	return all, true
 }

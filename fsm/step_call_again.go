@@ -71,6 +71,9 @@ func (s *state) examine(c *call, earlier *fsmpb.Step, one item) failedItem {
 	if link != nil { // a child that has failed below WorkflowLevel has none
 		last = s.byID[link.Queue]
 	}
+	if one.outcome.Error == redoneChild {
+		return failedItem{item: one}
+	}
 	in, child := s.locate(last, one.outcome.Child)
 	home := cmp.Or(link.GetFailedIn(), earlier.Queue)
 	isHome := in != nil && in.rec.Name == home && child.source == ""
@@ -131,7 +134,7 @@ func (s *state) callAgain(c *call, position uint16, earlier *fsmpb.Step) *fsmpb.
 			e.Children[i] = s.nextNumber
 			s.push(c.by.id, c.to, n, s.admitChild(c, i, n))
 			if f.in != nil {
-				s.finish(f.in, &f.child, cancelled, "")
+				s.discardChild(f.in, &f.child)
 			}
 			if len(e.Hashes) > 0 {
 				copy(hashAt(e.Hashes, i), hashAt(hashes, order[i]))
@@ -174,8 +177,11 @@ func (s *state) revive(c *call, f *failedItem, n *fsmpb.NewMessage) {
 		s.join(set, q)
 	}
 	m.child, m.cleanedUp = openChild, false
-	m.withdrawStop() // for example by the timeout of the earlier call
+	if !m.mustRollBack() {
+		m.withdrawStop() // for example by the timeout of the earlier call
+	}
 	s.batch.Set(store.MessageKey(q.rec.Id, m.number), s.encodeMessage(content))
 	s.addToList(s.childrenIn(q), m.number, s.encode(content.Parent))
 	s.storeState(q, m)
+	s.rollBackIfDue(q, m)
 }

@@ -21,10 +21,11 @@ type report struct {
 	child         uint64
 	value, reason string
 
-	ranIn  string // the queue of the child's handler
-	nowIn  uint64 // Queue.id of the queue that has the child
-	began  bool   // as in workflow
-	isLate bool   // a success after the report of its death
+	ranIn     string // the queue of the child's handler
+	nowIn     uint64 // Queue.id of the queue that has the child
+	began     bool   // as in workflow
+	abandoned bool   // it has steps, but has neither got its stop nor rolled back
+	isLate    bool   // a success after the report of its death
 }
 
 // childChanges reports the end of a child, and lets its parent find it after a move.
@@ -33,6 +34,7 @@ func (s *state) childChanges(m *message, c *change) {
 		s.childMoves(m, c)
 	}
 	r := report{child: m.number, ranIn: c.from.rec.Name, nowIn: c.to.rec.Id, began: m.began}
+	r.abandoned = m.began && m.stop != stopRecorded && !m.isSaga()
 	if c.outcome == done {
 		r.value = c.result
 	}
@@ -69,7 +71,7 @@ func (s *state) reasonOfChild(m *message, c *change) string {
 
 // tellParents gives the reports to the parents. It runs after each command, which may still have older copies of their states.
 func (s *state) tellParents() {
-	for i := range s.reports {
+	for i := 0; i < len(s.reports); i++ { // a parent that rolls back or dies reports to its own
 		if r := &s.reports[i]; r.isLate {
 			s.correctFailure(r)
 		} else {
@@ -88,6 +90,9 @@ func (s *state) tellParent(r *report) {
 	m.childReports()
 	if m.timedOut && r.reason == strings.ToLower(cancelled.String()) {
 		r.reason = ChildTimeout
+		if r.abandoned && !m.isSaga() && s.hasLevel(RollbackLevel) {
+			m.abandonedIn = m.waitName
+		}
 	}
 	link := s.removeLink(q, &m, r.child)
 	position, e := s.recordChild(q, &m, r, link)
@@ -102,6 +107,14 @@ func (s *state) tellParent(r *report) {
 		return
 	}
 	s.leave(q, &m)
+	if m.mustRollBack() {
+		s.rollBack(q, &m)
+		return
+	}
+	if failure := s.reviewCommitCall(q, &m); failure != "" {
+		s.failCommitCall(q, &m, failure)
+		return
+	}
 	if m.takesStop() && s.hasFailedChild(q, &m) {
 		s.recordStop(q, &m, fsmpb.StepKind_CALL, m.waitName)
 	}
@@ -159,5 +172,6 @@ func (s *state) correctFailure(r *report) {
 	}
 	s.overwriteStep(q, &m, position, e)
 	s.removeLink(q, &m, r.child)
+	s.reviewCommitCall(q, &m)
 	s.storeState(q, &m)
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
 
 // Bits of the first number of an encoded workflow. The bits 1 to 5 have child and waitsOn.
 const (
@@ -12,6 +16,7 @@ const (
 	handledBit
 	bindsBit
 	controlBit // control and the rest of the suspension follow the numbers
+	cleanUpBit // cleanUp follows those
 )
 
 func bitIf(isSet bool, bit uint64) uint64 {
@@ -26,7 +31,7 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 	flags := uint64(w.waitsOn)<<3 | uint64(w.child)<<1 | bitIf(w.began, beganBit) |
 		bitIf(w.cleanedUp, cleanedUpBit) | bitIf(hasCounters, countersBit) | bitIf(w.resumes, resumesBit) |
 		bitIf(w.overdue, overdueBit) | bitIf(w.handled, handledBit) | bitIf(w.binds, bindsBit) |
-		bitIf(w.hasControl(), controlBit)
+		bitIf(w.hasControl(), controlBit) | bitIf(w.cleanUp != cleanUp{}, cleanUpBit)
 	for _, v := range [...]uint64{
 		flags, uint64(w.entries), uint64(w.signals), uint64(w.seen), uint64(w.buckets), uint64(w.cause), uint64(w.items), uint64(w.open),
 		uint64(w.stepBytes), uint64(w.signalBytes), uint64(w.progressIn), uint64(w.waitMS),
@@ -40,6 +45,9 @@ func (w *workflow) appendWorkflow(b []byte) []byte {
 	}
 	if flags&controlBit != 0 {
 		b = w.appendControl(b)
+	}
+	if flags&cleanUpBit != 0 {
+		b = w.appendCleanUp(b)
 	}
 	return appendText(b, w.waitName)
 }
@@ -66,6 +74,11 @@ func (w *workflow) cutWorkflow(b []byte) (rest []byte, ok bool) {
 	}
 	if flags&controlBit != 0 {
 		if b, ok = w.cutControl(b); !ok {
+			return nil, false
+		}
+	}
+	if flags&cleanUpBit != 0 {
+		if b, ok = w.cutCleanUp(b); !ok {
 			return nil, false
 		}
 	}
@@ -115,4 +128,27 @@ func (w *workflow) cutControl(b []byte) (rest []byte, ok bool) {
 	}
 	w.stopText, rest, ok = cutText(b)
 	return rest, ok
+}
+
+func (c *cleanUp) appendCleanUp(b []byte) []byte {
+	flags := uint64(c.phase) | bitIf(c.byFailure, 1<<3)
+	for _, v := range [...]uint64{flags, uint64(c.compensations), uint64(c.readSignals)} {
+		b = binary.AppendUvarint(b, v)
+	}
+	return appendText(appendText(b, c.commitName), c.abandonedIn)
+}
+
+// cutCleanUp reads what appendCleanUp wrote, and returns the rest.
+func (c *cleanUp) cutCleanUp(b []byte) (rest []byte, ok bool) {
+	var v [3]uint64
+	if b, ok = cutNumbers(b, v[:]); !ok {
+		return nil, false
+	}
+	c.phase, c.byFailure = fsmpb.RollbackState(v[0]&7), v[0]&(1<<3) != 0
+	c.compensations, c.readSignals = uint16(v[1]), uint16(v[2])
+	if c.commitName, b, ok = cutText(b); !ok {
+		return nil, false
+	}
+	c.abandonedIn, rest, ok = cutText(b)
+	return rest, ok && c.phase <= sagaRolledBack
 }

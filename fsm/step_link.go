@@ -103,6 +103,7 @@ func (s *state) locateParent(p *fsmpb.Parent) (*queue, message) {
 func (s *state) parentChanges(m *message, c *change) {
 	switch {
 	case c.ends():
+		s.adviseDeadChildren(m)
 		s.removeFromList(s.parentsIn(c.from), m.number)
 		s.endFamily(m.number, 0)
 		m.links = 0
@@ -153,12 +154,27 @@ func (s *state) release(link *fsmpb.Link, number uint64) {
 	}
 	switch q, m := s.locate(s.byID[link.Queue], number); {
 	case q == nil || m.source != "":
-	case m.child == openChild && m.counted && (m.began || m.state == leased):
+	case m.child == openChild && (m.counted || m.isSaga()) && (m.began || m.state == leased):
 		if !m.began {
 			m.forbidRetry()
 		}
 		s.stopJob(q, &m, stopText(stopByParent, ""))
 	case m.child == openChild || m.state == dead:
-		s.finish(q, &m, cancelled, "")
+		s.discardChild(q, &m)
+	}
+}
+
+// outlastsParent reports whether the cancel of a child would erase its compensations, or a clean-up
+// that has failed.
+func (s *state) outlastsParent(m *message) bool {
+	return m.isSaga() || m.state == dead && m.stop != noStop && m.began && s.hasLevel(RollbackLevel)
+}
+
+// discardChild ends a child that its parent no longer needs.
+func (s *state) discardChild(q *queue, m *message) {
+	if s.outlastsParent(m) {
+		s.stopJob(q, m, stopText(stopByParent, ""))
+	} else {
+		s.finish(q, m, cancelled, "")
 	}
 }

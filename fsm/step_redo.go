@@ -13,7 +13,8 @@ import (
 func (m *message) hasDied() bool { return m.state == dead || m.source != "" }
 
 // checkRedo returns an error unless a job can redo all these names.
-func (s *state) checkRedo(q *queue, m *message, names []string) *fsmpb.Error {
+func (s *state) checkRedo(q *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	names := r.Redo
 	switch {
 	case len(names) == 0:
 		return nil
@@ -22,7 +23,8 @@ func (s *state) checkRedo(q *queue, m *message, names []string) *fsmpb.Error {
 	case !m.hasDied() || m.state == leased || m.waitsOn != noWait:
 		return reject(CodeNotDead)
 	}
-	known := map[string]bool{s.callOfParent(q, m): true} // a child may have no step that could be named
+	ofParent := s.callOfParent(q, m)
+	known := map[string]bool{ofParent: true} // a child may have no step that could be named
 	for _, e := range s.stepsBackward(q, m) {
 		isVoidCall := e.Kind == fsmpb.StepKind_CALL && e.VoidMs != 0
 		if e.Kind == fsmpb.StepKind_STEP || isFailure(e) || isTimeout(e) || isVoidCall {
@@ -30,8 +32,15 @@ func (s *state) checkRedo(q *queue, m *message, names []string) *fsmpb.Error {
 		}
 	}
 	for _, name := range names {
-		if !known[name] {
+		e, isWholeCall := s.stepNamed(q, m, name), slices.Contains(r.RedoCalls, name)
+		isSuccess := e != nil && e.Kind == fsmpb.StepKind_STEP && e.Error == "" && name != ofParent
+		switch {
+		case isWholeCall && e.GetKind() != fsmpb.StepKind_CALL:
+			return &fsmpb.Error{Code: CodeNoCallToRedo, Queue: name}
+		case !isWholeCall && !known[name]:
 			return &fsmpb.Error{Code: CodeNothingToRedo, Queue: name}
+		case (isWholeCall || isSuccess) && s.hasOptions(q, m, name):
+			return &fsmpb.Error{Code: CodeRedoOfOptions, Queue: name}
 		}
 	}
 	return nil
@@ -74,7 +83,13 @@ func (s *state) retry(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 	repeatsNothing := m.cause == 0 && len(r.Redo) == 0
 	cause := ""
 	if m.cause != 0 {
-		cause = s.step(q, m, m.cause-1).Name
+		e := s.step(q, m, m.cause-1)
+		cause = e.Name
+		if e.Kind == fsmpb.StepKind_SIGNAL && r.KeepSignals {
+			m.cause = 0
+		} else if e.Kind == fsmpb.StepKind_SIGNAL {
+			s.advise(WarnSignalDropped, e.Name)
+		}
 	}
 	s.voidCause(q, m)
 	ofParent := s.callOfParent(q, m)
@@ -90,6 +105,9 @@ func (s *state) retry(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 			e.Redo = true
 			s.moved += m.stepWeight()
 			s.voidCall(q, m, position, e)
+			if slices.Contains(r.RedoCalls, name) {
+				s.voidResults(q, m, position, e)
+			}
 		case e.VoidMs == 0:
 			s.void(q, m, position, e)
 		}
@@ -105,6 +123,20 @@ func (s *state) retry(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 		}
 	}
 }
+
+// voidResults voids a call and its successful children, so that its repetition sends them again.
+func (s *state) voidResults(q *queue, m *message, position uint16, call *fsmpb.Step) {
+	for _, one := range s.itemsOf(q, m, call) {
+		if one.outcome.VoidMs == 0 {
+			one.outcome.Value, one.outcome.Error = "", redoneChild
+			s.void(q, m, one.position, one.outcome)
+		}
+	}
+	s.void(q, m, position, call)
+}
+
+// redoneChild replaces the result of such a child, which frees its room for the next result.
+const redoneChild = "redone"
 
 func isTimeout(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_TIMEOUT && e.VoidMs == 0 }
 

@@ -70,6 +70,7 @@ func (s *state) restartJob(by *caller, q *queue, m *message, r *fsmpb.Restart) *
 // clearTurn deletes what a job has collected since its send or its last restart.
 func (s *state) clearTurn(q *queue, m *message) {
 	if m.links > 0 {
+		s.adviseDeadChildren(m)
 		for _, child := range s.linkedChildren(m.number, 0, int(m.links)) {
 			s.release(s.removeLink(q, m, child), child)
 		}

@@ -99,4 +99,5 @@ func (s *state) voidCall(q *queue, m *message, position uint16, call *fsmpb.Step
 	if mustRepeat {
 		s.void(q, m, position, call)
 	}
+	s.reviewCommitCall(q, m)
 }

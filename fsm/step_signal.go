@@ -25,6 +25,9 @@ func (s *state) applySignalMessage(by *caller, c *fsmpb.SignalMessage) *fsmpb.Re
 			act = s.applyStop
 		}
 		result := act(by, q, c)
+		if result.Error == nil && s.hasLevel(RollbackLevel) {
+			result.Warnings = s.takeWarnings()
+		}
 		return result, result.Error == nil && result.Replayed == 0
 	}
 	if c.IdempotencyKey == nil {
@@ -134,6 +137,7 @@ func (s *state) signal(by *caller, named *queue, c *fsmpb.SignalMessage) *fsmpb.
 	if err := q.overQuota(CodeQueueFull, forWorkers); err != nil && !m.isWokenBy(e) {
 		return &fsmpb.Result{Error: err}
 	}
+	s.adviseKey(q, &m, c.Job)
 	s.addSignal(q, &m, e)
 	return result
 }

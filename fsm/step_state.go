@@ -29,6 +29,14 @@ type workflow struct {
 
 	suspension
 	control
+	cleanUp
+}
+
+// cleanUp is the part of a workflow that decides what its end leaves behind. From RollbackLevel.
+type cleanUp struct {
+	saga
+	readSignals uint16 // its oldest signals, among which it has read all sends (see if_exists_unread.go)
+	abandonedIn string // the call whose timeout has cancelled a child with steps (see step_advice.go)
 }
 
 // control is the part of a workflow for restarts, keys and dead letters.

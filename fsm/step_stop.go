@@ -20,8 +20,9 @@ const heldBackMS = 5_000
 func stopText(reason, by string) string { return reason + nameSeparator + by }
 
 // hasPendingStop is false for a dead letter, because a stop is meant for the job's own handler.
+// During a commit, a stop waits for the outcome.
 func (m *message) hasPendingStop() bool {
-	return (m.stop == stopPending || m.stop == stopCarried) && m.source == ""
+	return (m.stop == stopPending || m.stop == stopCarried) && m.source == "" && m.phase != sagaCommitting
 }
 
 // takesStop reports whether a stop ends the present wait of a job.
@@ -33,6 +34,9 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 	if len(c.Value) > MaxStopReasonBytes || !isID(c.Job) && !isKey(c.Job) {
 		return rejected(CodeInvalid)
 	}
+	if err := by.lacks(fsmpb.Verb_MANAGE, named.rec.Name); err != nil && c.Force {
+		return &fsmpb.Result{Error: err}
+	}
 	q, m, err := s.toSignal(named, c)
 	if forbidden := s.lacksManage(by, named, &m); forbidden != nil && isID(c.Job) {
 		if err != nil || s.content(q, m.number).Sender != by.id || s.content(q, m.number).Key == "" {
@@ -42,6 +46,13 @@ func (s *state) applyStop(by *caller, named *queue, c *fsmpb.SignalMessage) *fsm
 	if err := cmp.Or(err, s.lacksSource(by, fsmpb.Verb_SEND, &m)); err != nil {
 		return &fsmpb.Result{Error: err}
 	}
+	if c.Force {
+		if err := s.forceStop(q, &m); err != nil {
+			return &fsmpb.Result{Error: err}
+		}
+	}
+	s.adviseStop(q, &m)
+	s.adviseKey(q, &m, c.Job)
 	s.stopJob(q, &m, stopText(c.Value, by.name))
 	return &fsmpb.Result{Value: &fsmpb.Result_Signalled{Signalled: m.number}}
 }
@@ -58,7 +69,8 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 	}
 	m.requestStop(text)
 	switch {
-	case !isFirst || m.state != delayed || m.source != "" || m.waitsOn != noWait && !m.stoppable:
+	case s.rollBackIfDue(q, m):
+	case !isFirst || m.state != delayed || !m.hasPendingStop() || m.waitsOn != noWait && !m.stoppable:
 		s.storeState(q, m)
 	case m.waitsOn == noWait: // a retry delay
 		s.leave(q, m)
@@ -68,15 +80,16 @@ func (s *state) stopJob(q *queue, m *message, text string) {
 		s.enter(q, m, delayed, s.now)
 	default:
 		s.leave(q, m)
-		s.recordStop(q, m, m.waiting().Kind, m.waitName)
+		s.recordStop(q, m, m.waiting().Kind, m.waitName, m.others()...)
 		s.wake(q, m, s.now)
 	}
 }
 
 // recordStop appends the pending stop of a job. That needs no room, because a job has only one.
-func (s *state) recordStop(q *queue, m *message, ends fsmpb.StepKind, name string) {
+func (s *state) recordStop(q *queue, m *message, ends fsmpb.StepKind, name string, others ...string) {
 	stop := m.shownStop()
-	s.appendStep(q, m, &fsmpb.Step{Kind: fsmpb.StepKind_STOP, Name: name, Ends: ends, Value: stop.Reason, By: stop.By})
+	e := &fsmpb.Step{Kind: fsmpb.StepKind_STOP, Name: name, Ends: ends, Value: stop.Reason, By: stop.By}
+	s.appendEndOfWait(q, m, e, others)
 	if ends == fsmpb.StepKind_SIGNAL && m.held > 0 {
 		s.putStopFirst(q, m)
 	}
@@ -91,8 +104,14 @@ func (s *state) hasFailedChild(q *queue, m *message) bool {
 
 // holdsBack delays a job with a recorded stop instead of delivering it to a worker that knows no
 // stops. That worker would pass the wait, although another one may have compensated already.
+// Likewise, a worker that knows no rollbacks would ship without a commit.
 func (s *state) holdsBack(q *queue, m *message, c *fsmpb.ReceiveMessage) bool {
-	if m.stop != stopRecorded || c.Tries || m.source != "" {
+	if m.isSaga() && m.output == waitsForNewerWorker {
+		m.output = ""
+	}
+	if m.isSaga() && !c.Rollbacks {
+		m.output = waitsForNewerWorker
+	} else if m.stop != stopRecorded || c.Tries || m.source != "" {
 		return false
 	}
 	s.leave(q, m)
@@ -109,6 +128,8 @@ func (s *state) callDue(q *queue, m *message) int {
 	children := s.linkedChildren(m.number, 0, int(m.links))
 	for _, number := range children {
 		switch in, child := s.locate(s.byID[s.link(m.number, number).Queue], number); {
+		case in != nil && m.timedOut && child.isSaga() && (child.child == openChild || child.state == dead):
+			s.stopJob(in, &child, stopText(ChildTimeout, ""))
 		case in == nil || child.child != openChild:
 		case m.timedOut:
 			s.timeOutChild(in, &child)

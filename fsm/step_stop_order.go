@@ -60,17 +60,18 @@ func (s *state) moveName(q *queue, m *message, name string, from, to uint16) {
 // finishStopped cancels a job whose handler has not caught its stop. The held sends that came after
 // the stop start a successor, as they would have after a cancel.
 func (s *state) finishStopped(q *queue, m *message) {
-	h := handover{job: s.content(q, m.number), first: s.nextNumber}
-	for position, late := m.entries-1, m.late; late > 0; position-- {
-		if e := s.step(q, m, position); e.Kind == fsmpb.StepKind_SIGNAL {
-			if late--; isSend(e) && !isVoid(e) {
-				h.signals = append(h.signals, e)
-			}
-		}
+	s.leave(q, m)
+	s.endStopped(q, m)
+}
+
+// endStopped is finishStopped for a job that has left its state. A failure that has caused a
+// rollback withdraws nothing, so the successor then gets all unread sends.
+func (s *state) endStopped(q *queue, m *message) {
+	passed := m.late
+	if m.byFailure {
+		passed = m.signals - m.readSignals
 	}
-	slices.Reverse(h.signals)
-	s.finish(q, m, cancelled, "")
+	s.cancelAndPassOn(q, m, passed)
 	s.countEnd(q, m, &q.activity.Deleted)
 	m.state = cancelled
-	s.passOn(q, h)
 }

@@ -13,12 +13,28 @@ import (
 
 // beginWait ends the attempt of a message, and delays it. With an error, nothing changes.
 func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
-	w, kind := r.Wait, waitKindOf(r)
+	w := r.Wait
 	if err := checkWait(by, m, r); err != nil {
 		return err
 	}
 	s.noteWorker(by, m)
-	var err *fsmpb.Error
+	options, err := s.checkOptions(by, q, m, w.Name, w.Rollback, len(w.Children))
+	switch {
+	case m.mustRollBack():
+		s.finishUnsettled(q, m)
+		return nil
+	case err.GetCode() == CodeJobStopped:
+		s.finishStopped(q, m)
+		return nil
+	case err != nil:
+		return err
+	}
+	return s.beginCheckedWait(by, q, m, r, options)
+}
+
+// beginCheckedWait is the part of beginWait for a job that goes on. options are from checkOptions.
+func (s *state) beginCheckedWait(by *caller, q *queue, m *message, r *fsmpb.MessageReturn, options []*fsmpb.Step) (err *fsmpb.Error) {
+	w, kind := r.Wait, waitKindOf(r)
 	isStopped, takesStop := false, w.Stoppable && m.hasPendingStop()
 	switch {
 	case w.Kind == fsmpb.StepKind_SIGNAL && s.hasNewSignal(q, m, w):
@@ -49,12 +65,18 @@ func (s *state) beginWait(by *caller, q *queue, m *message, r *fsmpb.MessageRetu
 	if w.Progress != nil || m.postponed > 0 || !s.hasLevel(WorkflowLevel) {
 		m.output = w.GetProgress()
 	}
+	s.saveOptions(q, m, options)
+	s.reviewCommitCall(q, m)
+	s.noteAllRead(m, w)
 	s.endRun(q, m)
 	if w.Kind == fsmpb.StepKind_SIGNAL && !takesStop {
 		m.releaseSignals()
 	}
 	if isStopped {
-		s.recordStop(q, m, w.Kind, w.Name)
+		if w.Kind == fsmpb.StepKind_CALL {
+			s.adviseSkippedCall(q, m, w.Name)
+		}
+		s.recordStop(q, m, w.Kind, w.Name, w.OtherNames...)
 	}
 	if kind == noWait {
 		s.wake(q, m, s.now)
@@ -73,7 +95,7 @@ func checkWait(by *caller, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
 	case by == nil || kind == noWait || r.Error != "" || r.Dead || r.Queue != "",
 		isBadName(w.Name) || slices.ContainsFunc(w.OtherNames, isBadName),
 		len(w.OtherNames) >= MaxWaitNames || len(w.OtherNames) > 0 && w.Kind != fsmpb.StepKind_SIGNAL,
-		len(w.GetProgress()) > MaxProgressBytes,
+		len(w.GetProgress()) > MaxProgressBytes || w.Rollback != nil && kind != onChildren,
 		kind == onChildren && r.DelayS != nil && (*r.DelayS == 0 || !w.HasTimeout):
 		return reject(CodeInvalid)
 	case w.Stoppable && !m.counted:
@@ -161,8 +183,18 @@ func (s *state) timeOut(q *queue, m *message) {
 	if m.waitsOn == onTime {
 		e.Kind = fsmpb.StepKind_SLEEP
 	}
-	s.appendStep(q, m, e)
+	s.appendEndOfWait(q, m, e, m.others())
 	m.dropWait()
+}
+
+// appendEndOfWait appends a timeout or a stop. With the other names of its wait, a worker finds it
+// in whatever order it has the names. No room is reserved for them, so they are left out at the limit.
+func (s *state) appendEndOfWait(q *queue, m *message, e *fsmpb.Step, others []string) {
+	e.OtherNames = others
+	if !s.hasLevel(RollbackLevel) || s.noRoomForSteps(m, 0, sizeOfStep(e)) != nil {
+		e.OtherNames = nil
+	}
+	s.appendStep(q, m, e)
 }
 
 // waitDue handles the end of the delay of a job that waits and has left its state. It returns the number of children that it

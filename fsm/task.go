@@ -170,8 +170,11 @@ func (s *state) handleMessage(q *queue, m *message, t *fsmpb.Task) *fsmpb.Error 
 	case isFinished(m.state):
 		s.removeFinished(q, m.finishedJob())
 		return nil
+	case r == nil && m.cannotFinish() && !c.Cancel.GetForce():
+		t.Warning, t.Warned = cmp.Or(t.Warning, &fsmpb.Warning{Code: WarnCompensationsHeld}), t.Warned+1
+		return reject(CodeCompensationsHeld)
 	case r == nil:
-		s.finish(q, m, cancelled, "")
+		s.cancel(q, m, c.Cancel)
 		return nil
 	}
 	if (m.waitsOn != noWait || m.waitsFor != 0) && r.Queue == "" && !r.Dead {

@@ -108,6 +108,13 @@ func (s *state) messagesDue(q *queue, state fsmpb.MessageState) (handled int, mo
 			handled += s.waitDue(q, &m)
 			continue
 		}
+		if state == delayed && m.mustRollBack() {
+			if !s.mayCopy(&m) {
+				return s.budget.duePerEntry, true
+			}
+			s.rollBackIfDue(q, &m)
+			continue
+		}
 		if state == delayed {
 			s.leave(q, &m)
 			m.waitsFor, m.dueMS = 0, 0 // see untilLeaseEnds

@@ -26,6 +26,11 @@ func (v *queueVerifier) steps(m *message) {
 			found.buckets |= 1 << bucket
 			names[bucket] = slices.Concat(binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint32(nil, hash), position), names[bucket])
 		}
+		if e.Kind == fsmpb.StepKind_COMPENSATION && m.phase != sagaCommitted && v.decodes(key, e.Job, &fsmpb.NewMessage{}) {
+			found.compensations++
+		} else if e.Kind == fsmpb.StepKind_COMMIT && e.VoidMs == 0 {
+			found.commitName = e.Name
+		}
 		if e.Kind == fsmpb.StepKind_SIGNAL {
 			found.signals++
 			found.shared += uint16(bitIf(e.Shared, 1))
@@ -36,6 +41,9 @@ func (v *queueVerifier) steps(m *message) {
 	}
 	fits := found.signals == m.signals && found.signalBytes == m.signalBytes && found.stepBytes == m.stepBytes && found.buckets == m.buckets
 	v.must(fits && found.shared == m.shared && int(m.seen)+int(m.held) <= int(m.signals) && m.late <= m.held && m.cause <= m.entries, m, "has a state that does not fit its steps")
+	fitsSaga := found.compensations == m.compensations && found.commitName == m.commitName
+	v.must(fitsSaga && m.readSignals <= m.signals, m, "has a state that does not fit its compensations")
+	v.must(!m.mustRollBack() || m.state != ready, m, "has missed its rollback")
 	for bucket, want := range names {
 		if want != nil {
 			v.must(v.has(&v.reached.steps, store.StepKey(v.id, m.number, store.NameSlot(bucket)), want), m, "has lost the names of its steps")

@@ -21,6 +21,22 @@ const (
 	WarnChildBeginsAgain   = "child_begins_again"
 	WarnParentFinished     = "parent_finished"
 	WarnDeadLetterReturned = "dead_letter_returned"
+
+	// From RollbackLevel.
+	WarnJobStopped          = CodeJobStopped
+	WarnCompensationsHeld   = CodeCompensationsHeld
+	WarnNotCommitted        = "not_committed"
+	WarnRollbackBlocked     = "rollback_blocked"
+	WarnCompensationChanged = "compensation_changed"
+	WarnStopAfterCommit     = "stop_after_commit"
+	WarnAlreadyStopped      = "already_stopped"
+	WarnStopIgnored         = "stop_ignored"
+	WarnStopSkipsCall       = "stop_skips_call"
+	WarnChildNotCleanedUp   = "child_not_cleaned_up"
+	WarnDeadChildrenEnd     = "dead_children_cancelled"
+	WarnKeyHasTwoJobs       = "key_has_two_jobs"
+	WarnSignalDropped       = "signal_dropped"
+	WarnSendsDropped        = "sends_dropped"
 )
 
 // maxWarningNames limits the size of a warning, because results are stored for retries.
@@ -47,4 +63,12 @@ func (s *state) takeWarnings() []*fsmpb.Warning {
 	all := s.warnings
 	s.warnings = nil
 	return all
+}
+
+// addWarnings moves the warnings about the job with this index in a command to its result.
+func (s *state) addWarnings(result *fsmpb.DeleteResult, index int) {
+	for _, w := range s.takeWarnings() {
+		w.Index = uint32(index)
+		result.Warnings = append(result.Warnings, w)
+	}
 }

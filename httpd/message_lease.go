@@ -44,7 +44,7 @@ func (s *Server) changeMessageVisibilityBatch(ctx context.Context, r *request) (
 	if err != nil {
 		return nil, err
 	}
-	return wire.BatchResponseOf(ids, changed.Errors), nil
+	return wire.BatchResponseOf(ids, changed.Errors, changed.Warnings...), nil
 }
 
 // changeVisibility proposes all changes as one command. It returns an error for each change, with
@@ -61,9 +61,12 @@ func (s *Server) changeVisibility(ctx context.Context, r *request, changes []wir
 		if err != nil {
 			return nil, err
 		}
+		if err := wire.CheckWorker(change.Rollback, wire.KnowsRollbacks(r.http.Header)); err != nil {
+			return nil, err
+		}
 		handles[i] = c.Handle
 		command.Changes = append(command.Changes, change)
-		stepBytes += len(change.Step.GetValue()) + len(change.Step.GetError()) + len(change.Try.GetError())
+		stepBytes += len(change.Step.GetValue()) + len(change.Step.GetError()) + len(change.Try.GetError()) + change.Rollback.SizeVT()
 	}
 	if stepBytes > fsm.MaxMessageBytes {
 		return nil, apierror.Invalid("Entries", "have at most %d bytes of Step.Value and Step.Error together; these have %d",
@@ -104,24 +107,29 @@ func (s *Server) deleteMessage(ctx context.Context, r *request) (any, error) {
 	if err := in.CheckResult("", in.MessageName); err != nil {
 		return nil, err
 	}
+	cancel, err := in.Cancel()
+	if err != nil {
+		return nil, err
+	}
 	if task, err := in.Task(in.MessageName); err != nil {
 		return nil, err
 	} else if task != nil && len(in.Send) > 0 {
 		return nil, apierror.Invalid("Send", "not be given with Filter, because follow-up jobs belong to one message")
 	} else if task != nil {
+		task.Cancel = cancel
 		return s.startTask(ctx, r, task)
 	}
 	if err := in.Check(func(name string) string { return name }); err != nil {
 		return nil, err
 	}
 	if len(in.Send) > 0 {
-		return s.deleteAndSend(ctx, r, &in)
+		return s.deleteAndSend(ctx, r, &in, cancel)
 	}
 	unread, allRead, err := in.Unread.ForDelete(s.node, false)
 	if err != nil {
 		return nil, err
 	}
-	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: unread, AllRead: allRead}
+	command := &fsmpb.DeleteMessage{Results: wire.ResultsOf(in.Result), UnreadSignals: unread, AllRead: allRead, Cancel: cancel}
 	deleted, err := s.deleteNamed(ctx, r, []wire.MessageName{in.MessageName}, command)
 	if err != nil {
 		return nil, err
@@ -188,7 +196,7 @@ func deletedMessageOf(r *fsmpb.DeleteResult) deletedMessage {
 }
 
 // deleteAndSend deletes a message and sends its follow-up jobs, or does nothing.
-func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletion) (any, error) {
+func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletion, cancel *fsmpb.Cancel) (any, error) {
 	o, err := in.Send.Encode(in.MessageName, in.Result, s.node)
 	if err != nil {
 		return nil, err
@@ -212,14 +220,15 @@ func (s *Server) deleteAndSend(ctx context.Context, r *request, in *wire.Deletio
 	result, err := r.caller.Propose(ctx, &fsmpb.Command{Op: &fsmpb.Command_DeleteMessage{
 		DeleteMessage: &fsmpb.DeleteMessage{
 			Queue: r.queue, Receipts: receipts, Results: wire.ResultsOf(in.Result), Send: send, IdempotencyKey: key, Overflow: in.Overflow,
-			UnreadSignals: unread, AllRead: allRead,
+			UnreadSignals: unread, AllRead: allRead, Cancel: cancel,
 		},
 	}})
 	if err != nil {
 		return nil, err
 	}
 	sent := result.GetDelete().GetSent()
-	if err := apierror.CheckResults(len(sent), len(send)); err != nil {
+	isUncommitted := len(sent) == 0 && len(result.GetDelete().GetWarnings()) > 0
+	if err := apierror.CheckResults(len(sent), len(send)); err != nil && !isUncommitted {
 		return nil, err
 	}
 	if r.replayed = result.GetReplayed() == fsmpb.Replayed_BY_IDEMPOTENCY_KEY; r.replayed {

@@ -24,6 +24,7 @@ func (s *Server) receiveMessage(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	cmd.GetReceiveMessage().Tries = wire.CountsTries(r.http.Header)
+	cmd.GetReceiveMessage().Rollbacks = wire.KnowsRollbacks(r.http.Header)
 	keys, err := s.auth.Keys(ctx) // before the receive, which needs the key for its response
 	if err != nil {
 		return nil, err

@@ -67,15 +67,18 @@ func (s *Server) returnNamed(ctx context.Context, r *request, returns []wire.Mes
 		if err != nil {
 			return nil, err
 		}
+		if err := wire.CheckWorker(one.Wait.GetRollback(), wire.KnowsRollbacks(r.http.Header)); err != nil {
+			return nil, err
+		}
 		if one.Restart != nil && len(returns) > 1 {
 			return nil, apierror.Invalid(field(i, "Restart"), "not be given in a batch. Use ReturnMessage")
 		}
 		names[i], command.Returns = m.MessageName, append(command.Returns, one)
 		errorBytes, childBytes = errorBytes+len(one.Error), childBytes+m.Wait.Size()
-		for _, name := range one.Redo {
+		for _, name := range slices.Concat(one.Redo, one.RedoCalls) {
 			stepBytes += len(name)
 		}
-		stepBytes += len(one.Wait.GetProgress())
+		stepBytes += len(one.Wait.GetProgress()) + one.Wait.GetRollback().SizeVT() + one.Unread.SizeVT()
 		if children += len(one.Wait.GetChildren()); children > fsm.MaxBatchEntries {
 			return nil, apierror.Invalid("Entries", "have at most %d children together", fsm.MaxBatchEntries)
 		}

@@ -119,7 +119,8 @@ func (s *Server) sendMessageBatch(ctx context.Context, r *request) (any, error) 
 
 // signalledMessage is the response to SignalMessage and StopMessage.
 type signalledMessage struct {
-	ID string `json:"MessageId"`
+	ID       string         `json:"MessageId"`
+	Warnings []wire.Warning `json:"Warnings,omitempty"`
 }
 
 func (s *Server) signalMessage(ctx context.Context, r *request) (any, error) {
@@ -153,5 +154,5 @@ func (s *Server) proposeSignal(ctx context.Context, r *request, in signalRequest
 	} else {
 		s.metrics.Signalled(signal)
 	}
-	return signalledMessage{fsm.MessageID(result.GetSignalled())}, nil
+	return signalledMessage{fsm.MessageID(result.GetSignalled()), wire.WarningsOf(result.GetWarnings(), 0)}, nil
 }

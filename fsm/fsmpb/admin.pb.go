@@ -142,7 +142,8 @@ func (x *RegisterSession) GetNonce() string {
 // Tick only advances the clock.
 type Tick struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Leader        string                 `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"` // Member.id of a new leader, in its first entry
+	Leader        string                 `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`                // Member.id of a new leader, in its first entry
+	SkipMs        int64                  `protobuf:"varint,2,opt,name=skip_ms,json=skipMs,proto3" json:"skip_ms,omitempty"` // by which the clock of a test node jumps next
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -182,6 +183,13 @@ func (x *Tick) GetLeader() string {
 		return x.Leader
 	}
 	return ""
+}
+
+func (x *Tick) GetSkipMs() int64 {
+	if x != nil {
+		return x.SkipMs
+	}
+	return 0
 }
 
 // InitCluster is the first command of a cluster.
@@ -2004,6 +2012,7 @@ type CreateTask struct {
 	PerSecond     uint32                 `protobuf:"varint,4,opt,name=per_second,json=perSecond,proto3" json:"per_second,omitempty"` // messages in each second; 0: no limit
 	Max           uint64                 `protobuf:"varint,5,opt,name=max,proto3" json:"max,omitempty"`                              // messages; 0: all
 	MustMove      bool                   `protobuf:"varint,6,opt,name=must_move,json=mustMove,proto3" json:"must_move,omitempty"`    // the task fails at a message that has no queue to go to, or a full one
+	Cancel        *Cancel                `protobuf:"bytes,7,opt,name=cancel,proto3" json:"cancel,omitempty"`                         // without return
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2078,6 +2087,13 @@ func (x *CreateTask) GetMustMove() bool {
 		return x.MustMove
 	}
 	return false
+}
+
+func (x *CreateTask) GetCancel() *Cancel {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
 }
 
 // StepTask handles the next messages of a task. The leader proposes it without a principal.
@@ -5413,18 +5429,19 @@ type PeekedMessage struct {
 	Failures  []*Failure             `protobuf:"bytes,9,rep,name=failures,proto3" json:"failures,omitempty"` // from oldest to newest
 	Source    string                 `protobuf:"bytes,10,opt,name=source,proto3" json:"source,omitempty"`    // as in Delivery
 	// The fields of a finished job are those of its last attempt, but until_ms is when it is removed.
-	ReceivedMs    int64    `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
-	Progress      string   `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
-	Result        string   `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
-	KeepS         uint32   `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
-	Queue         string   `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
-	WaitsFor      uint64   `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
-	ReplacedBy    uint64   `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
-	Waiting       *Waiting `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // absent: it does not wait. Without a deadline, until_ms is 0
-	StepCount     uint32   `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
-	Steps         []*Step  `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"` // only for a query that names the job. Values need the right receive
-	Stop          *Stop    `protobuf:"bytes,30,opt,name=stop,proto3" json:"stop,omitempty"`   // absent: none
-	Restarts      uint32   `protobuf:"varint,31,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	ReceivedMs    int64     `protobuf:"varint,11,opt,name=received_ms,json=receivedMs,proto3" json:"received_ms,omitempty"` // of a finished job; 0: no attempt was under way
+	Progress      string    `protobuf:"bytes,12,opt,name=progress,proto3" json:"progress,omitempty"`
+	Result        string    `protobuf:"bytes,13,opt,name=result,proto3" json:"result,omitempty"`
+	KeepS         uint32    `protobuf:"varint,14,opt,name=keep_s,json=keepS,proto3" json:"keep_s,omitempty"`
+	Queue         string    `protobuf:"bytes,15,opt,name=queue,proto3" json:"queue,omitempty"`                              // where the job is now, if it has left the queue of the query
+	WaitsFor      uint64    `protobuf:"varint,16,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`       // number of the leased job that this one has replaced
+	ReplacedBy    uint64    `protobuf:"varint,17,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"` // number of the job that has replaced this one
+	Waiting       *Waiting  `protobuf:"bytes,18,opt,name=waiting,proto3" json:"waiting,omitempty"`                          // absent: it does not wait. Without a deadline, until_ms is 0
+	StepCount     uint32    `protobuf:"varint,19,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
+	Steps         []*Step   `protobuf:"bytes,20,rep,name=steps,proto3" json:"steps,omitempty"` // only for a query that names the job. Values need the right receive
+	Stop          *Stop     `protobuf:"bytes,30,opt,name=stop,proto3" json:"stop,omitempty"`   // absent: none
+	Restarts      uint32    `protobuf:"varint,31,opt,name=restarts,proto3" json:"restarts,omitempty"`
+	Rollback      *Rollback `protobuf:"bytes,32,opt,name=rollback,proto3" json:"rollback,omitempty"` // absent: it has neither compensations nor a commit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5613,6 +5630,13 @@ func (x *PeekedMessage) GetRestarts() uint32 {
 	return 0
 }
 
+func (x *PeekedMessage) GetRollback() *Rollback {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
+}
+
 type QueueList struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Queues        []*QueueInfo           `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -5754,6 +5778,7 @@ type QueueInfo struct {
 	HeldBack       uint64                 `protobuf:"varint,23,opt,name=held_back,json=heldBack,proto3" json:"held_back,omitempty"`   // ready jobs that its quota does not let begin yet
 	Resuming       uint64                 `protobuf:"varint,24,opt,name=resuming,proto3" json:"resuming,omitempty"`                   // ready jobs that no rate applies to
 	BlockedBy      *Blocker               `protobuf:"bytes,25,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"` // only queries set it. Absent: no worker waits for room
+	RolledBack     uint64                 `protobuf:"varint,26,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -5961,6 +5986,13 @@ func (x *QueueInfo) GetBlockedBy() *Blocker {
 		return x.BlockedBy
 	}
 	return nil
+}
+
+func (x *QueueInfo) GetRolledBack() uint64 {
+	if x != nil {
+		return x.RolledBack
+	}
+	return 0
 }
 
 // Blocker is the limit for which the workers of a queue wait. See fsm/blocked.go.
@@ -7877,9 +7909,10 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\x0fRegisterSession\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x14\n" +
-	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"\x1e\n" +
+	"\x05nonce\x18\x03 \x01(\tR\x05nonce\"=\n" +
 	"\x04Tick\x12\x16\n" +
-	"\x06leader\x18\x01 \x01(\tR\x06leader\"\xa7\x02\n" +
+	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x1d\n" +
+	"\askip_ms\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x05R\x06skipMs\"\xa7\x02\n" +
 	"\vInitCluster\x126\n" +
 	"\acluster\x18\x01 \x01(\v2\x1c.fastqueue.fsm.admin.ClusterR\acluster\x12-\n" +
 	"\x04keys\x18\x02 \x01(\v2\x19.fastqueue.fsm.admin.KeysR\x04keys\x12\x1d\n" +
@@ -8047,7 +8080,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fTrimFinished\x12\x18\n" +
 	"\apercent\x18\x01 \x01(\rR\apercent\x12%\n" +
 	"\vspare_bytes\x18\x02 \x01(\x03B\x04\x88\xb5\x18\x04R\n" +
-	"spareBytes\"\xe8\x01\n" +
+	"spareBytes\"\x9d\x02\n" +
 	"\n" +
 	"CreateTask\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12:\n" +
@@ -8056,7 +8089,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"per_second\x18\x04 \x01(\rR\tperSecond\x12\x10\n" +
 	"\x03max\x18\x05 \x01(\x04R\x03max\x12!\n" +
-	"\tmust_move\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\bmustMove\"t\n" +
+	"\tmust_move\x18\x06 \x01(\bB\x04\x88\xb5\x18\x02R\bmustMove\x123\n" +
+	"\x06cancel\x18\a \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\"t\n" +
 	"\bStepTask\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x18\n" +
@@ -8303,7 +8337,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\n" +
 	"PeekResult\x12>\n" +
 	"\bmessages\x18\x01 \x03(\v2\".fastqueue.fsm.admin.PeekedMessageR\bmessages\x125\n" +
-	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xaa\x06\n" +
+	"\x04next\x18\x02 \x01(\v2!.fastqueue.fsm.admin.PeekPositionR\x04next\"\xe5\x06\n" +
 	"\rPeekedMessage\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\amessage\x18\x02 \x01(\v2\x16.fastqueue.fsm.MessageR\amessage\x121\n" +
@@ -8331,7 +8365,8 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"step_count\x18\x13 \x01(\rB\x04\x88\xb5\x18\x03R\tstepCount\x12/\n" +
 	"\x05steps\x18\x14 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\x12-\n" +
 	"\x04stop\x18\x1e \x01(\v2\x13.fastqueue.fsm.StopB\x04\x88\xb5\x18\x04R\x04stop\x12 \n" +
-	"\brestarts\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04R\brestarts\"W\n" +
+	"\brestarts\x18\x1f \x01(\rB\x04\x88\xb5\x18\x04R\brestarts\x129\n" +
+	"\brollback\x18  \x01(\v2\x17.fastqueue.fsm.RollbackB\x04\x88\xb5\x18\x05R\brollback\"W\n" +
 	"\tQueueList\x126\n" +
 	"\x06queues\x18\x01 \x03(\v2\x1e.fastqueue.fsm.admin.QueueInfoR\x06queues\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"\xa6\x01\n" +
@@ -8339,7 +8374,7 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\fsigning_keys\x18\x01 \x03(\v2\x1f.fastqueue.fsm.admin.SigningKeyR\vsigningKeys\x12\x1f\n" +
 	"\vreceipt_key\x18\x02 \x01(\fR\n" +
 	"receiptKey\x129\n" +
-	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\xe0\a\n" +
+	"\tjoin_keys\x18\x03 \x03(\v2\x1c.fastqueue.fsm.admin.JoinKeyR\bjoinKeys\"\x87\b\n" +
 	"\tQueueInfo\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x128\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1c.fastqueue.fsm.QueueSettingsR\bsettings\x12\x14\n" +
@@ -8371,7 +8406,9 @@ const file_fsm_fsmpb_admin_proto_rawDesc = "" +
 	"\theld_back\x18\x17 \x01(\x04B\x04\x88\xb5\x18\x04R\bheldBack\x12 \n" +
 	"\bresuming\x18\x18 \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12A\n" +
 	"\n" +
-	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerB\x04\x88\xb5\x18\x05R\tblockedByB\r\n" +
+	"blocked_by\x18\x19 \x01(\v2\x1c.fastqueue.fsm.admin.BlockerB\x04\x88\xb5\x18\x05R\tblockedBy\x12%\n" +
+	"\vrolled_back\x18\x1a \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
+	"rolledBackB\r\n" +
 	"\v_long_polls\"K\n" +
 	"\aBlocker\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
@@ -8695,23 +8732,25 @@ var file_fsm_fsmpb_admin_proto_goTypes = []any{
 	(*QueueSettings)(nil),     // 106: fastqueue.fsm.QueueSettings
 	(*Tag)(nil),               // 107: fastqueue.fsm.Tag
 	(*MessageReturn)(nil),     // 108: fastqueue.fsm.MessageReturn
-	(*ListSets)(nil),          // 109: fastqueue.fsm.admin.ListSets
-	(*GetSet)(nil),            // 110: fastqueue.fsm.admin.GetSet
-	(*Receipt)(nil),           // 111: fastqueue.fsm.Receipt
-	(MessageState)(0),         // 112: fastqueue.fsm.MessageState
-	(*Attribute)(nil),         // 113: fastqueue.fsm.Attribute
-	(*Error)(nil),             // 114: fastqueue.fsm.Error
-	(*SetList)(nil),           // 115: fastqueue.fsm.admin.SetList
-	(*Set)(nil),               // 116: fastqueue.fsm.admin.Set
-	(*NewMessage)(nil),        // 117: fastqueue.fsm.NewMessage
-	(*Message)(nil),           // 118: fastqueue.fsm.Message
-	(*Failure)(nil),           // 119: fastqueue.fsm.Failure
-	(*Waiting)(nil),           // 120: fastqueue.fsm.Waiting
-	(*Step)(nil),              // 121: fastqueue.fsm.Step
-	(*Stop)(nil),              // 122: fastqueue.fsm.Stop
-	(*QueueTopics)(nil),       // 123: fastqueue.fsm.QueueTopics
-	(*Burst)(nil),             // 124: fastqueue.fsm.Burst
-	(*Warning)(nil),           // 125: fastqueue.fsm.Warning
+	(*Cancel)(nil),            // 109: fastqueue.fsm.Cancel
+	(*ListSets)(nil),          // 110: fastqueue.fsm.admin.ListSets
+	(*GetSet)(nil),            // 111: fastqueue.fsm.admin.GetSet
+	(*Receipt)(nil),           // 112: fastqueue.fsm.Receipt
+	(MessageState)(0),         // 113: fastqueue.fsm.MessageState
+	(*Attribute)(nil),         // 114: fastqueue.fsm.Attribute
+	(*Error)(nil),             // 115: fastqueue.fsm.Error
+	(*SetList)(nil),           // 116: fastqueue.fsm.admin.SetList
+	(*Set)(nil),               // 117: fastqueue.fsm.admin.Set
+	(*NewMessage)(nil),        // 118: fastqueue.fsm.NewMessage
+	(*Message)(nil),           // 119: fastqueue.fsm.Message
+	(*Failure)(nil),           // 120: fastqueue.fsm.Failure
+	(*Waiting)(nil),           // 121: fastqueue.fsm.Waiting
+	(*Step)(nil),              // 122: fastqueue.fsm.Step
+	(*Stop)(nil),              // 123: fastqueue.fsm.Stop
+	(*Rollback)(nil),          // 124: fastqueue.fsm.Rollback
+	(*QueueTopics)(nil),       // 125: fastqueue.fsm.QueueTopics
+	(*Burst)(nil),             // 126: fastqueue.fsm.Burst
+	(*Warning)(nil),           // 127: fastqueue.fsm.Warning
 }
 var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	84,  // 0: fastqueue.fsm.admin.InitCluster.cluster:type_name -> fastqueue.fsm.admin.Cluster
@@ -8735,107 +8774,109 @@ var file_fsm_fsmpb_admin_proto_depIdxs = []int32{
 	27,  // 18: fastqueue.fsm.admin.UpdateQueue.topics:type_name -> fastqueue.fsm.admin.TopicList
 	63,  // 19: fastqueue.fsm.admin.CreateTask.filter:type_name -> fastqueue.fsm.admin.MessageFilter
 	108, // 20: fastqueue.fsm.admin.CreateTask.return:type_name -> fastqueue.fsm.MessageReturn
-	73,  // 21: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	73,  // 22: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	105, // 23: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
-	42,  // 24: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
-	45,  // 25: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
-	50,  // 26: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
-	52,  // 27: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
-	49,  // 28: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
-	54,  // 29: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
-	55,  // 30: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
-	56,  // 31: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
-	60,  // 32: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
-	57,  // 33: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
-	51,  // 34: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
-	59,  // 35: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
-	46,  // 36: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
-	47,  // 37: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
-	58,  // 38: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
-	43,  // 39: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
-	109, // 40: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
-	110, // 41: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
-	93,  // 42: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
-	48,  // 43: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
-	61,  // 44: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
-	101, // 45: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
-	111, // 46: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
-	107, // 47: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
-	104, // 48: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
-	104, // 49: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
-	63,  // 50: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
-	64,  // 51: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
-	76,  // 52: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
-	112, // 53: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
-	113, // 54: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
-	112, // 55: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
-	114, // 56: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
-	88,  // 57: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
-	77,  // 58: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
-	78,  // 59: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
-	79,  // 60: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	66,  // 61: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
-	67,  // 62: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
-	68,  // 63: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
-	75,  // 64: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
-	69,  // 65: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
-	53,  // 66: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
-	74,  // 67: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
-	70,  // 68: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
-	72,  // 69: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
-	89,  // 70: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	44,  // 71: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
-	115, // 72: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
-	116, // 73: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
-	94,  // 74: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
-	62,  // 75: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
-	103, // 76: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
-	88,  // 77: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
-	89,  // 78: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
-	85,  // 79: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	83,  // 80: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
-	71,  // 81: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
-	73,  // 82: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
-	117, // 83: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
-	97,  // 84: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
-	76,  // 85: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
-	64,  // 86: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
-	118, // 87: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
-	112, // 88: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
-	119, // 89: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
-	120, // 90: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
-	121, // 91: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
-	122, // 92: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
-	79,  // 93: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
-	86,  // 94: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
-	85,  // 95: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
-	106, // 96: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
-	82,  // 97: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
-	123, // 98: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
-	81,  // 99: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
-	80,  // 100: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
-	0,   // 101: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
-	32,  // 102: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
-	124, // 103: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
-	114, // 104: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
-	114, // 105: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
-	125, // 106: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
-	104, // 107: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
-	104, // 108: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
-	95,  // 109: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
-	104, // 110: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
-	91,  // 111: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
-	107, // 112: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
-	104, // 113: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
-	90,  // 114: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
-	96,  // 115: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
-	102, // 116: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
-	117, // [117:117] is the sub-list for method output_type
-	117, // [117:117] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	109, // 21: fastqueue.fsm.admin.CreateTask.cancel:type_name -> fastqueue.fsm.Cancel
+	73,  // 22: fastqueue.fsm.admin.CreateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	73,  // 23: fastqueue.fsm.admin.UpdateSchedule.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	105, // 24: fastqueue.fsm.admin.Query.principal:type_name -> fastqueue.fsm.Principal
+	42,  // 25: fastqueue.fsm.admin.Query.get_user:type_name -> fastqueue.fsm.admin.GetUser
+	45,  // 26: fastqueue.fsm.admin.Query.list_queues:type_name -> fastqueue.fsm.admin.ListQueues
+	50,  // 27: fastqueue.fsm.admin.Query.get_keys:type_name -> fastqueue.fsm.admin.GetKeys
+	52,  // 28: fastqueue.fsm.admin.Query.check_principal:type_name -> fastqueue.fsm.admin.CheckPrincipal
+	49,  // 29: fastqueue.fsm.admin.Query.get_queue:type_name -> fastqueue.fsm.admin.GetQueue
+	54,  // 30: fastqueue.fsm.admin.Query.list_users:type_name -> fastqueue.fsm.admin.ListUsers
+	55,  // 31: fastqueue.fsm.admin.Query.list_api_keys:type_name -> fastqueue.fsm.admin.ListAPIKeys
+	56,  // 32: fastqueue.fsm.admin.Query.list_join_keys:type_name -> fastqueue.fsm.admin.ListJoinKeys
+	60,  // 33: fastqueue.fsm.admin.Query.peek_messages:type_name -> fastqueue.fsm.admin.PeekMessages
+	57,  // 34: fastqueue.fsm.admin.Query.list_tasks:type_name -> fastqueue.fsm.admin.ListTasks
+	51,  // 35: fastqueue.fsm.admin.Query.check_backup:type_name -> fastqueue.fsm.admin.CheckBackup
+	59,  // 36: fastqueue.fsm.admin.Query.list_audit:type_name -> fastqueue.fsm.admin.ListAudit
+	46,  // 37: fastqueue.fsm.admin.Query.list_groups:type_name -> fastqueue.fsm.admin.ListGroups
+	47,  // 38: fastqueue.fsm.admin.Query.list_schedules:type_name -> fastqueue.fsm.admin.ListSchedules
+	58,  // 39: fastqueue.fsm.admin.Query.find_api_key:type_name -> fastqueue.fsm.admin.FindAPIKey
+	43,  // 40: fastqueue.fsm.admin.Query.check_leases:type_name -> fastqueue.fsm.admin.CheckLeases
+	110, // 41: fastqueue.fsm.admin.Query.list_sets:type_name -> fastqueue.fsm.admin.ListSets
+	111, // 42: fastqueue.fsm.admin.Query.get_set:type_name -> fastqueue.fsm.admin.GetSet
+	93,  // 43: fastqueue.fsm.admin.Query.list_issuers:type_name -> fastqueue.fsm.admin.ListIssuers
+	48,  // 44: fastqueue.fsm.admin.Query.check_schedule_name:type_name -> fastqueue.fsm.admin.CheckScheduleName
+	61,  // 45: fastqueue.fsm.admin.Query.find_jobs:type_name -> fastqueue.fsm.admin.FindJobs
+	101, // 46: fastqueue.fsm.admin.Query.list_quotas:type_name -> fastqueue.fsm.admin.ListQuotas
+	112, // 47: fastqueue.fsm.admin.CheckLeases.receipts:type_name -> fastqueue.fsm.Receipt
+	107, // 48: fastqueue.fsm.admin.ListQueues.tag:type_name -> fastqueue.fsm.Tag
+	104, // 49: fastqueue.fsm.admin.CheckPrincipal.right:type_name -> fastqueue.fsm.Right
+	104, // 50: fastqueue.fsm.admin.Caller.can:type_name -> fastqueue.fsm.Right
+	63,  // 51: fastqueue.fsm.admin.PeekMessages.filter:type_name -> fastqueue.fsm.admin.MessageFilter
+	64,  // 52: fastqueue.fsm.admin.PeekMessages.after:type_name -> fastqueue.fsm.admin.PeekPosition
+	76,  // 53: fastqueue.fsm.admin.FoundJobs.jobs:type_name -> fastqueue.fsm.admin.PeekedMessage
+	113, // 54: fastqueue.fsm.admin.MessageFilter.state:type_name -> fastqueue.fsm.MessageState
+	114, // 55: fastqueue.fsm.admin.MessageFilter.attributes:type_name -> fastqueue.fsm.Attribute
+	113, // 56: fastqueue.fsm.admin.PeekPosition.state:type_name -> fastqueue.fsm.MessageState
+	115, // 57: fastqueue.fsm.admin.QueryResult.error:type_name -> fastqueue.fsm.Error
+	88,  // 58: fastqueue.fsm.admin.QueryResult.user:type_name -> fastqueue.fsm.admin.User
+	77,  // 59: fastqueue.fsm.admin.QueryResult.queues:type_name -> fastqueue.fsm.admin.QueueList
+	78,  // 60: fastqueue.fsm.admin.QueryResult.keys:type_name -> fastqueue.fsm.admin.Keys
+	79,  // 61: fastqueue.fsm.admin.QueryResult.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	66,  // 62: fastqueue.fsm.admin.QueryResult.users:type_name -> fastqueue.fsm.admin.UserList
+	67,  // 63: fastqueue.fsm.admin.QueryResult.api_keys:type_name -> fastqueue.fsm.admin.APIKeyList
+	68,  // 64: fastqueue.fsm.admin.QueryResult.join_keys:type_name -> fastqueue.fsm.admin.JoinKeyList
+	75,  // 65: fastqueue.fsm.admin.QueryResult.peek:type_name -> fastqueue.fsm.admin.PeekResult
+	69,  // 66: fastqueue.fsm.admin.QueryResult.tasks:type_name -> fastqueue.fsm.admin.TaskList
+	53,  // 67: fastqueue.fsm.admin.QueryResult.caller:type_name -> fastqueue.fsm.admin.Caller
+	74,  // 68: fastqueue.fsm.admin.QueryResult.audit:type_name -> fastqueue.fsm.admin.AuditList
+	70,  // 69: fastqueue.fsm.admin.QueryResult.groups:type_name -> fastqueue.fsm.admin.GroupList
+	72,  // 70: fastqueue.fsm.admin.QueryResult.schedules:type_name -> fastqueue.fsm.admin.ScheduleList
+	89,  // 71: fastqueue.fsm.admin.QueryResult.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	44,  // 72: fastqueue.fsm.admin.QueryResult.lost_leases:type_name -> fastqueue.fsm.admin.LostLeases
+	116, // 73: fastqueue.fsm.admin.QueryResult.sets:type_name -> fastqueue.fsm.admin.SetList
+	117, // 74: fastqueue.fsm.admin.QueryResult.set:type_name -> fastqueue.fsm.admin.Set
+	94,  // 75: fastqueue.fsm.admin.QueryResult.issuers:type_name -> fastqueue.fsm.admin.IssuerList
+	62,  // 76: fastqueue.fsm.admin.QueryResult.found:type_name -> fastqueue.fsm.admin.FoundJobs
+	103, // 77: fastqueue.fsm.admin.QueryResult.quotas:type_name -> fastqueue.fsm.admin.QuotaList
+	88,  // 78: fastqueue.fsm.admin.UserList.users:type_name -> fastqueue.fsm.admin.User
+	89,  // 79: fastqueue.fsm.admin.APIKeyList.api_keys:type_name -> fastqueue.fsm.admin.APIKey
+	85,  // 80: fastqueue.fsm.admin.JoinKeyList.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	83,  // 81: fastqueue.fsm.admin.TaskList.tasks:type_name -> fastqueue.fsm.admin.Task
+	71,  // 82: fastqueue.fsm.admin.GroupList.groups:type_name -> fastqueue.fsm.admin.GroupInfo
+	73,  // 83: fastqueue.fsm.admin.ScheduleList.schedules:type_name -> fastqueue.fsm.admin.Schedule
+	118, // 84: fastqueue.fsm.admin.Schedule.message:type_name -> fastqueue.fsm.NewMessage
+	97,  // 85: fastqueue.fsm.admin.AuditList.records:type_name -> fastqueue.fsm.admin.AuditRecord
+	76,  // 86: fastqueue.fsm.admin.PeekResult.messages:type_name -> fastqueue.fsm.admin.PeekedMessage
+	64,  // 87: fastqueue.fsm.admin.PeekResult.next:type_name -> fastqueue.fsm.admin.PeekPosition
+	119, // 88: fastqueue.fsm.admin.PeekedMessage.message:type_name -> fastqueue.fsm.Message
+	113, // 89: fastqueue.fsm.admin.PeekedMessage.state:type_name -> fastqueue.fsm.MessageState
+	120, // 90: fastqueue.fsm.admin.PeekedMessage.failures:type_name -> fastqueue.fsm.Failure
+	121, // 91: fastqueue.fsm.admin.PeekedMessage.waiting:type_name -> fastqueue.fsm.Waiting
+	122, // 92: fastqueue.fsm.admin.PeekedMessage.steps:type_name -> fastqueue.fsm.Step
+	123, // 93: fastqueue.fsm.admin.PeekedMessage.stop:type_name -> fastqueue.fsm.Stop
+	124, // 94: fastqueue.fsm.admin.PeekedMessage.rollback:type_name -> fastqueue.fsm.Rollback
+	79,  // 95: fastqueue.fsm.admin.QueueList.queues:type_name -> fastqueue.fsm.admin.QueueInfo
+	86,  // 96: fastqueue.fsm.admin.Keys.signing_keys:type_name -> fastqueue.fsm.admin.SigningKey
+	85,  // 97: fastqueue.fsm.admin.Keys.join_keys:type_name -> fastqueue.fsm.admin.JoinKey
+	106, // 98: fastqueue.fsm.admin.QueueInfo.settings:type_name -> fastqueue.fsm.QueueSettings
+	82,  // 99: fastqueue.fsm.admin.QueueInfo.needed_by:type_name -> fastqueue.fsm.admin.QueueNeeds
+	125, // 100: fastqueue.fsm.admin.QueueInfo.topics:type_name -> fastqueue.fsm.QueueTopics
+	81,  // 101: fastqueue.fsm.admin.QueueInfo.subscribers:type_name -> fastqueue.fsm.admin.Subscriber
+	80,  // 102: fastqueue.fsm.admin.QueueInfo.blocked_by:type_name -> fastqueue.fsm.admin.Blocker
+	0,   // 103: fastqueue.fsm.admin.Task.status:type_name -> fastqueue.fsm.admin.TaskStatus
+	32,  // 104: fastqueue.fsm.admin.Task.create:type_name -> fastqueue.fsm.admin.CreateTask
+	126, // 105: fastqueue.fsm.admin.Task.recent:type_name -> fastqueue.fsm.Burst
+	115, // 106: fastqueue.fsm.admin.Task.error:type_name -> fastqueue.fsm.Error
+	115, // 107: fastqueue.fsm.admin.Task.cannot_move_steps:type_name -> fastqueue.fsm.Error
+	127, // 108: fastqueue.fsm.admin.Task.warning:type_name -> fastqueue.fsm.Warning
+	104, // 109: fastqueue.fsm.admin.Task.can:type_name -> fastqueue.fsm.Right
+	104, // 110: fastqueue.fsm.admin.User.can:type_name -> fastqueue.fsm.Right
+	95,  // 111: fastqueue.fsm.admin.User.logins:type_name -> fastqueue.fsm.admin.TokenFamily
+	104, // 112: fastqueue.fsm.admin.APIKey.can:type_name -> fastqueue.fsm.Right
+	91,  // 113: fastqueue.fsm.admin.Issuer.rules:type_name -> fastqueue.fsm.admin.IssuerRule
+	107, // 114: fastqueue.fsm.admin.IssuerRule.claims:type_name -> fastqueue.fsm.Tag
+	104, // 115: fastqueue.fsm.admin.IssuerRule.can:type_name -> fastqueue.fsm.Right
+	90,  // 116: fastqueue.fsm.admin.IssuerList.issuers:type_name -> fastqueue.fsm.admin.Issuer
+	96,  // 117: fastqueue.fsm.admin.TokenFamily.recent:type_name -> fastqueue.fsm.admin.Rotation
+	102, // 118: fastqueue.fsm.admin.QuotaList.quotas:type_name -> fastqueue.fsm.admin.QuotaInfo
+	119, // [119:119] is the sub-list for method output_type
+	119, // [119:119] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_admin_proto_init() }

@@ -1045,6 +1045,7 @@ type Result struct {
 	Error    *Error                 `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`                                    // the whole command failed
 	Replayed Replayed               `protobuf:"varint,2,opt,name=replayed,proto3,enum=fastqueue.fsm.Replayed" json:"replayed,omitempty"` // this is the stored result of an earlier attempt
 	Audit    *AuditRecord           `protobuf:"bytes,3,opt,name=audit,proto3" json:"audit,omitempty"`                                    // what the audit trail says about this command. Absent: nothing
+	Warnings []*Warning             `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`                              // of a signal or a stop
 	// Types that are valid to be assigned to Value:
 	//
 	//	*Result_User
@@ -1118,6 +1119,13 @@ func (x *Result) GetReplayed() Replayed {
 func (x *Result) GetAudit() *AuditRecord {
 	if x != nil {
 		return x.Audit
+	}
+	return nil
+}
+
+func (x *Result) GetWarnings() []*Warning {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1422,7 +1430,7 @@ var File_fsm_fsmpb_command_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\n" +
-	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\"\xa6\x1e\n" +
+	"\x17fsm/fsmpb/command.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/admin.proto\x1a\x15fsm/fsmpb/level.proto\x1a\x16fsm/fsmpb/merged.proto\x1a\x17fsm/fsmpb/message.proto\x1a\x13fsm/fsmpb/set.proto\x1a\x14fsm/fsmpb/step.proto\"\xa6\x1e\n" +
 	"\aCommand\x126\n" +
 	"\tprincipal\x18\x01 \x01(\v2\x18.fastqueue.fsm.PrincipalR\tprincipal\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x16.fastqueue.fsm.SessionR\asession\x123\n" +
@@ -1498,11 +1506,13 @@ const file_fsm_fsmpb_command_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\x04R\x06number\x12\x1f\n" +
 	"\vlowest_open\x18\x04 \x01(\x04R\n" +
-	"lowestOpenJ\x04\b\x01\x10\x02\"\xd2\t\n" +
+	"lowestOpenJ\x04\b\x01\x10\x02\"\x8c\n" +
+	"\n" +
 	"\x06Result\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\x123\n" +
 	"\breplayed\x18\x02 \x01(\x0e2\x17.fastqueue.fsm.ReplayedR\breplayed\x126\n" +
-	"\x05audit\x18\x03 \x01(\v2 .fastqueue.fsm.admin.AuditRecordR\x05audit\x12/\n" +
+	"\x05audit\x18\x03 \x01(\v2 .fastqueue.fsm.admin.AuditRecordR\x05audit\x128\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x16.fastqueue.fsm.WarningB\x04\x88\xb5\x18\x05R\bwarnings\x12/\n" +
 	"\x04user\x18\n" +
 	" \x01(\v2\x19.fastqueue.fsm.admin.UserH\x00R\x04user\x12:\n" +
 	"\x06family\x18\v \x01(\v2 .fastqueue.fsm.admin.TokenFamilyH\x00R\x06family\x126\n" +
@@ -1605,21 +1615,22 @@ var file_fsm_fsmpb_command_proto_goTypes = []any{
 	(*SignalMessage)(nil),     // 56: fastqueue.fsm.SignalMessage
 	(*Error)(nil),             // 57: fastqueue.fsm.Error
 	(*AuditRecord)(nil),       // 58: fastqueue.fsm.admin.AuditRecord
-	(*User)(nil),              // 59: fastqueue.fsm.admin.User
-	(*TokenFamily)(nil),       // 60: fastqueue.fsm.admin.TokenFamily
-	(*QueueInfo)(nil),         // 61: fastqueue.fsm.admin.QueueInfo
-	(*SendResult)(nil),        // 62: fastqueue.fsm.SendResult
-	(*ReceiveResult)(nil),     // 63: fastqueue.fsm.ReceiveResult
-	(*DeleteResult)(nil),      // 64: fastqueue.fsm.DeleteResult
-	(*APIKey)(nil),            // 65: fastqueue.fsm.admin.APIKey
-	(*JoinKey)(nil),           // 66: fastqueue.fsm.admin.JoinKey
-	(*RegisteredSession)(nil), // 67: fastqueue.fsm.admin.RegisteredSession
-	(*ReturnResult)(nil),      // 68: fastqueue.fsm.ReturnResult
-	(*Task)(nil),              // 69: fastqueue.fsm.admin.Task
-	(*Schedule)(nil),          // 70: fastqueue.fsm.admin.Schedule
-	(*MergedResult)(nil),      // 71: fastqueue.fsm.MergedResult
-	(*Set)(nil),               // 72: fastqueue.fsm.admin.Set
-	(*QuotaInfo)(nil),         // 73: fastqueue.fsm.admin.QuotaInfo
+	(*Warning)(nil),           // 59: fastqueue.fsm.Warning
+	(*User)(nil),              // 60: fastqueue.fsm.admin.User
+	(*TokenFamily)(nil),       // 61: fastqueue.fsm.admin.TokenFamily
+	(*QueueInfo)(nil),         // 62: fastqueue.fsm.admin.QueueInfo
+	(*SendResult)(nil),        // 63: fastqueue.fsm.SendResult
+	(*ReceiveResult)(nil),     // 64: fastqueue.fsm.ReceiveResult
+	(*DeleteResult)(nil),      // 65: fastqueue.fsm.DeleteResult
+	(*APIKey)(nil),            // 66: fastqueue.fsm.admin.APIKey
+	(*JoinKey)(nil),           // 67: fastqueue.fsm.admin.JoinKey
+	(*RegisteredSession)(nil), // 68: fastqueue.fsm.admin.RegisteredSession
+	(*ReturnResult)(nil),      // 69: fastqueue.fsm.ReturnResult
+	(*Task)(nil),              // 70: fastqueue.fsm.admin.Task
+	(*Schedule)(nil),          // 71: fastqueue.fsm.admin.Schedule
+	(*MergedResult)(nil),      // 72: fastqueue.fsm.MergedResult
+	(*Set)(nil),               // 73: fastqueue.fsm.admin.Set
+	(*QuotaInfo)(nil),         // 74: fastqueue.fsm.admin.QuotaInfo
 }
 var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Command.principal:type_name -> fastqueue.fsm.Principal
@@ -1680,28 +1691,29 @@ var file_fsm_fsmpb_command_proto_depIdxs = []int32{
 	57, // 55: fastqueue.fsm.Result.error:type_name -> fastqueue.fsm.Error
 	0,  // 56: fastqueue.fsm.Result.replayed:type_name -> fastqueue.fsm.Replayed
 	58, // 57: fastqueue.fsm.Result.audit:type_name -> fastqueue.fsm.admin.AuditRecord
-	59, // 58: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
-	60, // 59: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
-	61, // 60: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
-	62, // 61: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
-	63, // 62: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
-	64, // 63: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
-	64, // 64: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
-	65, // 65: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
-	66, // 66: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
-	67, // 67: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
-	68, // 68: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
-	69, // 69: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
-	70, // 70: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
-	71, // 71: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
-	72, // 72: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
-	29, // 73: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
-	73, // 74: fastqueue.fsm.Result.quota:type_name -> fastqueue.fsm.admin.QuotaInfo
-	75, // [75:75] is the sub-list for method output_type
-	75, // [75:75] is the sub-list for method input_type
-	75, // [75:75] is the sub-list for extension type_name
-	75, // [75:75] is the sub-list for extension extendee
-	0,  // [0:75] is the sub-list for field type_name
+	59, // 58: fastqueue.fsm.Result.warnings:type_name -> fastqueue.fsm.Warning
+	60, // 59: fastqueue.fsm.Result.user:type_name -> fastqueue.fsm.admin.User
+	61, // 60: fastqueue.fsm.Result.family:type_name -> fastqueue.fsm.admin.TokenFamily
+	62, // 61: fastqueue.fsm.Result.queue:type_name -> fastqueue.fsm.admin.QueueInfo
+	63, // 62: fastqueue.fsm.Result.send:type_name -> fastqueue.fsm.SendResult
+	64, // 63: fastqueue.fsm.Result.receive:type_name -> fastqueue.fsm.ReceiveResult
+	65, // 64: fastqueue.fsm.Result.delete:type_name -> fastqueue.fsm.DeleteResult
+	65, // 65: fastqueue.fsm.Result.change_visibility:type_name -> fastqueue.fsm.DeleteResult
+	66, // 66: fastqueue.fsm.Result.api_key:type_name -> fastqueue.fsm.admin.APIKey
+	67, // 67: fastqueue.fsm.Result.join_key:type_name -> fastqueue.fsm.admin.JoinKey
+	68, // 68: fastqueue.fsm.Result.session:type_name -> fastqueue.fsm.admin.RegisteredSession
+	69, // 69: fastqueue.fsm.Result.return:type_name -> fastqueue.fsm.ReturnResult
+	70, // 70: fastqueue.fsm.Result.task:type_name -> fastqueue.fsm.admin.Task
+	71, // 71: fastqueue.fsm.Result.schedule:type_name -> fastqueue.fsm.admin.Schedule
+	72, // 72: fastqueue.fsm.Result.merged:type_name -> fastqueue.fsm.MergedResult
+	73, // 73: fastqueue.fsm.Result.set:type_name -> fastqueue.fsm.admin.Set
+	29, // 74: fastqueue.fsm.Result.issuer:type_name -> fastqueue.fsm.admin.Issuer
+	74, // 75: fastqueue.fsm.Result.quota:type_name -> fastqueue.fsm.admin.QuotaInfo
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_command_proto_init() }
@@ -1714,6 +1726,7 @@ func file_fsm_fsmpb_command_proto_init() {
 	file_fsm_fsmpb_merged_proto_init()
 	file_fsm_fsmpb_message_proto_init()
 	file_fsm_fsmpb_set_proto_init()
+	file_fsm_fsmpb_step_proto_init()
 	file_fsm_fsmpb_command_proto_msgTypes[0].OneofWrappers = []any{
 		(*Command_Tick)(nil),
 		(*Command_InitCluster)(nil),

@@ -796,8 +796,9 @@ type ReceiveMessage struct {
 	AttemptId          string                 `protobuf:"bytes,6,opt,name=attempt_id,json=attemptId,proto3" json:"attempt_id,omitempty"`                                     // a retry with the same ID gets the same messages. Empty: none
 	// The node pushes the messages to a worker (see fsm/pushed.go). It gets one message of each FIFO group, so that groups run side by side.
 	Pushed        bool `protobuf:"varint,7,opt,name=pushed,proto3" json:"pushed,omitempty"`
-	History       bool `protobuf:"varint,8,opt,name=history,proto3" json:"history,omitempty"` // asks for Delivery.last and Delivery.failures
-	Tries         bool `protobuf:"varint,9,opt,name=tries,proto3" json:"tries,omitempty"`     // the worker counts the tries of steps. Includes history
+	History       bool `protobuf:"varint,8,opt,name=history,proto3" json:"history,omitempty"`      // asks for Delivery.last and Delivery.failures
+	Tries         bool `protobuf:"varint,9,opt,name=tries,proto3" json:"tries,omitempty"`          // the worker counts the tries of steps. Includes history
+	Rollbacks     bool `protobuf:"varint,10,opt,name=rollbacks,proto3" json:"rollbacks,omitempty"` // the worker knows compensations and commits
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -895,6 +896,13 @@ func (x *ReceiveMessage) GetTries() bool {
 	return false
 }
 
+func (x *ReceiveMessage) GetRollbacks() bool {
+	if x != nil {
+		return x.Rollbacks
+	}
+	return false
+}
+
 // DeleteMessage deletes messages by their receipts, IDs or keys.
 type DeleteMessage struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -906,6 +914,7 @@ type DeleteMessage struct {
 	Overflow       bool                   `protobuf:"varint,6,opt,name=overflow,proto3" json:"overflow,omitempty"`                                       // follow-up jobs may fill a queue to twice its max_length
 	UnreadSignals  []uint32               `protobuf:"varint,7,rep,packed,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"` // positions from 1, for a successor (fsm/step_successor.go)
 	AllRead        bool                   `protobuf:"varint,8,opt,name=all_read,json=allRead,proto3" json:"all_read,omitempty"`                          // the worker has reported an empty unread_signals
+	Cancel         *Cancel                `protobuf:"bytes,9,opt,name=cancel,proto3" json:"cancel,omitempty"`                                            // for IDs and keys
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -996,6 +1005,13 @@ func (x *DeleteMessage) GetAllRead() bool {
 	return false
 }
 
+func (x *DeleteMessage) GetCancel() *Cancel {
+	if x != nil {
+		return x.Cancel
+	}
+	return nil
+}
+
 // ChangeVisibility changes when leases expire.
 type ChangeVisibility struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1058,6 +1074,7 @@ type VisibilityChange struct {
 	Step               *Step                  `protobuf:"bytes,5,opt,name=step,proto3" json:"step,omitempty"`                                                          // to save, with a name and a value or an error. Absent: none
 	Try                *Try                   `protobuf:"bytes,6,opt,name=try,proto3" json:"try,omitempty"`                                                            // to store. Absent: none
 	Send               []*QueuedMessage       `protobuf:"bytes,7,rep,name=send,proto3" json:"send,omitempty"`                                                          // with step, in a command with one change
+	Rollback           *RollbackOptions       `protobuf:"bytes,8,opt,name=rollback,proto3" json:"rollback,omitempty"`                                                  // of try
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1141,6 +1158,13 @@ func (x *VisibilityChange) GetSend() []*QueuedMessage {
 	return nil
 }
 
+func (x *VisibilityChange) GetRollback() *RollbackOptions {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
+}
+
 // ReturnMessage ends attempts without deleting their messages. By their IDs, messages also return from
 // other states. A node uses it without a principal and a queue to return messages whose response did not
 // reach the client.
@@ -1217,8 +1241,12 @@ type MessageReturn struct {
 	FailedSignal uint32                 `protobuf:"varint,9,opt,name=failed_signal,json=failedSignal,proto3" json:"failed_signal,omitempty"` // with failed_step: the position of a signal with that name, plus 1; 0: none
 	Redo         []string               `protobuf:"bytes,10,rep,name=redo,proto3" json:"redo,omitempty"`                                     // only with an ID or a key: steps and calls that run again
 	// Only with the receipt of a delivery.
-	Restart       *Restart `protobuf:"bytes,11,opt,name=restart,proto3" json:"restart,omitempty"`
-	Stopped       bool     `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"` // the handler has not caught its stop, so the job is cancelled
+	Restart       *Restart       `protobuf:"bytes,11,opt,name=restart,proto3" json:"restart,omitempty"`
+	Stopped       bool           `protobuf:"varint,12,opt,name=stopped,proto3" json:"stopped,omitempty"`                            // the handler has not caught its stop, so the job is cancelled
+	RollBack      bool           `protobuf:"varint,13,opt,name=roll_back,json=rollBack,proto3" json:"roll_back,omitempty"`          // with dead: the failure is a reason for a rollback
+	Unread        *UnreadSignals `protobuf:"bytes,14,opt,name=unread,proto3" json:"unread,omitempty"`                               // of a failed run. Absent: unknown
+	RedoCalls     []string       `protobuf:"bytes,15,rep,name=redo_calls,json=redoCalls,proto3" json:"redo_calls,omitempty"`        // names in redo whose successful children run again
+	KeepSignals   bool           `protobuf:"varint,16,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // a retry keeps the signal of which its job has died
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1337,6 +1365,34 @@ func (x *MessageReturn) GetStopped() bool {
 	return false
 }
 
+func (x *MessageReturn) GetRollBack() bool {
+	if x != nil {
+		return x.RollBack
+	}
+	return false
+}
+
+func (x *MessageReturn) GetUnread() *UnreadSignals {
+	if x != nil {
+		return x.Unread
+	}
+	return nil
+}
+
+func (x *MessageReturn) GetRedoCalls() []string {
+	if x != nil {
+		return x.RedoCalls
+	}
+	return nil
+}
+
+func (x *MessageReturn) GetKeepSignals() bool {
+	if x != nil {
+		return x.KeepSignals
+	}
+	return false
+}
+
 // Wait delays a job until the delay of its return ends, a signal comes, or its children have ended. See fsm/step_wait.go.
 type Wait struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1349,6 +1405,7 @@ type Wait struct {
 	OtherNames    []string               `protobuf:"bytes,7,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of signals that also end it
 	Stoppable     bool                   `protobuf:"varint,8,opt,name=stoppable,proto3" json:"stoppable,omitempty"`
 	HasTimeout    bool                   `protobuf:"varint,9,opt,name=has_timeout,json=hasTimeout,proto3" json:"has_timeout,omitempty"` // a call has the delay of its return as a deadline
+	Rollback      *RollbackOptions       `protobuf:"bytes,10,opt,name=rollback,proto3" json:"rollback,omitempty"`                       // of a call
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1446,6 +1503,164 @@ func (x *Wait) GetHasTimeout() bool {
 	return false
 }
 
+func (x *Wait) GetRollback() *RollbackOptions {
+	if x != nil {
+		return x.Rollback
+	}
+	return nil
+}
+
+// RollbackOptions are those of a step or a call. See fsm/step_commit.go.
+type RollbackOptions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	OnRollback    *QueuedMessage         `protobuf:"bytes,1,opt,name=on_rollback,json=onRollback,proto3" json:"on_rollback,omitempty"`
+	Commit        bool                   `protobuf:"varint,2,opt,name=commit,proto3" json:"commit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RollbackOptions) Reset() {
+	*x = RollbackOptions{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RollbackOptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RollbackOptions) ProtoMessage() {}
+
+func (x *RollbackOptions) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RollbackOptions.ProtoReflect.Descriptor instead.
+func (*RollbackOptions) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *RollbackOptions) GetOnRollback() *QueuedMessage {
+	if x != nil {
+		return x.OnRollback
+	}
+	return nil
+}
+
+func (x *RollbackOptions) GetCommit() bool {
+	if x != nil {
+		return x.Commit
+	}
+	return false
+}
+
+// Cancel has the options of a delete that is no acknowledgement.
+type Cancel struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Force         bool                   `protobuf:"varint,1,opt,name=force,proto3" json:"force,omitempty"`                                // drops compensations
+	KeepSignals   bool                   `protobuf:"varint,2,opt,name=keep_signals,json=keepSignals,proto3" json:"keep_signals,omitempty"` // unread sends start a successor
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cancel) Reset() {
+	*x = Cancel{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cancel) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cancel) ProtoMessage() {}
+
+func (x *Cancel) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
+func (*Cancel) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Cancel) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
+func (x *Cancel) GetKeepSignals() bool {
+	if x != nil {
+		return x.KeepSignals
+	}
+	return false
+}
+
+// UnreadSignals is like the field of DeleteMessage, but can be empty.
+type UnreadSignals struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Positions     []uint32               `protobuf:"varint,1,rep,packed,name=positions,proto3" json:"positions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnreadSignals) Reset() {
+	*x = UnreadSignals{}
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnreadSignals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnreadSignals) ProtoMessage() {}
+
+func (x *UnreadSignals) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnreadSignals.ProtoReflect.Descriptor instead.
+func (*UnreadSignals) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *UnreadSignals) GetPositions() []uint32 {
+	if x != nil {
+		return x.Positions
+	}
+	return nil
+}
+
 // Restart begins a job again. See fsm/step_restart.go.
 type Restart struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1459,7 +1674,7 @@ type Restart struct {
 
 func (x *Restart) Reset() {
 	*x = Restart{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1686,7 @@ func (x *Restart) String() string {
 func (*Restart) ProtoMessage() {}
 
 func (x *Restart) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[15]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1699,7 @@ func (x *Restart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restart.ProtoReflect.Descriptor instead.
 func (*Restart) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{15}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Restart) GetBody() string {
@@ -1524,13 +1739,14 @@ type SignalMessage struct {
 	Value          string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
 	IdempotencyKey *IdempotencyKey        `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"` // absent: the client does not retry the request
 	Stop           bool                   `protobuf:"varint,6,opt,name=stop,proto3" json:"stop,omitempty"`                                          // stops the job instead, with value as the reason
+	Force          bool                   `protobuf:"varint,7,opt,name=force,proto3" json:"force,omitempty"`                                        // with stop: the commit of the dead job had no effect
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SignalMessage) Reset() {
 	*x = SignalMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1758,7 @@ func (x *SignalMessage) String() string {
 func (*SignalMessage) ProtoMessage() {}
 
 func (x *SignalMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[16]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1771,7 @@ func (x *SignalMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignalMessage.ProtoReflect.Descriptor instead.
 func (*SignalMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{16}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SignalMessage) GetQueue() string {
@@ -1600,6 +1816,13 @@ func (x *SignalMessage) GetStop() bool {
 	return false
 }
 
+func (x *SignalMessage) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
+}
+
 // Receipt identifies one delivery of a message. A receipt with only a number is the ID of a message, and one with only a key
 // is its deduplication key. Both are valid in every state.
 type Receipt struct {
@@ -1618,7 +1841,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1853,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[17]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1866,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{17}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Receipt) GetQueue() uint64 {
@@ -1712,7 +1935,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1724,7 +1947,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[18]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1737,7 +1960,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{18}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Error) GetCode() string {
@@ -1812,7 +2035,7 @@ type SendResult struct {
 
 func (x *SendResult) Reset() {
 	*x = SendResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +2047,7 @@ func (x *SendResult) String() string {
 func (*SendResult) ProtoMessage() {}
 
 func (x *SendResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[19]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +2060,7 @@ func (x *SendResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendResult.ProtoReflect.Descriptor instead.
 func (*SendResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{19}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SendResult) GetQueue() uint64 {
@@ -1894,7 +2117,7 @@ type SendException struct {
 
 func (x *SendException) Reset() {
 	*x = SendException{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1906,7 +2129,7 @@ func (x *SendException) String() string {
 func (*SendException) ProtoMessage() {}
 
 func (x *SendException) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[20]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1919,7 +2142,7 @@ func (x *SendException) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendException.ProtoReflect.Descriptor instead.
 func (*SendException) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{20}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SendException) GetIndex() uint32 {
@@ -1952,13 +2175,14 @@ type ReceiveResult struct {
 	Limited       bool                   `protobuf:"varint,5,opt,name=limited,proto3" json:"limited,omitempty"`                                  // only of pushed receives: workers must not fetch ahead
 	MaxAttempts   *uint32                `protobuf:"varint,6,opt,name=max_attempts,json=maxAttempts,proto3,oneof" json:"max_attempts,omitempty"` // of the queue. Only with ReceiveMessage.history and deliveries
 	Workflow      *bool                  `protobuf:"varint,7,opt,name=workflow,proto3,oneof" json:"workflow,omitempty"`                          // of the queue. Only with ReceiveMessage.tries and deliveries
+	Rollbacks     bool                   `protobuf:"varint,8,opt,name=rollbacks,proto3" json:"rollbacks,omitempty"`                              // as in ReceiveMessage. Only with deliveries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReceiveResult) Reset() {
 	*x = ReceiveResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2194,7 @@ func (x *ReceiveResult) String() string {
 func (*ReceiveResult) ProtoMessage() {}
 
 func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[21]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2207,7 @@ func (x *ReceiveResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReceiveResult.ProtoReflect.Descriptor instead.
 func (*ReceiveResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{21}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReceiveResult) GetQueue() uint64 {
@@ -2035,6 +2259,13 @@ func (x *ReceiveResult) GetWorkflow() bool {
 	return false
 }
 
+func (x *ReceiveResult) GetRollbacks() bool {
+	if x != nil {
+		return x.Rollbacks
+	}
+	return false
+}
+
 // Delivery is one received message. The content is added after the commit, outside the state
 // machine.
 type Delivery struct {
@@ -2061,13 +2292,14 @@ type Delivery struct {
 	HasTries      bool       `protobuf:"varint,18,opt,name=has_tries,json=hasTries,proto3" json:"has_tries,omitempty"`
 	Tries         []*Try     `protobuf:"bytes,19,rep,name=tries,proto3" json:"tries,omitempty"`                                 // added with the content
 	HeldSignals   uint32     `protobuf:"varint,20,opt,name=held_signals,json=heldSignals,proto3" json:"held_signals,omitempty"` // the newest signals, which are shown as void
+	Restarts      uint32     `protobuf:"varint,21,opt,name=restarts,proto3" json:"restarts,omitempty"`                          // only with ReceiveMessage.rollbacks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Delivery) Reset() {
 	*x = Delivery{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2079,7 +2311,7 @@ func (x *Delivery) String() string {
 func (*Delivery) ProtoMessage() {}
 
 func (x *Delivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[22]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2092,7 +2324,7 @@ func (x *Delivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delivery.ProtoReflect.Descriptor instead.
 func (*Delivery) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{22}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Delivery) GetNumber() uint64 {
@@ -2235,6 +2467,13 @@ func (x *Delivery) GetHeldSignals() uint32 {
 	return 0
 }
 
+func (x *Delivery) GetRestarts() uint32 {
+	if x != nil {
+		return x.Restarts
+	}
+	return 0
+}
+
 type DeleteResult struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Errors        []*Error               `protobuf:"bytes,1,rep,name=errors,proto3" json:"errors,omitempty"` // one for each receipt. An empty code means success
@@ -2246,7 +2485,7 @@ type DeleteResult struct {
 
 func (x *DeleteResult) Reset() {
 	*x = DeleteResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2258,7 +2497,7 @@ func (x *DeleteResult) String() string {
 func (*DeleteResult) ProtoMessage() {}
 
 func (x *DeleteResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[23]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2271,7 +2510,7 @@ func (x *DeleteResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteResult.ProtoReflect.Descriptor instead.
 func (*DeleteResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{23}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteResult) GetErrors() []*Error {
@@ -2304,7 +2543,7 @@ type ReturnResult struct {
 
 func (x *ReturnResult) Reset() {
 	*x = ReturnResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2316,7 +2555,7 @@ func (x *ReturnResult) String() string {
 func (*ReturnResult) ProtoMessage() {}
 
 func (x *ReturnResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[24]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2329,7 +2568,7 @@ func (x *ReturnResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnResult.ProtoReflect.Descriptor instead.
 func (*ReturnResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{24}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReturnResult) GetMessages() []*ReturnedMessage {
@@ -2353,7 +2592,7 @@ type ReturnedMessage struct {
 
 func (x *ReturnedMessage) Reset() {
 	*x = ReturnedMessage{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2604,7 @@ func (x *ReturnedMessage) String() string {
 func (*ReturnedMessage) ProtoMessage() {}
 
 func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[25]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +2617,7 @@ func (x *ReturnedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReturnedMessage.ProtoReflect.Descriptor instead.
 func (*ReturnedMessage) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{25}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReturnedMessage) GetError() *Error {
@@ -2442,7 +2681,7 @@ type Scope struct {
 
 func (x *Scope) Reset() {
 	*x = Scope{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2454,7 +2693,7 @@ func (x *Scope) String() string {
 func (*Scope) ProtoMessage() {}
 
 func (x *Scope) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[26]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2467,7 +2706,7 @@ func (x *Scope) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Scope.ProtoReflect.Descriptor instead.
 func (*Scope) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{26}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Scope) GetId() uint64 {
@@ -2554,7 +2793,7 @@ type StoredResults struct {
 
 func (x *StoredResults) Reset() {
 	*x = StoredResults{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2805,7 @@ func (x *StoredResults) String() string {
 func (*StoredResults) ProtoMessage() {}
 
 func (x *StoredResults) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[27]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2818,7 @@ func (x *StoredResults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResults.ProtoReflect.Descriptor instead.
 func (*StoredResults) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{27}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StoredResults) GetBornMs() int64 {
@@ -2615,7 +2854,7 @@ type StoredResult struct {
 
 func (x *StoredResult) Reset() {
 	*x = StoredResult{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2627,7 +2866,7 @@ func (x *StoredResult) String() string {
 func (*StoredResult) ProtoMessage() {}
 
 func (x *StoredResult) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[28]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2640,7 +2879,7 @@ func (x *StoredResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredResult.ProtoReflect.Descriptor instead.
 func (*StoredResult) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{28}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StoredResult) GetNumber() uint64 {
@@ -2710,7 +2949,7 @@ type QueueSettings struct {
 
 func (x *QueueSettings) Reset() {
 	*x = QueueSettings{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2961,7 @@ func (x *QueueSettings) String() string {
 func (*QueueSettings) ProtoMessage() {}
 
 func (x *QueueSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[29]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +2974,7 @@ func (x *QueueSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSettings.ProtoReflect.Descriptor instead.
 func (*QueueSettings) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{29}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *QueueSettings) GetMaxLength() uint64 {
@@ -2965,7 +3204,7 @@ type Tag struct {
 
 func (x *Tag) Reset() {
 	*x = Tag{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2977,7 +3216,7 @@ func (x *Tag) String() string {
 func (*Tag) ProtoMessage() {}
 
 func (x *Tag) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[30]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2990,7 +3229,7 @@ func (x *Tag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tag.ProtoReflect.Descriptor instead.
 func (*Tag) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{30}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Tag) GetName() string {
@@ -3055,7 +3294,7 @@ type Queue struct {
 
 func (x *Queue) Reset() {
 	*x = Queue{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3067,7 +3306,7 @@ func (x *Queue) String() string {
 func (*Queue) ProtoMessage() {}
 
 func (x *Queue) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[31]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3080,7 +3319,7 @@ func (x *Queue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Queue.ProtoReflect.Descriptor instead.
 func (*Queue) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{31}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Queue) GetId() uint64 {
@@ -3370,7 +3609,7 @@ type Notices struct {
 
 func (x *Notices) Reset() {
 	*x = Notices{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3382,7 +3621,7 @@ func (x *Notices) String() string {
 func (*Notices) ProtoMessage() {}
 
 func (x *Notices) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[32]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3395,7 +3634,7 @@ func (x *Notices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notices.ProtoReflect.Descriptor instead.
 func (*Notices) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{32}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Notices) GetFirst() uint64 {
@@ -3446,7 +3685,7 @@ type QueueTopics struct {
 
 func (x *QueueTopics) Reset() {
 	*x = QueueTopics{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3458,7 +3697,7 @@ func (x *QueueTopics) String() string {
 func (*QueueTopics) ProtoMessage() {}
 
 func (x *QueueTopics) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[33]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3471,7 +3710,7 @@ func (x *QueueTopics) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueTopics.ProtoReflect.Descriptor instead.
 func (*QueueTopics) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{33}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *QueueTopics) GetBlocking() []string {
@@ -3514,7 +3753,7 @@ type KeyIndex struct {
 
 func (x *KeyIndex) Reset() {
 	*x = KeyIndex{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3526,7 +3765,7 @@ func (x *KeyIndex) String() string {
 func (*KeyIndex) ProtoMessage() {}
 
 func (x *KeyIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[34]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3539,7 +3778,7 @@ func (x *KeyIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyIndex.ProtoReflect.Descriptor instead.
 func (*KeyIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{34}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeyIndex) GetOpen() uint64 {
@@ -3575,7 +3814,7 @@ type GroupRates struct {
 
 func (x *GroupRates) Reset() {
 	*x = GroupRates{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3826,7 @@ func (x *GroupRates) String() string {
 func (*GroupRates) ProtoMessage() {}
 
 func (x *GroupRates) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[35]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +3839,7 @@ func (x *GroupRates) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRates.ProtoReflect.Descriptor instead.
 func (*GroupRates) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{35}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GroupRates) GetCount() uint64 {
@@ -3636,7 +3875,7 @@ type GroupRate struct {
 
 func (x *GroupRate) Reset() {
 	*x = GroupRate{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3648,7 +3887,7 @@ func (x *GroupRate) String() string {
 func (*GroupRate) ProtoMessage() {}
 
 func (x *GroupRate) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[36]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3661,7 +3900,7 @@ func (x *GroupRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupRate.ProtoReflect.Descriptor instead.
 func (*GroupRate) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{36}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *GroupRate) GetRecent() []*Burst {
@@ -3701,7 +3940,7 @@ type FinishedJobs struct {
 
 func (x *FinishedJobs) Reset() {
 	*x = FinishedJobs{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3713,7 +3952,7 @@ func (x *FinishedJobs) String() string {
 func (*FinishedJobs) ProtoMessage() {}
 
 func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[37]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3726,7 +3965,7 @@ func (x *FinishedJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinishedJobs.ProtoReflect.Descriptor instead.
 func (*FinishedJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{37}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FinishedJobs) GetCount() uint64 {
@@ -3789,7 +4028,7 @@ type Burst struct {
 
 func (x *Burst) Reset() {
 	*x = Burst{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3801,7 +4040,7 @@ func (x *Burst) String() string {
 func (*Burst) ProtoMessage() {}
 
 func (x *Burst) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[38]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3814,7 +4053,7 @@ func (x *Burst) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Burst.ProtoReflect.Descriptor instead.
 func (*Burst) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{38}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Burst) GetLastMs() int64 {
@@ -3852,7 +4091,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3864,7 +4103,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[39]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +4116,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{39}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Group) GetName() string {
@@ -3972,7 +4211,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3984,7 +4223,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[40]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3997,7 +4236,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{40}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Message) GetSentMs() int64 {
@@ -4094,7 +4333,7 @@ type Failures struct {
 
 func (x *Failures) Reset() {
 	*x = Failures{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4106,7 +4345,7 @@ func (x *Failures) String() string {
 func (*Failures) ProtoMessage() {}
 
 func (x *Failures) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[41]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4119,7 +4358,7 @@ func (x *Failures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failures.ProtoReflect.Descriptor instead.
 func (*Failures) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{41}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Failures) GetFailures() []*Failure {
@@ -4144,7 +4383,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4156,7 +4395,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[42]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4169,7 +4408,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{42}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Failure) GetDelivery() uint32 {
@@ -4235,7 +4474,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4486,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[43]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4499,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{43}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Content) GetBody() string {
@@ -4299,7 +4538,7 @@ type Attribute struct {
 
 func (x *Attribute) Reset() {
 	*x = Attribute{}
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4311,7 +4550,7 @@ func (x *Attribute) String() string {
 func (*Attribute) ProtoMessage() {}
 
 func (x *Attribute) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_fsmpb_message_proto_msgTypes[44]
+	mi := &file_fsm_fsmpb_message_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4324,7 +4563,7 @@ func (x *Attribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attribute.ProtoReflect.Descriptor instead.
 func (*Attribute) Descriptor() ([]byte, []int) {
-	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{44}
+	return file_fsm_fsmpb_message_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Attribute) GetName() string {
@@ -4436,7 +4675,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\arepeats\x18\x03 \x01(\rR\arepeats\"Z\n" +
 	"\rQueuedMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x123\n" +
-	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xc9\x02\n" +
+	"\amessage\x18\x02 \x01(\v2\x19.fastqueue.fsm.NewMessageR\amessage\"\xed\x02\n" +
 	"\x0eReceiveMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x10\n" +
 	"\x03max\x18\x02 \x01(\rR\x03max\x125\n" +
@@ -4447,8 +4686,10 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"attempt_id\x18\x06 \x01(\tR\tattemptId\x12\x1c\n" +
 	"\x06pushed\x18\a \x01(\bB\x04\x88\xb5\x18\x02R\x06pushed\x12\x1e\n" +
 	"\ahistory\x18\b \x01(\bB\x04\x88\xb5\x18\x03R\ahistory\x12\x1a\n" +
-	"\x05tries\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\x05triesB\x17\n" +
-	"\x15_visibility_timeout_s\"\xe3\x02\n" +
+	"\x05tries\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\x05tries\x12\"\n" +
+	"\trollbacks\x18\n" +
+	" \x01(\bB\x04\x88\xb5\x18\x05R\trollbacksB\x17\n" +
+	"\x15_visibility_timeout_s\"\x98\x03\n" +
 	"\rDeleteMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x122\n" +
 	"\breceipts\x18\x02 \x03(\v2\x16.fastqueue.fsm.ReceiptR\breceipts\x120\n" +
@@ -4457,10 +4698,11 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\aresults\x18\x05 \x03(\tB\x04\x88\xb5\x18\x02R\aresults\x12 \n" +
 	"\boverflow\x18\x06 \x01(\bB\x04\x88\xb5\x18\x03R\boverflow\x12+\n" +
 	"\x0eunread_signals\x18\a \x03(\rB\x04\x88\xb5\x18\x03R\runreadSignals\x12\x1f\n" +
-	"\ball_read\x18\b \x01(\bB\x04\x88\xb5\x18\x04R\aallRead\"c\n" +
+	"\ball_read\x18\b \x01(\bB\x04\x88\xb5\x18\x04R\aallRead\x123\n" +
+	"\x06cancel\x18\t \x01(\v2\x15.fastqueue.fsm.CancelB\x04\x88\xb5\x18\x05R\x06cancel\"c\n" +
 	"\x10ChangeVisibility\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x129\n" +
-	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\xdd\x02\n" +
+	"\achanges\x18\x02 \x03(\v2\x1f.fastqueue.fsm.VisibilityChangeR\achanges\"\x9f\x03\n" +
 	"\x10VisibilityChange\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x120\n" +
 	"\x14visibility_timeout_s\x18\x02 \x01(\rR\x12visibilityTimeoutS\x12\x1e\n" +
@@ -4468,12 +4710,13 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\bprogress\x18\x04 \x01(\tB\x04\x88\xb5\x18\x02H\x00R\bprogress\x88\x01\x01\x12-\n" +
 	"\x04step\x18\x05 \x01(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x04step\x12*\n" +
 	"\x03try\x18\x06 \x01(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x03try\x126\n" +
-	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x04R\x04sendB\v\n" +
+	"\x04send\x18\a \x03(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x04R\x04send\x12@\n" +
+	"\brollback\x18\b \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollbackB\v\n" +
 	"\t_progress\"\xab\x01\n" +
 	"\rReturnMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x126\n" +
 	"\areturns\x18\x02 \x03(\v2\x1c.fastqueue.fsm.MessageReturnR\areturns\x12L\n" +
-	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xc1\x03\n" +
+	"\x0fidempotency_key\x18\x03 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyB\x04\x88\xb5\x18\x04R\x0eidempotencyKey\"\xee\x04\n" +
 	"\rMessageReturn\x120\n" +
 	"\areceipt\x18\x01 \x01(\v2\x16.fastqueue.fsm.ReceiptR\areceipt\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1c\n" +
@@ -4488,9 +4731,14 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x04redo\x18\n" +
 	" \x03(\tB\x04\x88\xb5\x18\x04R\x04redo\x126\n" +
 	"\arestart\x18\v \x01(\v2\x16.fastqueue.fsm.RestartB\x04\x88\xb5\x18\x04R\arestart\x12\x1e\n" +
-	"\astopped\x18\f \x01(\bB\x04\x88\xb5\x18\x04R\astoppedB\n" +
+	"\astopped\x18\f \x01(\bB\x04\x88\xb5\x18\x04R\astopped\x12!\n" +
+	"\troll_back\x18\r \x01(\bB\x04\x88\xb5\x18\x05R\brollBack\x12:\n" +
+	"\x06unread\x18\x0e \x01(\v2\x1c.fastqueue.fsm.UnreadSignalsB\x04\x88\xb5\x18\x05R\x06unread\x12#\n" +
 	"\n" +
-	"\b_delay_s\"\xdc\x02\n" +
+	"redo_calls\x18\x0f \x03(\tB\x04\x88\xb5\x18\x05R\tredoCalls\x12'\n" +
+	"\fkeep_signals\x18\x10 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignalsB\n" +
+	"\n" +
+	"\b_delay_s\"\x9e\x03\n" +
 	"\x04Wait\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -4502,22 +4750,34 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"otherNames\x12\"\n" +
 	"\tstoppable\x18\b \x01(\bB\x04\x88\xb5\x18\x04R\tstoppable\x12%\n" +
 	"\vhas_timeout\x18\t \x01(\bB\x04\x88\xb5\x18\x04R\n" +
-	"hasTimeoutB\v\n" +
-	"\t_progress\"\x96\x01\n" +
+	"hasTimeout\x12@\n" +
+	"\brollback\x18\n" +
+	" \x01(\v2\x1e.fastqueue.fsm.RollbackOptionsB\x04\x88\xb5\x18\x05R\brollbackB\v\n" +
+	"\t_progress\"t\n" +
+	"\x0fRollbackOptions\x12C\n" +
+	"\von_rollback\x18\x01 \x01(\v2\x1c.fastqueue.fsm.QueuedMessageB\x04\x88\xb5\x18\x05R\n" +
+	"onRollback\x12\x1c\n" +
+	"\x06commit\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\x06commit\"M\n" +
+	"\x06Cancel\x12\x1a\n" +
+	"\x05force\x18\x01 \x01(\bB\x04\x88\xb5\x18\x05R\x05force\x12'\n" +
+	"\fkeep_signals\x18\x02 \x01(\bB\x04\x88\xb5\x18\x05R\vkeepSignals\"3\n" +
+	"\rUnreadSignals\x12\"\n" +
+	"\tpositions\x18\x01 \x03(\rB\x04\x88\xb5\x18\x05R\tpositions\"\x96\x01\n" +
 	"\aRestart\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\tR\x04body\x120\n" +
 	"\x04send\x18\x02 \x03(\v2\x1c.fastqueue.fsm.QueuedMessageR\x04send\x12%\n" +
 	"\x0eunread_signals\x18\x03 \x03(\rR\runreadSignals\x12\x1e\n" +
 	"\n" +
 	"unreported\x18\x04 \x01(\bR\n" +
-	"unreported\"\xdb\x01\n" +
+	"unreported\"\xf7\x01\n" +
 	"\rSignalMessage\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12(\n" +
 	"\x03job\x18\x02 \x01(\v2\x16.fastqueue.fsm.ReceiptR\x03job\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\tR\x05value\x12F\n" +
 	"\x0fidempotency_key\x18\x05 \x01(\v2\x1d.fastqueue.fsm.IdempotencyKeyR\x0eidempotencyKey\x12\x18\n" +
-	"\x04stop\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\x04stop\"\xb7\x01\n" +
+	"\x04stop\x18\x06 \x01(\bB\x04\x88\xb5\x18\x04R\x04stop\x12\x1a\n" +
+	"\x05force\x18\a \x01(\bB\x04\x88\xb5\x18\x05R\x05force\"\xb7\x01\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1a\n" +
@@ -4548,7 +4808,7 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\rSendException\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x1c\n" +
 	"\tduplicate\x18\x02 \x01(\x04R\tduplicate\x12*\n" +
-	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\xcc\x02\n" +
+	"\x05error\x18\x03 \x01(\v2\x14.fastqueue.fsm.ErrorR\x05error\"\xf0\x02\n" +
 	"\rReceiveResult\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\x04R\x05queue\x127\n" +
 	"\n" +
@@ -4560,9 +4820,10 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"repeatable\x12\x1e\n" +
 	"\alimited\x18\x05 \x01(\bB\x04\x88\xb5\x18\x02R\alimited\x12,\n" +
 	"\fmax_attempts\x18\x06 \x01(\rB\x04\x88\xb5\x18\x03H\x00R\vmaxAttempts\x88\x01\x01\x12%\n" +
-	"\bworkflow\x18\a \x01(\bB\x04\x88\xb5\x18\x04H\x01R\bworkflow\x88\x01\x01B\x0f\n" +
+	"\bworkflow\x18\a \x01(\bB\x04\x88\xb5\x18\x04H\x01R\bworkflow\x88\x01\x01\x12\"\n" +
+	"\trollbacks\x18\b \x01(\bB\x04\x88\xb5\x18\x05R\trollbacksB\x0f\n" +
 	"\r_max_attemptsB\v\n" +
-	"\t_workflow\"\xd6\x05\n" +
+	"\t_workflow\"\xf8\x05\n" +
 	"\bDelivery\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x1f\n" +
@@ -4586,7 +4847,8 @@ const file_fsm_fsmpb_message_proto_rawDesc = "" +
 	"\x05steps\x18\x11 \x03(\v2\x13.fastqueue.fsm.StepB\x04\x88\xb5\x18\x03R\x05steps\x12!\n" +
 	"\thas_tries\x18\x12 \x01(\bB\x04\x88\xb5\x18\x04R\bhasTries\x12.\n" +
 	"\x05tries\x18\x13 \x03(\v2\x12.fastqueue.fsm.TryB\x04\x88\xb5\x18\x04R\x05tries\x12'\n" +
-	"\fheld_signals\x18\x14 \x01(\rB\x04\x88\xb5\x18\x04R\vheldSignals\"\xa5\x01\n" +
+	"\fheld_signals\x18\x14 \x01(\rB\x04\x88\xb5\x18\x04R\vheldSignals\x12 \n" +
+	"\brestarts\x18\x15 \x01(\rB\x04\x88\xb5\x18\x05R\brestarts\"\xa5\x01\n" +
 	"\fDeleteResult\x12,\n" +
 	"\x06errors\x18\x01 \x03(\v2\x14.fastqueue.fsm.ErrorR\x06errors\x12-\n" +
 	"\x04sent\x18\x02 \x03(\v2\x19.fastqueue.fsm.SendResultR\x04sent\x128\n" +
@@ -4842,7 +5104,7 @@ func file_fsm_fsmpb_message_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_fsmpb_message_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_fsm_fsmpb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(Verb)(0),                // 0: fastqueue.fsm.Verb
 	(IfExists)(0),            // 1: fastqueue.fsm.IfExists
@@ -4862,42 +5124,45 @@ var file_fsm_fsmpb_message_proto_goTypes = []any{
 	(*ReturnMessage)(nil),    // 15: fastqueue.fsm.ReturnMessage
 	(*MessageReturn)(nil),    // 16: fastqueue.fsm.MessageReturn
 	(*Wait)(nil),             // 17: fastqueue.fsm.Wait
-	(*Restart)(nil),          // 18: fastqueue.fsm.Restart
-	(*SignalMessage)(nil),    // 19: fastqueue.fsm.SignalMessage
-	(*Receipt)(nil),          // 20: fastqueue.fsm.Receipt
-	(*Error)(nil),            // 21: fastqueue.fsm.Error
-	(*SendResult)(nil),       // 22: fastqueue.fsm.SendResult
-	(*SendException)(nil),    // 23: fastqueue.fsm.SendException
-	(*ReceiveResult)(nil),    // 24: fastqueue.fsm.ReceiveResult
-	(*Delivery)(nil),         // 25: fastqueue.fsm.Delivery
-	(*DeleteResult)(nil),     // 26: fastqueue.fsm.DeleteResult
-	(*ReturnResult)(nil),     // 27: fastqueue.fsm.ReturnResult
-	(*ReturnedMessage)(nil),  // 28: fastqueue.fsm.ReturnedMessage
-	(*Scope)(nil),            // 29: fastqueue.fsm.Scope
-	(*StoredResults)(nil),    // 30: fastqueue.fsm.StoredResults
-	(*StoredResult)(nil),     // 31: fastqueue.fsm.StoredResult
-	(*QueueSettings)(nil),    // 32: fastqueue.fsm.QueueSettings
-	(*Tag)(nil),              // 33: fastqueue.fsm.Tag
-	(*Queue)(nil),            // 34: fastqueue.fsm.Queue
-	(*Notices)(nil),          // 35: fastqueue.fsm.Notices
-	(*QueueTopics)(nil),      // 36: fastqueue.fsm.QueueTopics
-	(*KeyIndex)(nil),         // 37: fastqueue.fsm.KeyIndex
-	(*GroupRates)(nil),       // 38: fastqueue.fsm.GroupRates
-	(*GroupRate)(nil),        // 39: fastqueue.fsm.GroupRate
-	(*FinishedJobs)(nil),     // 40: fastqueue.fsm.FinishedJobs
-	(*Burst)(nil),            // 41: fastqueue.fsm.Burst
-	(*Group)(nil),            // 42: fastqueue.fsm.Group
-	(*Message)(nil),          // 43: fastqueue.fsm.Message
-	(*Failures)(nil),         // 44: fastqueue.fsm.Failures
-	(*Failure)(nil),          // 45: fastqueue.fsm.Failure
-	(*Content)(nil),          // 46: fastqueue.fsm.Content
-	(*Attribute)(nil),        // 47: fastqueue.fsm.Attribute
-	(*Step)(nil),             // 48: fastqueue.fsm.Step
-	(*Try)(nil),              // 49: fastqueue.fsm.Try
-	(StepKind)(0),            // 50: fastqueue.fsm.StepKind
-	(*Warning)(nil),          // 51: fastqueue.fsm.Warning
-	(*QueueSteps)(nil),       // 52: fastqueue.fsm.QueueSteps
-	(*Parent)(nil),           // 53: fastqueue.fsm.Parent
+	(*RollbackOptions)(nil),  // 18: fastqueue.fsm.RollbackOptions
+	(*Cancel)(nil),           // 19: fastqueue.fsm.Cancel
+	(*UnreadSignals)(nil),    // 20: fastqueue.fsm.UnreadSignals
+	(*Restart)(nil),          // 21: fastqueue.fsm.Restart
+	(*SignalMessage)(nil),    // 22: fastqueue.fsm.SignalMessage
+	(*Receipt)(nil),          // 23: fastqueue.fsm.Receipt
+	(*Error)(nil),            // 24: fastqueue.fsm.Error
+	(*SendResult)(nil),       // 25: fastqueue.fsm.SendResult
+	(*SendException)(nil),    // 26: fastqueue.fsm.SendException
+	(*ReceiveResult)(nil),    // 27: fastqueue.fsm.ReceiveResult
+	(*Delivery)(nil),         // 28: fastqueue.fsm.Delivery
+	(*DeleteResult)(nil),     // 29: fastqueue.fsm.DeleteResult
+	(*ReturnResult)(nil),     // 30: fastqueue.fsm.ReturnResult
+	(*ReturnedMessage)(nil),  // 31: fastqueue.fsm.ReturnedMessage
+	(*Scope)(nil),            // 32: fastqueue.fsm.Scope
+	(*StoredResults)(nil),    // 33: fastqueue.fsm.StoredResults
+	(*StoredResult)(nil),     // 34: fastqueue.fsm.StoredResult
+	(*QueueSettings)(nil),    // 35: fastqueue.fsm.QueueSettings
+	(*Tag)(nil),              // 36: fastqueue.fsm.Tag
+	(*Queue)(nil),            // 37: fastqueue.fsm.Queue
+	(*Notices)(nil),          // 38: fastqueue.fsm.Notices
+	(*QueueTopics)(nil),      // 39: fastqueue.fsm.QueueTopics
+	(*KeyIndex)(nil),         // 40: fastqueue.fsm.KeyIndex
+	(*GroupRates)(nil),       // 41: fastqueue.fsm.GroupRates
+	(*GroupRate)(nil),        // 42: fastqueue.fsm.GroupRate
+	(*FinishedJobs)(nil),     // 43: fastqueue.fsm.FinishedJobs
+	(*Burst)(nil),            // 44: fastqueue.fsm.Burst
+	(*Group)(nil),            // 45: fastqueue.fsm.Group
+	(*Message)(nil),          // 46: fastqueue.fsm.Message
+	(*Failures)(nil),         // 47: fastqueue.fsm.Failures
+	(*Failure)(nil),          // 48: fastqueue.fsm.Failure
+	(*Content)(nil),          // 49: fastqueue.fsm.Content
+	(*Attribute)(nil),        // 50: fastqueue.fsm.Attribute
+	(*Step)(nil),             // 51: fastqueue.fsm.Step
+	(*Try)(nil),              // 52: fastqueue.fsm.Try
+	(StepKind)(0),            // 53: fastqueue.fsm.StepKind
+	(*Warning)(nil),          // 54: fastqueue.fsm.Warning
+	(*QueueSteps)(nil),       // 55: fastqueue.fsm.QueueSteps
+	(*Parent)(nil),           // 56: fastqueue.fsm.Parent
 }
 var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	4,  // 0: fastqueue.fsm.Principal.subject:type_name -> fastqueue.fsm.Subject
@@ -4907,64 +5172,69 @@ var file_fsm_fsmpb_message_proto_depIdxs = []int32{
 	1,  // 4: fastqueue.fsm.NewMessage.if_exists:type_name -> fastqueue.fsm.IfExists
 	9,  // 5: fastqueue.fsm.NewMessage.omitted:type_name -> fastqueue.fsm.OmittedContent
 	8,  // 6: fastqueue.fsm.QueuedMessage.message:type_name -> fastqueue.fsm.NewMessage
-	20, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
-	20, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
+	23, // 7: fastqueue.fsm.ReceiveMessage.delete:type_name -> fastqueue.fsm.Receipt
+	23, // 8: fastqueue.fsm.DeleteMessage.receipts:type_name -> fastqueue.fsm.Receipt
 	10, // 9: fastqueue.fsm.DeleteMessage.send:type_name -> fastqueue.fsm.QueuedMessage
 	7,  // 10: fastqueue.fsm.DeleteMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	14, // 11: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
-	20, // 12: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
-	48, // 13: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
-	49, // 14: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
-	10, // 15: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
-	16, // 16: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
-	7,  // 17: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	20, // 18: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
-	17, // 19: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
-	18, // 20: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
-	50, // 21: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
-	8,  // 22: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
-	10, // 23: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
-	20, // 24: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
-	7,  // 25: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
-	5,  // 26: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
-	21, // 27: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
-	23, // 28: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
-	21, // 29: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
-	25, // 30: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
-	21, // 31: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
-	43, // 32: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
-	45, // 33: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
-	48, // 34: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
-	49, // 35: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
-	21, // 36: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
-	22, // 37: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
-	51, // 38: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
-	28, // 39: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
-	21, // 40: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
-	2,  // 41: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
-	51, // 42: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
-	31, // 43: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
-	33, // 44: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
-	33, // 45: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
-	32, // 46: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
-	42, // 47: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
-	41, // 48: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
-	40, // 49: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
-	41, // 50: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
-	38, // 51: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
-	37, // 52: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
-	52, // 53: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
-	36, // 54: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
-	35, // 55: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
-	41, // 56: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
-	53, // 57: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
-	45, // 58: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
-	47, // 59: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	19, // 11: fastqueue.fsm.DeleteMessage.cancel:type_name -> fastqueue.fsm.Cancel
+	14, // 12: fastqueue.fsm.ChangeVisibility.changes:type_name -> fastqueue.fsm.VisibilityChange
+	23, // 13: fastqueue.fsm.VisibilityChange.receipt:type_name -> fastqueue.fsm.Receipt
+	51, // 14: fastqueue.fsm.VisibilityChange.step:type_name -> fastqueue.fsm.Step
+	52, // 15: fastqueue.fsm.VisibilityChange.try:type_name -> fastqueue.fsm.Try
+	10, // 16: fastqueue.fsm.VisibilityChange.send:type_name -> fastqueue.fsm.QueuedMessage
+	18, // 17: fastqueue.fsm.VisibilityChange.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	16, // 18: fastqueue.fsm.ReturnMessage.returns:type_name -> fastqueue.fsm.MessageReturn
+	7,  // 19: fastqueue.fsm.ReturnMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	23, // 20: fastqueue.fsm.MessageReturn.receipt:type_name -> fastqueue.fsm.Receipt
+	17, // 21: fastqueue.fsm.MessageReturn.wait:type_name -> fastqueue.fsm.Wait
+	21, // 22: fastqueue.fsm.MessageReturn.restart:type_name -> fastqueue.fsm.Restart
+	20, // 23: fastqueue.fsm.MessageReturn.unread:type_name -> fastqueue.fsm.UnreadSignals
+	53, // 24: fastqueue.fsm.Wait.kind:type_name -> fastqueue.fsm.StepKind
+	8,  // 25: fastqueue.fsm.Wait.children:type_name -> fastqueue.fsm.NewMessage
+	18, // 26: fastqueue.fsm.Wait.rollback:type_name -> fastqueue.fsm.RollbackOptions
+	10, // 27: fastqueue.fsm.RollbackOptions.on_rollback:type_name -> fastqueue.fsm.QueuedMessage
+	10, // 28: fastqueue.fsm.Restart.send:type_name -> fastqueue.fsm.QueuedMessage
+	23, // 29: fastqueue.fsm.SignalMessage.job:type_name -> fastqueue.fsm.Receipt
+	7,  // 30: fastqueue.fsm.SignalMessage.idempotency_key:type_name -> fastqueue.fsm.IdempotencyKey
+	5,  // 31: fastqueue.fsm.Error.missing:type_name -> fastqueue.fsm.Right
+	24, // 32: fastqueue.fsm.SendResult.error:type_name -> fastqueue.fsm.Error
+	26, // 33: fastqueue.fsm.SendResult.exceptions:type_name -> fastqueue.fsm.SendException
+	24, // 34: fastqueue.fsm.SendException.error:type_name -> fastqueue.fsm.Error
+	28, // 35: fastqueue.fsm.ReceiveResult.deliveries:type_name -> fastqueue.fsm.Delivery
+	24, // 36: fastqueue.fsm.ReceiveResult.delete_errors:type_name -> fastqueue.fsm.Error
+	46, // 37: fastqueue.fsm.Delivery.message:type_name -> fastqueue.fsm.Message
+	48, // 38: fastqueue.fsm.Delivery.failures:type_name -> fastqueue.fsm.Failure
+	51, // 39: fastqueue.fsm.Delivery.steps:type_name -> fastqueue.fsm.Step
+	52, // 40: fastqueue.fsm.Delivery.tries:type_name -> fastqueue.fsm.Try
+	24, // 41: fastqueue.fsm.DeleteResult.errors:type_name -> fastqueue.fsm.Error
+	25, // 42: fastqueue.fsm.DeleteResult.sent:type_name -> fastqueue.fsm.SendResult
+	54, // 43: fastqueue.fsm.DeleteResult.warnings:type_name -> fastqueue.fsm.Warning
+	31, // 44: fastqueue.fsm.ReturnResult.messages:type_name -> fastqueue.fsm.ReturnedMessage
+	24, // 45: fastqueue.fsm.ReturnedMessage.error:type_name -> fastqueue.fsm.Error
+	2,  // 46: fastqueue.fsm.ReturnedMessage.state:type_name -> fastqueue.fsm.MessageState
+	54, // 47: fastqueue.fsm.ReturnedMessage.warnings:type_name -> fastqueue.fsm.Warning
+	34, // 48: fastqueue.fsm.StoredResults.results:type_name -> fastqueue.fsm.StoredResult
+	36, // 49: fastqueue.fsm.QueueSettings.tags:type_name -> fastqueue.fsm.Tag
+	36, // 50: fastqueue.fsm.QueueSettings.sqs_attributes:type_name -> fastqueue.fsm.Tag
+	35, // 51: fastqueue.fsm.Queue.settings:type_name -> fastqueue.fsm.QueueSettings
+	45, // 52: fastqueue.fsm.Queue.plain:type_name -> fastqueue.fsm.Group
+	44, // 53: fastqueue.fsm.Queue.recent:type_name -> fastqueue.fsm.Burst
+	43, // 54: fastqueue.fsm.Queue.finished:type_name -> fastqueue.fsm.FinishedJobs
+	44, // 55: fastqueue.fsm.Queue.in_period:type_name -> fastqueue.fsm.Burst
+	41, // 56: fastqueue.fsm.Queue.group_rates:type_name -> fastqueue.fsm.GroupRates
+	40, // 57: fastqueue.fsm.Queue.key_index:type_name -> fastqueue.fsm.KeyIndex
+	55, // 58: fastqueue.fsm.Queue.steps:type_name -> fastqueue.fsm.QueueSteps
+	39, // 59: fastqueue.fsm.Queue.topics:type_name -> fastqueue.fsm.QueueTopics
+	38, // 60: fastqueue.fsm.Queue.notices:type_name -> fastqueue.fsm.Notices
+	44, // 61: fastqueue.fsm.GroupRate.recent:type_name -> fastqueue.fsm.Burst
+	56, // 62: fastqueue.fsm.Message.parent:type_name -> fastqueue.fsm.Parent
+	48, // 63: fastqueue.fsm.Failures.failures:type_name -> fastqueue.fsm.Failure
+	50, // 64: fastqueue.fsm.Content.attributes:type_name -> fastqueue.fsm.Attribute
+	65, // [65:65] is the sub-list for method output_type
+	65, // [65:65] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_message_proto_init() }
@@ -4979,9 +5249,9 @@ func file_fsm_fsmpb_message_proto_init() {
 	file_fsm_fsmpb_message_proto_msgTypes[11].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[13].OneofWrappers = []any{}
 	file_fsm_fsmpb_message_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[21].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[40].OneofWrappers = []any{}
-	file_fsm_fsmpb_message_proto_msgTypes[44].OneofWrappers = []any{
+	file_fsm_fsmpb_message_proto_msgTypes[24].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[43].OneofWrappers = []any{}
+	file_fsm_fsmpb_message_proto_msgTypes[47].OneofWrappers = []any{
 		(*Attribute_StringValue)(nil),
 		(*Attribute_BinaryValue)(nil),
 	}
@@ -4991,7 +5261,7 @@ func file_fsm_fsmpb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_message_proto_rawDesc), len(file_fsm_fsmpb_message_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   45,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -34,6 +34,9 @@ const (
 	StepKind_CHILD   StepKind = 5 // one of them has ended
 	StepKind_STOP    StepKind = 6 // a stop has ended a wait, a call or a restart. From level 4
 	StepKind_RESTART StepKind = 7 // only in Step.ends
+	// From level 5. See fsm/step_commit.go.
+	StepKind_COMPENSATION StepKind = 8 // has queue, value, job and sender. After the rollback, child is the sent job
+	StepKind_COMMIT       StepKind = 9
 )
 
 // Enum value maps for StepKind.
@@ -47,16 +50,20 @@ var (
 		5: "CHILD",
 		6: "STOP",
 		7: "RESTART",
+		8: "COMPENSATION",
+		9: "COMMIT",
 	}
 	StepKind_value = map[string]int32{
-		"STEP":    0,
-		"SLEEP":   1,
-		"SIGNAL":  2,
-		"TIMEOUT": 3,
-		"CALL":    4,
-		"CHILD":   5,
-		"STOP":    6,
-		"RESTART": 7,
+		"STEP":         0,
+		"SLEEP":        1,
+		"SIGNAL":       2,
+		"TIMEOUT":      3,
+		"CALL":         4,
+		"CHILD":        5,
+		"STOP":         6,
+		"RESTART":      7,
+		"COMPENSATION": 8,
+		"COMMIT":       9,
 	}
 )
 
@@ -87,6 +94,62 @@ func (StepKind) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_fsmpb_step_proto_rawDescGZIP(), []int{0}
 }
 
+// See fsm/step_saga.go.
+type RollbackState int32
+
+const (
+	RollbackState_NO_SAGA     RollbackState = 0
+	RollbackState_HELD        RollbackState = 1
+	RollbackState_COMMITTING  RollbackState = 2
+	RollbackState_COMMITTED   RollbackState = 3
+	RollbackState_ROLLED_BACK RollbackState = 4
+)
+
+// Enum value maps for RollbackState.
+var (
+	RollbackState_name = map[int32]string{
+		0: "NO_SAGA",
+		1: "HELD",
+		2: "COMMITTING",
+		3: "COMMITTED",
+		4: "ROLLED_BACK",
+	}
+	RollbackState_value = map[string]int32{
+		"NO_SAGA":     0,
+		"HELD":        1,
+		"COMMITTING":  2,
+		"COMMITTED":   3,
+		"ROLLED_BACK": 4,
+	}
+)
+
+func (x RollbackState) Enum() *RollbackState {
+	p := new(RollbackState)
+	*p = x
+	return p
+}
+
+func (x RollbackState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RollbackState) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_fsmpb_step_proto_enumTypes[1].Descriptor()
+}
+
+func (RollbackState) Type() protoreflect.EnumType {
+	return &file_fsm_fsmpb_step_proto_enumTypes[1]
+}
+
+func (x RollbackState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RollbackState.Descriptor instead.
+func (RollbackState) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_step_proto_rawDescGZIP(), []int{1}
+}
+
 // Step is an entry of a job.
 type Step struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -108,15 +171,18 @@ type Step struct {
 	Key           []byte                 `protobuf:"bytes,16,opt,name=key,proto3" json:"key,omitempty"`                                           // of a signal: a hash of its idempotency key
 	RepeatedAfter uint32                 `protobuf:"varint,21,opt,name=repeated_after,json=repeatedAfter,proto3" json:"repeated_after,omitempty"` // of a repeated call: the entries that its job had then
 	// See fsm/step_move.go.
-	SavedIn       string   `protobuf:"bytes,17,opt,name=saved_in,json=savedIn,proto3" json:"saved_in,omitempty"`         // a queue. Empty: the job has not moved since
-	HiddenMs      int64    `protobuf:"varint,18,opt,name=hidden_ms,json=hiddenMs,proto3" json:"hidden_ms,omitempty"`     // since when workers get it as void; 0: they do not
-	ShownIn       string   `protobuf:"bytes,19,opt,name=shown_in,json=shownIn,proto3" json:"shown_in,omitempty"`         // the queue in which a hidden entry counts again
-	ClosedTo      string   `protobuf:"bytes,20,opt,name=closed_to,json=closedTo,proto3" json:"closed_to,omitempty"`      // of a signal: a dead-letter queue to which its sender could not send
-	Sent          uint32   `protobuf:"varint,22,opt,name=sent,proto3" json:"sent,omitempty"`                             // of a step: its jobs. Of a signal: 1 if it was a send
-	Ends          StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"` // of a stop: SLEEP, SIGNAL, CALL or RESTART
-	VoidIn        []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`            // sources on which its author had no permission. See fsm/source_right.go
-	Sender        *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                   // of a signal that was a send: as in Message
-	Shared        bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                         // of a signal. See fsm/step_signal_shared.go
+	SavedIn       string   `protobuf:"bytes,17,opt,name=saved_in,json=savedIn,proto3" json:"saved_in,omitempty"`          // a queue. Empty: the job has not moved since
+	HiddenMs      int64    `protobuf:"varint,18,opt,name=hidden_ms,json=hiddenMs,proto3" json:"hidden_ms,omitempty"`      // since when workers get it as void; 0: they do not
+	ShownIn       string   `protobuf:"bytes,19,opt,name=shown_in,json=shownIn,proto3" json:"shown_in,omitempty"`          // the queue in which a hidden entry counts again
+	ClosedTo      string   `protobuf:"bytes,20,opt,name=closed_to,json=closedTo,proto3" json:"closed_to,omitempty"`       // of a signal: a dead-letter queue to which its sender could not send
+	Sent          uint32   `protobuf:"varint,22,opt,name=sent,proto3" json:"sent,omitempty"`                              // of a step: its jobs. Of a signal: 1 if it was a send
+	Ends          StepKind `protobuf:"varint,23,opt,name=ends,proto3,enum=fastqueue.fsm.StepKind" json:"ends,omitempty"`  // of a stop: SLEEP, SIGNAL, CALL or RESTART
+	VoidIn        []string `protobuf:"bytes,24,rep,name=void_in,json=voidIn,proto3" json:"void_in,omitempty"`             // sources on which its author had no permission. See fsm/source_right.go
+	Sender        *uint64  `protobuf:"varint,25,opt,name=sender,proto3,oneof" json:"sender,omitempty"`                    // of a signal that was a send: as in Message
+	Shared        bool     `protobuf:"varint,26,opt,name=shared,proto3" json:"shared,omitempty"`                          // of a signal. See fsm/step_signal_shared.go
+	OtherNames    []string `protobuf:"bytes,27,rep,name=other_names,json=otherNames,proto3" json:"other_names,omitempty"` // of a timeout or a stop: as in Waiting
+	Job           []byte   `protobuf:"bytes,28,opt,name=job,proto3" json:"job,omitempty"`                                 // of a compensation: a NewMessage without its body
+	NoEffect      bool     `protobuf:"varint,29,opt,name=no_effect,json=noEffect,proto3" json:"no_effect,omitempty"`      // only in a command: no try of this failed step had an effect
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +399,27 @@ func (x *Step) GetShared() bool {
 	return false
 }
 
+func (x *Step) GetOtherNames() []string {
+	if x != nil {
+		return x.OtherNames
+	}
+	return nil
+}
+
+func (x *Step) GetJob() []byte {
+	if x != nil {
+		return x.Job
+	}
+	return nil
+}
+
+func (x *Step) GetNoEffect() bool {
+	if x != nil {
+		return x.NoEffect
+	}
+	return false
+}
+
 // Parent is the job that waits for a child.
 type Parent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -412,6 +499,7 @@ type QueueSteps struct {
 	Parents       uint64                 `protobuf:"varint,5,opt,name=parents,proto3" json:"parents,omitempty"`                         // jobs with a Family
 	ParentList    uint64                 `protobuf:"varint,6,opt,name=parent_list,json=parentList,proto3" json:"parent_list,omitempty"` // ID of the list of these jobs, like child_list
 	Resuming      uint64                 `protobuf:"varint,7,opt,name=resuming,proto3" json:"resuming,omitempty"`                       // ready jobs that no rate applies to
+	RolledBack    uint64                 `protobuf:"varint,8,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"` // jobs since the queue was created
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -491,6 +579,13 @@ func (x *QueueSteps) GetParentList() uint64 {
 func (x *QueueSteps) GetResuming() uint64 {
 	if x != nil {
 		return x.Resuming
+	}
+	return 0
+}
+
+func (x *QueueSteps) GetRolledBack() uint64 {
+	if x != nil {
+		return x.RolledBack
 	}
 	return 0
 }
@@ -945,11 +1040,72 @@ func (x *Stop) GetRecorded() bool {
 	return false
 }
 
+// Rollback says whether a job can still be rolled back.
+type Rollback struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	State         RollbackState          `protobuf:"varint,1,opt,name=state,proto3,enum=fastqueue.fsm.RollbackState" json:"state,omitempty"`
+	Compensations uint32                 `protobuf:"varint,2,opt,name=compensations,proto3" json:"compensations,omitempty"` // held or sent
+	Commit        string                 `protobuf:"bytes,3,opt,name=commit,proto3" json:"commit,omitempty"`                // the name of the step or call
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rollback) Reset() {
+	*x = Rollback{}
+	mi := &file_fsm_fsmpb_step_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rollback) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rollback) ProtoMessage() {}
+
+func (x *Rollback) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_fsmpb_step_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rollback.ProtoReflect.Descriptor instead.
+func (*Rollback) Descriptor() ([]byte, []int) {
+	return file_fsm_fsmpb_step_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Rollback) GetState() RollbackState {
+	if x != nil {
+		return x.State
+	}
+	return RollbackState_NO_SAGA
+}
+
+func (x *Rollback) GetCompensations() uint32 {
+	if x != nil {
+		return x.Compensations
+	}
+	return 0
+}
+
+func (x *Rollback) GetCommit() string {
+	if x != nil {
+		return x.Commit
+	}
+	return ""
+}
+
 var File_fsm_fsmpb_step_proto protoreflect.FileDescriptor
 
 const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\n" +
-	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xe8\x06\n" +
+	"\x14fsm/fsmpb/step.proto\x12\rfastqueue.fsm\x1a\x15fsm/fsmpb/level.proto\"\xca\a\n" +
 	"\x04Step\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x03R\x04kind\x12\x18\n" +
 	"\x04name\x18\x02 \x01(\tB\x04\x88\xb5\x18\x03R\x04name\x12\x1a\n" +
@@ -978,14 +1134,18 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x04ends\x18\x17 \x01(\x0e2\x17.fastqueue.fsm.StepKindB\x04\x88\xb5\x18\x04R\x04ends\x12\x1d\n" +
 	"\avoid_in\x18\x18 \x03(\tB\x04\x88\xb5\x18\x05R\x06voidIn\x12!\n" +
 	"\x06sender\x18\x19 \x01(\x04B\x04\x88\xb5\x18\x05H\x01R\x06sender\x88\x01\x01\x12\x1c\n" +
-	"\x06shared\x18\x1a \x01(\bB\x04\x88\xb5\x18\x05R\x06sharedB\r\n" +
+	"\x06shared\x18\x1a \x01(\bB\x04\x88\xb5\x18\x05R\x06shared\x12%\n" +
+	"\vother_names\x18\x1b \x03(\tB\x04\x88\xb5\x18\x05R\n" +
+	"otherNames\x12\x16\n" +
+	"\x03job\x18\x1c \x01(\fB\x04\x88\xb5\x18\x05R\x03job\x12!\n" +
+	"\tno_effect\x18\x1d \x01(\bB\x04\x88\xb5\x18\x05R\bnoEffectB\r\n" +
 	"\v_late_valueB\t\n" +
 	"\a_sender\"x\n" +
 	"\x06Parent\x12\x1a\n" +
 	"\x05queue\x18\x01 \x01(\tB\x04\x88\xb5\x18\x03R\x05queue\x12\x1c\n" +
 	"\x06number\x18\x02 \x01(\x04B\x04\x88\xb5\x18\x03R\x06number\x12\x1a\n" +
 	"\x05index\x18\x03 \x01(\rB\x04\x88\xb5\x18\x03R\x05index\x12\x18\n" +
-	"\x04call\x18\x04 \x01(\tB\x04\x88\xb5\x18\x04R\x04call\"\xe4\x01\n" +
+	"\x04call\x18\x04 \x01(\tB\x04\x88\xb5\x18\x04R\x04call\"\x8b\x02\n" +
 	"\n" +
 	"QueueSteps\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x18\n" +
@@ -996,7 +1156,9 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\aparents\x18\x05 \x01(\x04B\x04\x88\xb5\x18\x04R\aparents\x12%\n" +
 	"\vparent_list\x18\x06 \x01(\x04B\x04\x88\xb5\x18\x04R\n" +
 	"parentList\x12 \n" +
-	"\bresuming\x18\a \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\"\xa1\x01\n" +
+	"\bresuming\x18\a \x01(\x04B\x04\x88\xb5\x18\x04R\bresuming\x12%\n" +
+	"\vrolled_back\x18\b \x01(\x04B\x04\x88\xb5\x18\x05R\n" +
+	"rolledBack\"\xa1\x01\n" +
 	"\aWaiting\x12+\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x17.fastqueue.fsm.StepKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -1030,7 +1192,11 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x04Stop\x12\x1c\n" +
 	"\x06reason\x18\x01 \x01(\tB\x04\x88\xb5\x18\x04R\x06reason\x12\x14\n" +
 	"\x02by\x18\x02 \x01(\tB\x04\x88\xb5\x18\x04R\x02by\x12 \n" +
-	"\brecorded\x18\x03 \x01(\bB\x04\x88\xb5\x18\x04R\brecorded*d\n" +
+	"\brecorded\x18\x03 \x01(\bB\x04\x88\xb5\x18\x04R\brecorded\"\x8e\x01\n" +
+	"\bRollback\x128\n" +
+	"\x05state\x18\x01 \x01(\x0e2\x1c.fastqueue.fsm.RollbackStateB\x04\x88\xb5\x18\x05R\x05state\x12*\n" +
+	"\rcompensations\x18\x02 \x01(\rB\x04\x88\xb5\x18\x05R\rcompensations\x12\x1c\n" +
+	"\x06commit\x18\x03 \x01(\tB\x04\x88\xb5\x18\x05R\x06commit*\x82\x01\n" +
 	"\bStepKind\x12\b\n" +
 	"\x04STEP\x10\x00\x12\t\n" +
 	"\x05SLEEP\x10\x01\x12\n" +
@@ -1040,7 +1206,17 @@ const file_fsm_fsmpb_step_proto_rawDesc = "" +
 	"\x04CALL\x10\x04\x12\t\n" +
 	"\x05CHILD\x10\x05\x12\b\n" +
 	"\x04STOP\x10\x06\x12\v\n" +
-	"\aRESTART\x10\aB*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
+	"\aRESTART\x10\a\x12\x10\n" +
+	"\fCOMPENSATION\x10\b\x12\n" +
+	"\n" +
+	"\x06COMMIT\x10\t*V\n" +
+	"\rRollbackState\x12\v\n" +
+	"\aNO_SAGA\x10\x00\x12\b\n" +
+	"\x04HELD\x10\x01\x12\x0e\n" +
+	"\n" +
+	"COMMITTING\x10\x02\x12\r\n" +
+	"\tCOMMITTED\x10\x03\x12\x0f\n" +
+	"\vROLLED_BACK\x10\x04B*Z(github.com/fastqueue/fastqueue/fsm/fsmpbb\x06proto3"
 
 var (
 	file_fsm_fsmpb_step_proto_rawDescOnce sync.Once
@@ -1054,31 +1230,34 @@ func file_fsm_fsmpb_step_proto_rawDescGZIP() []byte {
 	return file_fsm_fsmpb_step_proto_rawDescData
 }
 
-var file_fsm_fsmpb_step_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_fsmpb_step_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_fsm_fsmpb_step_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_fsm_fsmpb_step_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_fsm_fsmpb_step_proto_goTypes = []any{
 	(StepKind)(0),      // 0: fastqueue.fsm.StepKind
-	(*Step)(nil),       // 1: fastqueue.fsm.Step
-	(*Parent)(nil),     // 2: fastqueue.fsm.Parent
-	(*QueueSteps)(nil), // 3: fastqueue.fsm.QueueSteps
-	(*Waiting)(nil),    // 4: fastqueue.fsm.Waiting
-	(*Family)(nil),     // 5: fastqueue.fsm.Family
-	(*Link)(nil),       // 6: fastqueue.fsm.Link
-	(*Try)(nil),        // 7: fastqueue.fsm.Try
-	(*Tries)(nil),      // 8: fastqueue.fsm.Tries
-	(*Warning)(nil),    // 9: fastqueue.fsm.Warning
-	(*Stop)(nil),       // 10: fastqueue.fsm.Stop
+	(RollbackState)(0), // 1: fastqueue.fsm.RollbackState
+	(*Step)(nil),       // 2: fastqueue.fsm.Step
+	(*Parent)(nil),     // 3: fastqueue.fsm.Parent
+	(*QueueSteps)(nil), // 4: fastqueue.fsm.QueueSteps
+	(*Waiting)(nil),    // 5: fastqueue.fsm.Waiting
+	(*Family)(nil),     // 6: fastqueue.fsm.Family
+	(*Link)(nil),       // 7: fastqueue.fsm.Link
+	(*Try)(nil),        // 8: fastqueue.fsm.Try
+	(*Tries)(nil),      // 9: fastqueue.fsm.Tries
+	(*Warning)(nil),    // 10: fastqueue.fsm.Warning
+	(*Stop)(nil),       // 11: fastqueue.fsm.Stop
+	(*Rollback)(nil),   // 12: fastqueue.fsm.Rollback
 }
 var file_fsm_fsmpb_step_proto_depIdxs = []int32{
 	0, // 0: fastqueue.fsm.Step.kind:type_name -> fastqueue.fsm.StepKind
 	0, // 1: fastqueue.fsm.Step.ends:type_name -> fastqueue.fsm.StepKind
 	0, // 2: fastqueue.fsm.Waiting.kind:type_name -> fastqueue.fsm.StepKind
-	7, // 3: fastqueue.fsm.Tries.tries:type_name -> fastqueue.fsm.Try
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 3: fastqueue.fsm.Tries.tries:type_name -> fastqueue.fsm.Try
+	1, // 4: fastqueue.fsm.Rollback.state:type_name -> fastqueue.fsm.RollbackState
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_fsm_fsmpb_step_proto_init() }
@@ -1093,8 +1272,8 @@ func file_fsm_fsmpb_step_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_fsmpb_step_proto_rawDesc), len(file_fsm_fsmpb_step_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   10,
+			NumEnums:      2,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

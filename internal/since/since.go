@@ -13,7 +13,7 @@ var (
 	// Send has the fields of SendMessage.
 	Send = with(Message, "Continues", 5)
 	// Delete has the fields of DeleteMessage.
-	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3, "UnreadSignals": 3}
+	Delete = Fields{"Result": 2, "Ended": 3, "Overflow": 3, "UnreadSignals": 3, "Force": 5, "KeepSignals": 5}
 	// Receive has the fields of ReceiveMessage.
 	Receive = Fields{"History": 3}
 )

@@ -100,7 +100,7 @@ func ofChange(queue string, c *fsmpb.VisibilityChange) Write {
 		return ofOutput(queue, step.SizeVT())
 	}
 	if try := c.GetTry(); try != nil {
-		return ofOutput(queue, try.SizeVT())
+		return ofOutput(queue, try.SizeVT()+c.Rollback.SizeVT())
 	}
 	return Write{Queue: queue, RejectedFrom: never}
 }

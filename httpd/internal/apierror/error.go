@@ -230,7 +230,24 @@ var Explanations = map[string]explanation{
 	fsm.CodeChildLost: {http.StatusBadRequest, "The child for item {count} would repeat its saved steps, because it is gone or a dead-letter " +
 		`worker has received it. To let it begin again, retry the job that makes the call "{name}" with --redo "{name}".`},
 	fsm.CodeNothingToRedo: {http.StatusBadRequest, `The job has no step "{name}", and no failed call or timed-out wait of this name. ` +
-		"Nothing was changed. Peek at the job to see its steps."},
+		"Nothing was changed. Peek at the job to see its steps. A successful call needs --redo-call."},
+	fsm.CodeNoCallToRedo: {http.StatusBadRequest, `The job has no call "{name}". Nothing was changed. Peek at the job to see its calls.`},
+	fsm.CodeRedoOfOptions: {http.StatusBadRequest, `"{name}" has on_rollback or commit, so it cannot repeat what has succeeded. ` +
+		"Nothing was changed. Stop the job, and send a new one."},
+	fsm.CodeNeedsWorkflow: {http.StatusBadRequest, "on_rollback and commit need the queue setting workflow. " +
+		`Run "fastqueue queue update {name} --workflow", and retry the job.`},
+	fsm.CodeAfterCommit: {http.StatusBadRequest, `The commit "{name}" has begun, so no further step or call can have on_rollback or commit. ` +
+		"Move this one before the commit, or remove the option. A loop needs a restart after each commit."},
+	fsm.CodeCommitUnknown: {http.StatusBadRequest, "The step is the job's commit and may have taken effect, so its failure cannot be saved " +
+		"without NoEffect. Return the job as dead instead."},
+	fsm.CodeRollbackOfLetter: {http.StatusBadRequest, "The handler of a dead letter cannot use on_rollback or commit. Send a follow-up job that does."},
+	fsm.CodeRollbackTarget:   {http.StatusBadRequest, "on_rollback cannot name {name}, because a topic or a temporary queue could drop the compensation."},
+	fsm.CodeNoRollbackQueue:  {http.StatusNotFound, "The queue {name} of on_rollback does not exist. Nothing was changed. Create that queue."},
+	fsm.CodeJobStopped:       {http.StatusConflict, "The job is stopped, so no step with on_rollback or commit can begin. Return the job with Stopped."},
+	fsm.CodeCompensationsHeld: {http.StatusConflict, "The job holds compensations or is in its commit. Nothing was changed. " +
+		"Stop it to roll it back, or cancel it with force to drop its compensations."},
+	fsm.CodeStillCommits: {http.StatusConflict, `The commit "{name}" can still take effect, because the job is not dead. Nothing was changed. ` +
+		"Wait for the job's end, or make it dead first. Then make sure that the commit had no effect."},
 	fsm.CodeNotDead: {http.StatusConflict, "Only a dead job can redo a step, or a dead letter that neither runs nor waits. " +
 		"Nothing was changed. Wait for the job's end, or make it dead first."},
 

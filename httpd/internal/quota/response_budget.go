@@ -96,6 +96,9 @@ func JSONSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 		for _, f := range d.GetFailures() {
 			text += EscapedBytes(f.GetWorker()) + EscapedBytes(f.GetError()) + MaxResultBytes
 		}
+		if d.GetRestarts() > 0 {
+			text += int64(len(`,"Restarts":4294967295`))
+		}
 		if d.GetLast() {
 			text += int64(len(`,"LastAttempt":true`))
 		}
@@ -113,8 +116,11 @@ func JSONSize(received *fsmpb.ReceiveResult, deleted []string) (text, memory int
 }
 
 // StepSize returns the maximum size of an entry in JSON.
-func StepSize(e *fsmpb.Step) int64 {
-	return EscapedBytes(e.Name) + EscapedBytes(e.Value) + EscapedBytes(e.Error) + EscapedBytes(e.By) +
+func StepSize(e *fsmpb.Step) (size int64) {
+	for _, name := range e.OtherNames {
+		size += EscapedBytes(name) + int64(len(`"",`))
+	}
+	return size + EscapedBytes(e.Name) + EscapedBytes(e.Value) + EscapedBytes(e.Error) + EscapedBytes(e.By) +
 		int64(len(e.Queue)+len(e.SavedIn)+len(e.Children)*childOverhead+3*len(e.Hashes)) + stepOverhead
 }
 

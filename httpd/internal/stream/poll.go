@@ -91,7 +91,7 @@ func (u *subscription) receive(p *poll) {
 	defer cancel()
 	result, err := u.st.caller.Receive(ctx, &fsmpb.Command{Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: &fsmpb.ReceiveMessage{
 		Queue: u.queue, Max: uint32(p.most), Worker: u.worker, VisibilityTimeoutS: &u.visibility, Pushed: true,
-		Tries: u.st.countsTries,
+		Tries: u.st.countsTries, Rollbacks: u.st.rollbacks,
 	}}}, p.wait)
 	p.received, p.err = withoutPurged(result.GetReceive()), err
 }

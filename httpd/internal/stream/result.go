@@ -137,6 +137,9 @@ func appendJobs(b []byte, received *fsmpb.ReceiveResult, receipts *fsm.Receipts)
 		if len(d.GetTries()) > 0 {
 			b = append(append(b, `,"Tries":`...), wire.Encoded(wire.TriesOf(d))...)
 		}
+		if d.GetRestarts() > 0 {
+			b = strconv.AppendUint(append(b, `,"Restarts":`...), uint64(d.GetRestarts()), 10)
+		}
 		if wire.IsUncounted(received, d) {
 			b = append(b, `,"Uncounted":true`...)
 		}

@@ -44,6 +44,7 @@ type stream struct {
 	id          string // of the request that opened it
 	session     string
 	countsTries bool // see wire.CountsTries
+	rollbacks   bool // see wire.KnowsRollbacks
 	ws          *websocket.Conn
 	socket      net.Conn
 	ctx         context.Context // ends when the stream begins to close

@@ -316,6 +316,9 @@ func (u *subscription) write(ctx context.Context, p *poll) error {
 		if received.Workflow != nil {
 			b = strconv.AppendBool(append(b, `,"Workflow":`...), *received.Workflow)
 		}
+		if received.Rollbacks {
+			b = append(b, `,"Rollbacks":true`...)
+		}
 	}
 	if b, err = appendJobs(b, received, fsm.NewReceipts(keys.GetReceiptKey())); err != nil {
 		return err

@@ -102,6 +102,9 @@ func (in *streamReturn) encode(w *writes, o *fsmpb.Operation) (err error) {
 	if o.Return, err = in.Options(func(name string) string { return name }, w.st.hub.Node); err != nil {
 		return err
 	}
+	if err := wire.CheckWorker(o.Return.Wait.GetRollback(), w.st.rollbacks); err != nil {
+		return err
+	}
 	o.Return.Receipt, err = w.receipt(in.Handle)
 	return err
 }
@@ -114,6 +117,9 @@ type streamChange struct {
 
 func (in *streamChange) encode(w *writes, o *fsmpb.Operation) (err error) {
 	if o.Change, err = in.Change(func(name string) string { return name }, w.st.hub.Node); err != nil {
+		return err
+	}
+	if err := wire.CheckWorker(o.Change.Rollback, w.st.rollbacks); err != nil {
 		return err
 	}
 	o.Change.Renewal = in.renewal
@@ -327,6 +333,9 @@ type streamStop struct {
 func (in *streamStop) encode(_ *writes, o *fsmpb.Operation) (err error) {
 	if in.ID != "" { // the audit trail records no operations
 		return apierror.Invalid("MessageDeduplicationId", "name the job on a stream. Stop it by its ID with POST /v1/queue/{name}")
+	}
+	if in.Force {
+		return apierror.Invalid("Force", "not be given on a stream. Use POST /v1/queue/{name}")
 	}
 	o.Signal, err = in.StopFields.Encode(listOf(in.IdempotencyKey))
 	return err

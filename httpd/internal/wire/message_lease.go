@@ -38,6 +38,9 @@ func (c *VisibilityChange) Change(field func(name string) string, clock Clock) (
 		out.Step, err = c.Step.encode(field("Step."))
 	case c.Try != nil:
 		out.Try, err = c.Try.encode(field("Try."))
+		if err == nil {
+			out.Rollback, err = c.Try.encodeOptions(field("Try."), clock)
+		}
 	}
 	switch {
 	case err != nil || len(c.Send) == 0:
@@ -76,6 +79,20 @@ type Deletion struct {
 	Send     FollowUps `json:"Send"`
 	Overflow bool      `json:"Overflow,case:strict"` // follow-up jobs may fill a queue to twice its max_length
 	Unread   Positions `json:"UnreadSignals,case:strict"`
+
+	Force       bool `json:"Force,case:strict"`       // drops compensations
+	KeepSignals bool `json:"KeepSignals,case:strict"` // unread sends start a successor
+}
+
+// Cancel returns the options of a delete by ID, key or filter, or nil. An acknowledgement has none.
+func (in *Deletion) Cancel() (*fsmpb.Cancel, error) {
+	switch {
+	case in.Handle != "" || !in.Force && !in.KeepSignals:
+		return nil, nil
+	case in.KeepSignals && len(in.Send) > 0:
+		return nil, apierror.Invalid("KeepSignals", "not be given with Send")
+	}
+	return &fsmpb.Cancel{Force: in.Force, KeepSignals: in.KeepSignals}, nil
 }
 
 // JobResult is what a worker stores with a job that it deletes.

@@ -137,6 +137,8 @@ type PeekedMessage struct {
 	Parent    *ParentView  `json:"Parent,omitzero"`
 	Stop      *StopView    `json:"Stop,omitzero"`
 	Restarts  uint32       `json:"Restarts,omitzero"`
+
+	Rollback *RollbackView `json:"Rollback,omitzero"`
 }
 
 // Failure is a failed attempt.
@@ -195,6 +197,7 @@ func peekedMessageOf(m *fsmpb.PeekedMessage) (PeekedMessage, error) {
 		WaitsFor: idOrNothing(m.GetWaitsFor()), ReplacedBy: idOrNothing(m.GetReplacedBy()),
 		StepCount: m.GetStepCount(), Steps: StepsOf(m.GetSteps()), Stop: stopOf(m.GetStop()), Restarts: m.GetRestarts(),
 		Waiting: waitingOf(m.GetWaiting()), Parent: parentOf(m.GetMessage().GetParent()), Topic: m.GetMessage().GetTopic(),
+		Rollback: rollbackOf(m.GetRollback()),
 	}, nil
 }
 
@@ -233,6 +236,9 @@ func PeekSize(messages []*fsmpb.PeekedMessage) (text, memory int64) {
 		}
 		if stop := m.GetStop(); stop != nil || m.GetRestarts() > 0 {
 			text += quota.EscapedBytes(stop.GetReason()+stop.GetBy()) + quota.MaxResultBytes
+		}
+		if rollback := m.GetRollback(); rollback != nil {
+			text += quota.EscapedBytes(rollback.Commit) + quota.MaxResultBytes
 		}
 		for _, name := range m.GetWaiting().GetOtherNames() {
 			text += quota.EscapedBytes(name) + int64(len(`"",`))

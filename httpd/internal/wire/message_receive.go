@@ -64,6 +64,7 @@ type ReceivedMessages struct {
 	Messages    []ReceivedMessage `json:"Messages"`
 	MaxAttempts *uint32           `json:"MaxAttempts,omitzero"` // of the queue. Only with History and messages
 	Workflow    *bool             `json:"Workflow,omitzero"`    // of the queue. Only with CountsTries and messages
+	Rollbacks   bool              `json:"Rollbacks,omitzero"`   // only with KnowsRollbacks and messages
 
 	DeleteResults []DeleteOutcome `json:"DeleteResults,omitempty"` // for each of DeleteReceiptHandles, in the same order
 }
@@ -93,6 +94,8 @@ type ReceivedMessage struct {
 	// Only with CountsTries.
 	Tries     []TryView `json:"Tries,omitempty"`
 	Uncounted bool      `json:"Uncounted,omitzero"`
+
+	Restarts uint32 `json:"Restarts,omitzero"` // only with KnowsRollbacks
 }
 
 func DeleteOutcomes(handles []string, rejected []*fsmpb.Error) ([]DeleteOutcome, error) {
@@ -138,9 +141,9 @@ func ReceivedResponse(receiptKey []byte, received *fsmpb.ReceiveResult, system [
 			SystemAttributes: systemAttributes(system, d),
 			Topic:            d.GetMessage().GetTopic(),
 			LastAttempt:      d.GetLast(), Failures: FailuresOf(d.GetFailures()), Steps: StepsOf(d.GetSteps()),
-			Tries: TriesOf(d), Uncounted: IsUncounted(received, d),
+			Tries: TriesOf(d), Uncounted: IsUncounted(received, d), Restarts: d.GetRestarts(),
 		})
-		out.MaxAttempts, out.Workflow = received.MaxAttempts, received.Workflow
+		out.MaxAttempts, out.Workflow, out.Rollbacks = received.MaxAttempts, received.Workflow, received.Rollbacks
 	}
 	return out, nil
 }

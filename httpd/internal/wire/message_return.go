@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -29,6 +30,11 @@ type MessageReturn struct {
 	Redo    redoNames `json:"Redo"`
 	Restart *Restart  `json:"Restart"`
 	Stopped bool      `json:"Stopped"` // the handler has not caught its stop
+
+	RollBack    bool      `json:"RollBack"`      // the failure is a reason for a rollback
+	Unread      Positions `json:"UnreadSignals"` // of a failed run
+	RedoCalls   redoNames `json:"RedoCalls"`     // their successful children run again, too
+	KeepSignals bool      `json:"KeepSignals"`   // a retry keeps the signal of which the job has died
 }
 
 // redoNames is a JSON array with the names of the steps and calls that run again.
@@ -47,6 +53,31 @@ func (m *MessageReturn) checkRedo(field func(name string) string) error {
 		if err := checkStepName(field(fmt.Sprintf("Redo[%d]", i)), name); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// addRepairs validates the fields that say what follows a failure, and adds them to the command.
+func (m *MessageReturn) addRepairs(out *fsmpb.MessageReturn, field func(name string) string) error {
+	switch isWorker := m.Handle != ""; {
+	case m.RollBack && (!isWorker || !m.Dead):
+		return apierror.Invalid(field("RollBack"), "be given only with ReceiptHandle and Dead. To roll another job back, stop it")
+	case m.Unread != nil && !isWorker:
+		return apierror.Invalid(field("UnreadSignals"), "be given only with ReceiptHandle")
+	case (m.KeepSignals || len(m.RedoCalls) > 0) && (isWorker || m.Dead):
+		return apierror.Invalid(field("RedoCalls")+" and KeepSignals", "not be given with ReceiptHandle or Dead, because they retry a dead job")
+	case len(m.Redo)+len(m.RedoCalls) > fsm.MaxRedo:
+		return apierror.Invalid(field("RedoCalls"), "have at most %d names together with Redo", fsm.MaxRedo)
+	}
+	for i, name := range m.RedoCalls {
+		if err := checkStepName(field(fmt.Sprintf("RedoCalls[%d]", i)), name); err != nil {
+			return err
+		}
+	}
+	out.RollBack, out.KeepSignals = m.RollBack, m.KeepSignals
+	out.Redo, out.RedoCalls = slices.Concat(m.Redo, m.RedoCalls), m.RedoCalls
+	if m.Unread != nil {
+		out.Unread = &fsmpb.UnreadSignals{Positions: m.Unread}
 	}
 	return nil
 }
@@ -115,7 +146,10 @@ func (m *MessageReturn) Options(field func(name string) string, clock Clock) (*f
 	if err := m.checkRedo(field); err != nil {
 		return nil, err
 	}
-	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue, NotBegun: m.NotBegun, Redo: m.Redo}
+	out := &fsmpb.MessageReturn{Error: reason, Dead: m.Dead, Queue: m.Queue, NotBegun: m.NotBegun}
+	if err := m.addRepairs(out, field); err != nil {
+		return nil, err
+	}
 	if m.Delay.Given {
 		out.DelayS = proto.Uint32(uint32(delay))
 	}

@@ -18,11 +18,13 @@ type SavedStep struct {
 	Name  string           `json:"Name"`
 	Value *string          `json:"Value"`
 	Error *decode.FreeText `json:"Error"`
+
+	NoEffect bool `json:"NoEffect"` // no try of this commit had an effect
 }
 
 // encode validates the step. prefix precedes field names in error messages.
 func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
-	out := &fsmpb.Step{Name: in.Name}
+	out := &fsmpb.Step{Name: in.Name, NoEffect: in.NoEffect}
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
@@ -38,6 +40,8 @@ func (in *SavedStep) encode(prefix string) (*fsmpb.Step, error) {
 	switch {
 	case out.Error != "" && out.Value != "":
 		return nil, apierror.Invalid(prefix+"Error", "not be given with Value, because a step either succeeds or fails")
+	case in.NoEffect && out.Error == "":
+		return nil, apierror.Invalid(prefix+"NoEffect", "be given only with Error")
 	case in.Error != nil && in.Value == nil && out.Error == "":
 		return nil, apierror.Invalid(prefix+"Error", "not be empty, because the step would then count as successful")
 	}
@@ -76,12 +80,14 @@ type StepView struct {
 	Sent    uint32 `json:"Sent,omitzero"`     // the jobs of a step, or 1 for a signal that was a send
 	Ends    string `json:"Ends,omitempty"`    // of a stop
 
+	OtherNames []string `json:"OtherNames,omitempty"` // of the wait that a timeout or a stop has ended
+
 	// Of a call.
 	Queue    string   `json:"Queue,omitempty"`
 	Children []string `json:"Children,omitempty"`
 	Hashes   []string `json:"Hashes,omitempty"` // of their bodies
 
-	// Of a child.
+	// Of a child. A compensation has Queue, and an ID once it is sent.
 	Index *uint32 `json:"Index,omitzero"`
 	ID    string  `json:"MessageId,omitempty"`
 }
@@ -104,7 +110,7 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 		out[i] = StepView{
 			Kind: stepKindNames[e.Kind], Name: e.Name, Time: TimestampOf(e.AtMs), Value: e.Value, Error: e.Error,
 			Voided: TimestampOrNull(e.VoidMs), Began: TimestampOrNull(e.BeganMs), By: e.By, Queue: e.Queue, SavedIn: e.SavedIn,
-			Sent: e.Sent,
+			Sent: e.Sent, OtherNames: e.OtherNames, ID: idOrNothing(e.Child),
 		}
 		if e.Kind == fsmpb.StepKind_STOP {
 			out[i].Ends = stepKindNames[e.Ends]
@@ -116,7 +122,7 @@ func StepsOf(all []*fsmpb.Step) []StepView {
 			out[i].Children = append(out[i].Children, fsm.MessageID(number))
 		}
 		if e.Kind == fsmpb.StepKind_CHILD {
-			out[i].Index, out[i].ID = &e.Index, fsm.MessageID(e.Child)
+			out[i].Index = &e.Index
 		}
 	}
 	return out

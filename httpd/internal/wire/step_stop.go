@@ -13,6 +13,7 @@ type StopFields struct {
 	Key    string          `json:"MessageDeduplicationId"`
 	Group  string          `json:"MessageGroupId"` // of the key, if keys belong to groups
 	Reason decode.FreeText `json:"Reason"`
+	Force  bool            `json:"Force"` // the commit of the dead job had no effect
 }
 
 // StopRequest is the JSON of StopMessage.
@@ -28,11 +29,14 @@ func (in *StopFields) Encode(given []string) (*fsmpb.SignalMessage, error) {
 		return nil, err
 	}
 	signal := SignalFields{ID: in.ID, Key: in.Key, Group: in.Group, Name: "stop", Value: reason}
+	if in.Force { // so that an idempotency key tells the two apart
+		signal.Name = "force"
+	}
 	out, err := signal.encode(given, "StopMessage")
 	if err != nil {
 		return nil, err
 	}
-	out.Stop = true
+	out.Stop, out.Force = true, in.Force
 	return out, nil
 }
 

@@ -14,9 +14,11 @@ import (
 
 // CountsTries reports whether a worker says that it counts the tries of steps. It does so in a
 // header, because older nodes reject a subscription with an unknown field.
-func CountsTries(h http.Header) bool {
+func CountsTries(h http.Header) bool { return hasFeature(h, "tries") }
+
+func hasFeature(h http.Header, name string) bool {
 	for feature := range strings.SplitSeq(strings.Join(h["Fastqueue-Features"], ","), ",") {
-		if strings.TrimSpace(feature) == "tries" {
+		if strings.TrimSpace(feature) == name {
 			return true
 		}
 	}
@@ -28,6 +30,7 @@ type NewTry struct {
 	Name  string          `json:"Name"`
 	Count decode.Integer  `json:"Count"`
 	Error decode.FreeText `json:"Error"`
+	RollbackOptions
 }
 
 // encode validates the counter. prefix precedes field names in error messages.
@@ -35,7 +38,7 @@ func (in *NewTry) encode(prefix string) (*fsmpb.Try, error) {
 	if err := checkStepName(prefix+"Name", in.Name); err != nil {
 		return nil, err
 	}
-	if !in.Count.Given && in.Error == "" {
+	if !in.Count.Given && in.Error == "" && in.RollbackOptions == (RollbackOptions{}) {
 		return nil, apierror.Invalid(prefix+"Count", "be given: the number of this try, or 0 to remove the counter")
 	}
 	count, err := in.Count.Between(prefix+"Count", 0, math.MaxInt32, 0)

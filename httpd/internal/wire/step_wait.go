@@ -24,6 +24,7 @@ type JobWait struct {
 
 	OtherNames decode.BoundedList[string] `json:"OtherNames"` // of signals
 	Stoppable  bool                       `json:"Stoppable"`
+	RollbackOptions
 }
 
 // children is a JSON array of at most fsm.MaxChildren elements.
@@ -69,6 +70,9 @@ func (m *MessageReturn) addSteps(out *fsmpb.MessageReturn, field func(name strin
 		return apierror.Invalid(field("Wait"), "not be given with Error, Dead or Queue, because a wait is no failure and no move")
 	}
 	out.Wait, err = m.Wait.encode(out.DelayS, field, clock)
+	if err == nil {
+		out.Wait.Rollback, err = m.Wait.encodeOptions(field("Wait."), clock)
+	}
 	return err
 }
 
@@ -87,6 +91,8 @@ func (w *JobWait) encode(delayS *uint32, field func(name string) string, clock C
 		return nil, apierror.Invalid(field("DelaySeconds"), "be given, because it is the length of a sleep")
 	case !isCall && (w.Queue != "" || len(w.Children) > 0):
 		return nil, apierror.Invalid(field("Wait.Kind"), "be call, because the wait has Queue or Children")
+	case !isCall && w.RollbackOptions != RollbackOptions{}:
+		return nil, apierror.Invalid(field("Wait.Kind"), "be call, because the wait has OnRollback or Commit")
 	case !isCall && w.Postpone:
 		return nil, apierror.Invalid(field("Wait.Postpone"), "be given only with a call")
 	case len(w.OtherNames) >= fsm.MaxWaitNames || len(w.OtherNames) > 0 && out.Kind != fsmpb.StepKind_SIGNAL:

@@ -38,6 +38,34 @@ var WarningTexts = map[string]string{
 		"With the setting workflow in {names}, such a child does not run again by accident.",
 	fsm.WarnDeadLetterReturned: "The dead letter returns to {names}, although its dead-letter handler has saved steps, " +
 		"which may have undone its work. With the setting workflow there, a retry repeats that handler instead.",
+
+	fsm.WarnJobStopped: "The job is stopped, and rolls back at the end of this run.",
+	fsm.WarnNotCommitted: "The job is dead instead of done, because its handler has ended before a commit. It keeps its compensations, " +
+		"and has sent no follow-up jobs. Mark a step with commit, or let the handler give up to roll back.",
+	fsm.WarnCompensationsHeld: "The job was not cancelled, because it holds compensations or is in its commit. " +
+		"Stop it to roll it back, or cancel it with force to drop them.",
+	fsm.WarnRollbackBlocked: "The job is dead and keeps its compensations, because the queue {names} is missing or cannot take one. " +
+		"Create that queue as it was, and stop the job again.",
+	fsm.WarnCompensationChanged: "The compensation of {names} differs from that of its first try, which stays. " +
+		"Build its payload from turn_id, the job's payload and saved steps.",
+	fsm.WarnStopAfterCommit: "The job is not rolled back, because its commit {names} has begun. If the job is dead with " +
+		"commit_unknown, and you have made sure that the commit had no effect, stop it with force.",
+	fsm.WarnAlreadyStopped: "This stop changes nothing, because the job has already got a stop at {names}. " +
+		"If its handler has caught that and goes on, cancel the job. With on_rollback, no handler can swallow a stop.",
+	fsm.WarnStopIgnored: "The job is done although it was stopped, because only a wait or call gets a stop. " +
+		"A step with on_rollback or commit does not begin after a stop.",
+	fsm.WarnStopSkipsCall: "A stop has ended the call {names} before it began, and the handler had caught a failure before. " +
+		"If that call cleans up, it is lost. Use on_rollback, or turn off stoppable for the call.",
+	fsm.WarnChildNotCleanedUp: "The timeout of the call {names} has cancelled a child with saved steps, which had no chance to clean up. " +
+		"Give that call or the child's steps on_rollback.",
+	fsm.WarnDeadChildrenEnd: "The dead children {names} have saved steps, and are cancelled because their parent has ended or restarted. " +
+		"To undo such steps, use on_rollback.",
+	fsm.WarnKeyHasTwoJobs: "The key names two jobs. This request has reached the older one, and its replacement {names} begins afterwards. " +
+		"To replace a job that has steps, stop it before you send the new one.",
+	fsm.WarnSignalDropped: "The retry has dropped the signal {names}, which the handler could not read. Peek at the job to see its value. " +
+		"If corrected code can read such a signal, retry with --keep-signals.",
+	fsm.WarnSendsDropped: "The cancel has dropped confirmed sends that the job had got as signals and left unread: {count}. " +
+		"With --keep-signals, such sends start a new job.",
 }
 
 // WarningOf adds the sentences to a warning. It returns an empty one for nil.
@@ -49,7 +77,7 @@ func WarningOf(w *fsmpb.Warning) Warning {
 	if quoted == nil {
 		quoted = []string{"(names unknown)"}
 	}
-	values := strings.NewReplacer("{names}", strings.Join(quoted, ", "), "{first}", quoted[0])
+	values := strings.NewReplacer("{names}", strings.Join(quoted, ", "), "{first}", quoted[0], "{count}", strings.Join(w.GetNames(), ""))
 	return Warning{Code: w.GetCode(), Detail: values.Replace(WarningTexts[w.GetCode()]), Names: w.GetNames()}
 }
 

@@ -1,0 +1,79 @@
+package fsm
+
+import "github.com/fastqueue/fastqueue/fsm/fsmpb"
+
+// A handler that cleans up by catching its stop can lose that clean-up in several ways. Programs
+// rely on these rules, so the rules stay, and the request that meets one gets a warning.
+
+// advise is warn for the warnings from RollbackLevel on.
+func (s *state) advise(code string, names ...string) {
+	if s.hasLevel(RollbackLevel) {
+		s.warn(code, names...)
+	}
+}
+
+// adviseStop runs before a stop changes its job.
+func (s *state) adviseStop(q *queue, m *message) {
+	switch {
+	case m.stop == stopRecorded:
+		stop := s.newestStep(q, m, func(e *fsmpb.Step) bool { return e.Kind == fsmpb.StepKind_STOP })
+		s.advise(WarnAlreadyStopped, stop.GetName())
+	case m.commitName != "":
+		s.advise(WarnStopAfterCommit, m.commitName)
+	}
+}
+
+// adviseKey warns if a signal or stop by key has found a job for which a replacement waits.
+func (s *state) adviseKey(q *queue, m *message, named *fsmpb.Receipt) {
+	if m.replacedBy == 0 || !isKey(named) {
+		return
+	}
+	if newer, ok := s.stored(q, m.replacedBy); ok && newer.waitsFor == m.number {
+		s.advise(WarnKeyHasTwoJobs, MessageID(newer.number))
+	}
+}
+
+// adviseSkippedCall warns if a stop ends a call after a caught failure, since it may be a refund.
+func (s *state) adviseSkippedCall(q *queue, m *message, name string) {
+	if s.newestStep(q, m, func(e *fsmpb.Step) bool { return isFailure(e) || isTimeout(e) }) != nil {
+		s.advise(WarnStopSkipsCall, name)
+	}
+}
+
+// newestStep returns the newest entry that matches, or nil. It gives up when the log entry has
+// searched enough.
+func (s *state) newestStep(q *queue, m *message, matches func(*fsmpb.Step) bool) *fsmpb.Step {
+	if !s.hasLevel(RollbackLevel) || s.searched >= maxUnreadSearch {
+		return nil
+	}
+	for _, e := range s.stepsBackward(q, m) {
+		s.searched++
+		if matches(e) {
+			return e
+		}
+	}
+	return nil
+}
+
+// adviseAbandoned tells the worker of a parent, once, that a timeout has cancelled a child with steps.
+func (s *state) adviseAbandoned(m *message) {
+	if m.abandonedIn != "" {
+		s.advise(WarnChildNotCleanedUp, m.abandonedIn)
+		m.abandonedIn = ""
+	}
+}
+
+// adviseDeadChildren names dead children with steps that the end or restart of a parent will cancel.
+func (s *state) adviseDeadChildren(m *message) {
+	if !s.hasLevel(RollbackLevel) || m.phase == sagaRolledBack {
+		return
+	}
+	for _, number := range s.linkedChildren(m.number, 0, min(int(m.links), maxWarningNames)) {
+		if link := s.link(m.number, number); link.Bound && link.Began {
+			in, child := s.locate(s.byID[link.Queue], number)
+			if in != nil && child.state == dead && child.source == "" && !s.outlastsParent(&child) {
+				s.advise(WarnDeadChildrenEnd, MessageID(number))
+			}
+		}
+	}
+}

@@ -1,0 +1,151 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/fastqueue/fastqueue/fsm/fsmpb"
+)
+
+// A rollback sends all compensations of a job and cancels it, in one write. Its only cause is a
+// stop, because an uncaught failure becomes one. Every other end before the commit leaves the job
+// dead, with its compensations.
+
+// These texts are stored with the job, so they must be the same in every version.
+const (
+	notCommittedError = WarnNotCommitted + ": the handler has returned or restarted before a commit. " +
+		"Stop the job to roll it back, or mark a step as the commit and retry the job"
+	rollbackBlockedError = WarnRollbackBlocked + ": a compensation needs the queue %s. " +
+		"Create that queue as it was, and stop or retry the job"
+	waitsForNewerWorker = "waits for a worker of FastQueue 0.6 or later, because it uses on_rollback or commit"
+)
+
+// rollBackIfDue rolls a stopped job back, unless a run or a child is under way.
+func (s *state) rollBackIfDue(q *queue, m *message) bool {
+	if !m.mustRollBack() || m.state == leased || m.waitsOn == onChildren {
+		return false
+	}
+	s.leave(q, m)
+	s.rollBack(q, m)
+	return true
+}
+
+// rollBack rolls back a job that has left its state. If this log entry has done enough, the job is
+// delayed until the next one, and messagesDue calls rollBack again.
+func (s *state) rollBack(q *queue, m *message) {
+	m.dropWait()
+	if !s.mayCopy(m) && m.state != dead { // a dead job has no key with which it could be open again
+		m.received = 0
+		s.enter(q, m, delayed, s.now)
+		return
+	}
+	s.moved += s.moveCost(m)
+	held := s.heldJobs(q, m)
+	for _, c := range held {
+		if !takesCompensations(c.to) || c.to.isFIFO() && c.to.invalid(c.job) != nil {
+			s.warn(WarnRollbackBlocked, c.entry.Queue)
+			s.kill(q, m, fmt.Sprintf(rollbackBlockedError, c.entry.Queue))
+			return
+		}
+	}
+	for _, c := range held {
+		c.entry.Child = s.nextNumber
+		s.push(c.entry.GetSender(), c.to, c.job, admission{neverExpires: true})
+		s.overwriteStep(q, m, c.position, c.entry)
+	}
+	m.rollBack()
+	s.stepsOf(q).RolledBack++
+	s.endStopped(q, m)
+}
+
+// heldJob is a compensation that is about to be sent.
+type heldJob struct {
+	position uint16
+	entry    *fsmpb.Step
+	to       *queue // nil: it is missing
+	job      *fsmpb.NewMessage
+}
+
+// heldJobs returns the compensations of a job, from newest to oldest.
+func (s *state) heldJobs(q *queue, m *message) (all []heldJob) {
+	for position, e := range s.stepsBackward(q, m) {
+		if e.Kind != fsmpb.StepKind_COMPENSATION {
+			continue
+		}
+		job := &fsmpb.NewMessage{}
+		s.decode(nil, e.Job, job)
+		content := contentOf(job.Content)
+		content.Body = e.Value
+		job.Content = s.encode(content)
+		all = append(all, heldJob{position, e, s.queues[e.Queue], job})
+	}
+	return all
+}
+
+// kill makes a job dead in its own queue, for a reason of the cluster. The job has left its state.
+func (s *state) kill(q *queue, m *message, reason string) {
+	m.dropWait()
+	m.received = cmp.Or(m.received, s.now)
+	s.recordFailure(q, m, reason, dead, s.now)
+	m.received, m.output = 0, ""
+	s.place(q, q, m, true, dead, s.now)
+}
+
+// stopByFailure turns the uncaught failure of a job with compensations into a stop.
+func (m *message) stopByFailure(r *fsmpb.MessageReturn) {
+	if r.RollBack && m.phase == sagaHeld && m.compensations > 0 && m.stop == noStop {
+		reason, _, _ := strings.Cut(r.Error, "\n")
+		m.requestStop(stopText(shorten(reason, MaxStopReasonBytes), m.worker))
+		m.byFailure = true
+	}
+}
+
+// cannotFinish reports whether the worker of a job must neither acknowledge nor restart it.
+func (w *workflow) cannotFinish() bool { return w.isUnsettled() || w.mustRollBack() }
+
+// finishUnsettled ends the run of a worker that takes such a job for finished.
+func (s *state) finishUnsettled(q *queue, m *message) {
+	s.leave(q, m)
+	switch {
+	case m.mustRollBack():
+		s.rollBack(q, m)
+	case m.phase == sagaCommitting:
+		s.warn(WarnNotCommitted)
+		s.kill(q, m, m.unknownCommit("The handler has ended without its outcome"))
+	default:
+		s.warn(WarnNotCommitted)
+		s.kill(q, m, notCommittedError)
+	}
+}
+
+// deleteUnsettled applies the delete of a job that cannot finish. It returns nil if the job is no
+// such job, or if an operator forces its cancel. c can be nil.
+func (s *state) deleteUnsettled(q *queue, m *message, r *fsmpb.Receipt, c *fsmpb.DeleteMessage) *fsmpb.Error {
+	switch {
+	case !m.cannotFinish(), isID(r) && c.GetCancel().GetForce():
+		return nil
+	case isID(r) || m.received == 0:
+		return reject(CodeCompensationsHeld)
+	case m.mustRollBack():
+		s.warn(WarnJobStopped)
+	}
+	if len(c.GetUnreadSignals()) > 0 || c.GetAllRead() {
+		s.noteUnread(q, m, c.UnreadSignals)
+	}
+	s.finishUnsettled(q, m)
+	return noError
+}
+
+// forceStop lets a stop roll back a job that has died during its commit. A living job could still
+// commit after the operator has made sure that it has not.
+func (s *state) forceStop(q *queue, m *message) *fsmpb.Error {
+	switch {
+	case m.phase != sagaCommitting:
+	case m.state != dead:
+		return &fsmpb.Error{Code: CodeStillCommits, Queue: m.commitName}
+	default:
+		s.voidCommit(q, m)
+	}
+	return nil
+}
