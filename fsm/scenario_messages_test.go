@@ -91,6 +91,9 @@ func (s *scenario) receive(queue string, a arguments) string {
 	c := &fsmpb.ReceiveMessage{Queue: queue, Delete: s.named(strings.FieldsFunc(a.options["delete"], func(r rune) bool { return r == ',' })), Max: uint32(s.number(a, "max", 1)), VisibilityTimeoutS: s.seconds(a, "visibility"), Worker: a.options["worker"]}
 	c.Pushed, c.History = a.options["pushed"] == "true", a.options["history"] == "true"
 	c.AttemptId, c.Tries = a.options["attempt-id"], a.options["tries"] == "true"
+	if a.options["rollbacks"] == "true" {
+		c.Tries, c.Rollbacks = true, true
+	}
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_ReceiveMessage{ReceiveMessage: c}})
 	if r.Error != nil {
 		return errorLine(r.Error)
@@ -123,6 +126,9 @@ func historyMarks(d *fsmpb.Delivery) (marks string) {
 	}
 	for _, t := range d.Tries {
 		marks += strings.TrimSuffix(fmt.Sprintf(" try=%s/%d/%s", t.Name, t.Count, t.Error), "/")
+	}
+	if d.Restarts > 0 {
+		marks += fmt.Sprintf(" restarts=%d", d.Restarts)
 	}
 	if d.Last {
 		marks += " last"
@@ -167,7 +173,7 @@ func (s *scenario) named(names []string) (receipts []*fsmpb.Receipt) {
 }
 
 func (s *scenario) deleteMessages(queue string, names []string, a arguments) string {
-	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names), Results: s.results(a)}
+	c := &fsmpb.DeleteMessage{Queue: queue, Receipts: s.named(names), Results: s.results(a), Cancel: cancelOptions(a)}
 	c.UnreadSignals, c.AllRead = unreadOf(a), a.options["unread"] == "none"
 	r := s.apply(&fsmpb.Command{Principal: s.caller, Op: &fsmpb.Command_DeleteMessage{DeleteMessage: c}})
 	if r.Error != nil {
@@ -213,6 +219,12 @@ func (s *scenario) returnMessages(queue string, names []string, a arguments) str
 		r.Queue, r.FailedStep = a.options["to"], a.options["failed-step"]
 		r.FailedSignal = uint32(s.number(a, "failed-signal", 0))
 		r.Redo, r.Stopped = splitList(a.options["redo"]), a.options["stopped"] == "true"
+		r.RollBack, r.KeepSignals = a.options["roll-back"] == "true", a.options["keep-signals"] == "true"
+		r.RedoCalls = splitList(a.options["redo-calls"])
+		r.Redo = append(r.Redo, r.RedoCalls...)
+		if a.options["unread"] != "" {
+			r.Unread = &fsmpb.UnreadSignals{Positions: unreadOf(a)}
+		}
 		r.NotBegun = a.options["not-begun"] == "true"
 	}
 	if key := a.options["once"]; key != "" {

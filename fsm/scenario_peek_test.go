@@ -126,5 +126,5 @@ func (s *scenario) peeked(m *fsmpb.PeekedMessage) string {
 	for _, f := range m.Failures {
 		line += " failure=" + f.Error
 	}
-	return line + source(m.Source) + outputs(m) + stepMarks(int(m.StepCount), m.Waiting) + "\n"
+	return line + source(m.Source) + outputs(m) + stepMarks(int(m.StepCount), m.Waiting) + rollbackMarks(m) + "\n"
 }

@@ -20,13 +20,13 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	value += strings.Repeat(".", max(0, int(s.number(a, "bytes", 0))-len(value)))
 	switch verb {
 	case "save":
-		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"]}
+		step := &fsmpb.Step{Name: name, Value: value, Error: a.options["error"], NoEffect: a.options["no-effect"] == "true"}
 		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Step: step, Send: s.sendsOf(a)})
 	case "try":
 		try := &fsmpb.Try{Name: name, Count: uint32(s.number(a, "count", 1)), Error: a.options["error"]}
-		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Try: try})
+		return s.save(queue, &fsmpb.VisibilityChange{Receipt: job, VisibilityTimeoutS: 30, Renewal: true, Try: try, Rollback: s.rollbackOf(a)})
 	case "stop":
-		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true}, a.options["key"])
+		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Value: name, Stop: true, Force: a.options["force"] == "true"}, a.options["key"])
 	case "restart":
 		restart := &fsmpb.Restart{Body: name, Send: s.sendsOf(a), UnreadSignals: unreadOf(a)}
 		restart.Unreported = a.options["unread"] == "unknown"
@@ -40,7 +40,7 @@ func (s *scenario) stepCommand(verb string, args []string, a arguments) string {
 	case "signal":
 		return s.signal(&fsmpb.SignalMessage{Queue: queue, Job: job, Name: name, Value: value}, a.options["key"])
 	}
-	w := &fsmpb.Wait{Kind: waitKinds[verb], Name: name, Queue: a.options["to"]}
+	w := &fsmpb.Wait{Kind: waitKinds[verb], Name: name, Queue: a.options["to"], Rollback: s.rollbackOf(a)}
 	if progress, ok := a.options["progress"]; ok {
 		w.Progress = &progress
 	}
@@ -79,7 +79,7 @@ func (s *scenario) save(queue string, change *fsmpb.VisibilityChange) string {
 	if r.Error != nil {
 		return errorLine(r.Error)
 	}
-	return codes(r.GetChangeVisibility().Errors)
+	return codes(r.GetChangeVisibility().Errors) + warningLines(r.GetChangeVisibility().Warnings)
 }
 
 func (s *scenario) signal(c *fsmpb.SignalMessage, idempotencyKey string) string {
@@ -90,7 +90,7 @@ func (s *scenario) signal(c *fsmpb.SignalMessage, idempotencyKey string) string 
 	if r.Error != nil {
 		return errorLine(r.Error)
 	}
-	return replayed(r) + "signalled " + s.nameOf(r.GetSignalled()) + "\n"
+	return replayed(r) + "signalled " + s.nameOf(r.GetSignalled()) + "\n" + warningLines(r.Warnings)
 }
 
 // steps prints the entries that a peek shows.
@@ -115,7 +115,7 @@ func (s *scenario) stepLine(e *fsmpb.Step) string {
 	if e.Kind == fsmpb.StepKind_CHILD {
 		line += fmt.Sprintf("[%d] %s", e.Index, s.nameOf(e.Child))
 	}
-	for _, field := range [][2]string{{"value", strings.TrimRight(e.Value, ".")}, {"error", e.Error}, {"by", e.By}, {"saved-in", e.SavedIn}} {
+	for _, field := range [][2]string{{"value", strings.TrimRight(e.Value, ".")}, {"error", e.Error}, {"by", e.By}, {"saved-in", e.SavedIn}, {"or", strings.Join(e.OtherNames, ",")}} {
 		if field[1] != "" {
 			line += " " + field[0] + "=" + field[1]
 		}
@@ -148,7 +148,7 @@ func stepMarks(entries int, w *fsmpb.Waiting) (marks string) {
 
 func warningLines(all []*fsmpb.Warning) (lines string) {
 	for _, w := range all {
-		lines += "  warning " + w.Code + " " + strings.Join(w.Names, ",") + "\n"
+		lines += strings.TrimRight("  warning "+w.Code+" "+strings.Join(w.Names, ","), " ") + "\n"
 	}
 	return lines
 }
@@ -169,4 +169,34 @@ func unreadOf(a arguments) (positions []uint32) {
 		}
 	}
 	return positions
+}
+
+// rollbackOf returns the options on-rollback=QUEUE:BODY and commit=true, or nil.
+func (s *scenario) rollbackOf(a arguments) *fsmpb.RollbackOptions {
+	o := &fsmpb.RollbackOptions{Commit: a.options["commit"] == "true"}
+	if to, body, ok := strings.Cut(a.options["on-rollback"], ":"); ok {
+		o.OnRollback = &fsmpb.QueuedMessage{Queue: to, Message: s.message(body, arguments{})}
+	} else if !o.Commit {
+		return nil
+	}
+	return o
+}
+
+// cancelOptions returns the options force=true and keep-signals=true, or nil.
+func cancelOptions(a arguments) *fsmpb.Cancel {
+	c := &fsmpb.Cancel{Force: a.options["force"] == "true", KeepSignals: a.options["keep-signals"] == "true"}
+	if !c.Force && !c.KeepSignals {
+		return nil
+	}
+	return c
+}
+
+func rollbackMarks(m *fsmpb.PeekedMessage) (marks string) {
+	if r := m.Rollback; r != nil {
+		marks = fmt.Sprintf(" %s=%d", strings.ToLower(r.State.String()), r.Compensations)
+		if m.Stop != nil {
+			marks += " stop=" + m.Stop.Reason
+		}
+	}
+	return marks
 }

@@ -36,7 +36,7 @@ func (s *scenario) taskCommand(verb string, args []string, a arguments) string {
 // createTask returns the messages that match the options, or deletes them.
 func (s *scenario) createTask(args []string, a arguments) string {
 	c := &fsmpb.CreateTask{Queue: args[1], Filter: s.filter(a), PerSecond: uint32(s.number(a, "rate", 0)), Max: s.number(a, "max", 0)}
-	c.MustMove = a.options["must-move"] == "true"
+	c.MustMove, c.Cancel = a.options["must-move"] == "true", cancelOptions(a)
 	if args[0] == "return" {
 		c.Return = &fsmpb.MessageReturn{DelayS: s.seconds(a, "delay"), Dead: a.options["dead"] == "true", Queue: a.options["to"]}
 		c.Return.Redo = splitList(a.options["redo"])
