@@ -12,7 +12,7 @@ from functools import partial
 from types import CoroutineType
 from typing import Any, TypeVar, cast
 
-from ._endings import GiveUp
+from ._endings import fatal
 from ._warnings import warn_once
 
 Method = TypeVar("Method")
@@ -41,7 +41,7 @@ def check_sends() -> None:
     """Raises GiveUp if the running handler has dropped a send, because another attempt would do the same."""
     if dropped := dropped_sends.get():
         advice = "In a handler without async, use job.send or a queue of Client."
-        raise GiveUp(f"send_not_awaited: nothing was sent to the async queue {dropped[0]}. {advice}")
+        raise fatal(f"send_not_awaited: nothing was sent to the async queue {dropped[0]}. {advice}")
 
 
 def explain_surplus_await(error: BaseException, job: object) -> None:

@@ -39,25 +39,31 @@ class JobHandle(JobCalls[Out]):
         """
         self._queue._api.run(self._signal(name, value, idempotency_key))
 
-    def retry(self, *, redo: str | Sequence[str] = ()) -> None:
+    def retry(self, *, redo: str | Sequence[str] = (), redo_calls: str | Sequence[str] = (), keep_signals: bool = False) -> None:
         """Makes a job that has not finished ready again, like "fastqueue return". It needs the right manage.
 
         By default, saved steps stay, except for a failure of which the job has just died. `redo` names up to 100 steps that
         run again, or calls whose failed children do. It raises ConflictError unless the job is dead or an idle dead letter.
+        `redo_calls` repeats all children of calls. `keep_signals` keeps a signal that did not fit, for corrected code.
         """
-        self._queue._api.run(self._retry(redo))
+        self._queue._api.run(self._retry(redo, redo_calls, keep_signals))
 
-    def cancel(self) -> bool:
-        """Cancels the job, also if it is running. Returns False if it has already finished."""
-        return self._queue._api.run(self._cancel())
+    def cancel(self, *, force: bool = False, keep_signals: bool = False) -> bool:
+        """Cancels the job, also if it is running. Returns False if it has already finished.
 
-    def stop(self, reason: str = "") -> bool:
+        A job with compensations raises ConflictError: stop it, or drop them with `force`.
+        With `keep_signals`, a new job gets the unread sends of if_exists="signal".
+        """
+        return self._queue._api.run(self._cancel(force, keep_signals))
+
+    def stop(self, reason: str = "", *, force: bool = False) -> bool:
         """Like cancel, but the handler can clean up: its current or next wait or call raises Stopped.
 
         Steps are never interrupted, and a job that has never run is cancelled. `reason` has up to
         256 bytes, and is empty by default. Returns False if the job has already finished.
+        A job with compensations rolls back instead. If it is dead during its commit, that needs `force`.
         """
-        return self._queue._api.run(self._stop(reason))
+        return self._queue._api.run(self._stop(reason, force))
 
 
 class JobSet(SetCalls):

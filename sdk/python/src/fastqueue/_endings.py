@@ -27,11 +27,20 @@ class RetryAfter(Exception):
 
 
 class GiveUp(Exception):
-    """Raise it to make the job dead at once, even if it has attempts left."""
+    """Raise it to make the job dead at once, even if it has attempts left. A job with compensations rolls back."""
+
+    _is_of_library = False
 
     def __init__(self, reason: str | BaseException) -> None:
         super().__init__(reason)
         self.reason = reason
+
+
+def fatal(reason: str) -> GiveUp:
+    """Returns the library's own GiveUp. Unlike that of a user, it never causes a rollback."""
+    error = GiveUp(reason)
+    error._is_of_library = True
+    return error
 
 
 class JobCancelled(BaseException):

@@ -79,11 +79,13 @@ class JobFailedError(FastQueueError):
     """A job has ended without a result. `state` is "dead", "cancelled" or "expired", and `reason` is its last error.
 
     `replaced_by` is the ID of the newer job if `if_exists` has cancelled this one.
+    If the job has `rolled_back`, `reason` is that of the stop, or the failure.
     """
 
     state: str
     reason: str
     replaced_by: str | None = None
+    rolled_back: bool = False
 
 
 class WaitTimeoutError(FastQueueError, TimeoutError):

@@ -10,18 +10,19 @@ from typing import Any, Generic, Literal, NoReturn, TypeVar, TypeVarTuple, Unpac
 
 from . import _clock as time
 from . import _tracing
-from ._endings import ChildFailed, GiveUp, JobCancelled
+from ._endings import ChildFailed, JobCancelled, fatal
 from ._engine._run_clock import RunClock
-from ._errors import InvalidError, invalid
+from ._errors import InvalidError, invalid, too_old
 from ._message import Message, SendOptions, entry, seconds
 from ._operations import QueueCalls, Timeout, checked_name
 from ._outcome import Outcome
 from ._sends import Sends
 from ._sets import note_follow_up
 from ._status import SetCounts
-from ._step import StepOptions
+from ._step import OnRollback, StepOptions
 from ._steps import _waits
 from ._steps._flow import Flow
+from ._steps._rollback import RollbackOptions
 from ._steps._step_host import StepHost
 from ._steps._step_run import Step, start_async
 from ._steps._step_timeout import StepTimeout
@@ -58,6 +59,7 @@ class Job(Generic[In]):
         "_interrupt",
         "_is_abandoned",
         "_is_final",
+        "_is_stopped",
         "_link",
         "_message",
         "_payloads",
@@ -85,6 +87,7 @@ class Job(Generic[In]):
         self._interrupt: Callable[[], object] | None = None
         self._is_abandoned = False  # it has hung, so its attempt has ended without it
         self._is_final = False  # if it hangs, it is dead, even with attempts left
+        self._is_stopped = False  # a node has told the worker that a rollback waits for this run
         self._progress: str | None = None
         self._sends: Sends | None = None  # outside steps
         self._run_clock: RunClock | None = None
@@ -98,6 +101,16 @@ class Job(Generic[In]):
     @property
     def id(self) -> str:
         return str(self._message["MessageId"])
+
+    @property
+    def turn_id(self) -> str:
+        """Names this piece of work, as for an idempotency key. It is `id` until `restart` changes it, and outlasts retries."""
+        if "Workflow" in self._message and "Rollbacks" not in self._message:  # level 4 hides its restarts
+            if self._steps().current_step():  # a delay would repeat the step every minute
+                raise too_old("job.turn_id")
+            self._steps().await_upgrade("job.turn_id")
+        restarts = self._message.get("Restarts")
+        return f"{self.id}-{restarts}" if restarts else self.id
 
     @property
     def attributes(self) -> dict[str, str]:
@@ -221,7 +234,7 @@ class Job(Generic[In]):
             _tracing.inject([fields])
             self._add_follow_up(step, fields, codec, options)
         except InvalidError as error:  # unless the handler catches it, a retry would only repeat its work
-            raise error from GiveUp(f"follow_up_rejected: {error}")
+            raise error from fatal(f"follow_up_rejected: {error}")
 
     @overload
     def step(
@@ -231,6 +244,8 @@ class Job(Generic[In]):
         *args: *Arguments,
         attempts: int | None = None,
         timeout: Timeout = None,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         result: type[Value],
     ) -> Value: ...
     @overload
@@ -241,6 +256,8 @@ class Job(Generic[In]):
         *args: *Arguments,
         attempts: int | None = None,
         timeout: Timeout = None,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         result: object = None,
     ) -> Any: ...
     def step(self, name: str, function: Callable[[*Arguments], object], *args: *Arguments, **options: Unpack[StepOptions]) -> Any:
@@ -256,6 +273,8 @@ class Job(Generic[In]):
         `timeout` limits each try. It makes job.check and job.sleep raise inside this step, and cancels
         an async function. The try fails only when the function has raised, and a late value is saved.
 
+        `on_rollback=(refund, key)` is a job that undoes the step if this job rolls back before the step with `commit=True`.
+
         The value is JSON of up to 256 KiB, or the job is dead. `result` is its type. Without it, a dataclass returns as a dict.
         These StepOptions are the only keywords. Give the function its own with functools.partial or a lambda.
         """
@@ -269,6 +288,8 @@ class Job(Generic[In]):
         *args: *Arguments,
         attempts: int | None = None,
         timeout: Timeout = None,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         result: type[Value],
     ) -> Coroutine[Any, Any, Value]: ...
     @overload
@@ -279,6 +300,8 @@ class Job(Generic[In]):
         *args: *Arguments,
         attempts: int | None = None,
         timeout: Timeout = None,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         result: object = None,
     ) -> Coroutine[Any, Any, Any]: ...
     def step_async(
@@ -348,6 +371,8 @@ class Job(Generic[In]):
         *,
         timeout: Timeout = None,
         stoppable: bool = True,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         **options: Unpack[SendOptions],
     ) -> Value:
         """Sends a child job, and returns its result or raises ChildFailed. Until then, it waits like `wait`, and takes no await.
@@ -358,8 +383,11 @@ class Job(Generic[In]):
 
         After `timeout` seconds, the child is stopped or cancelled. When it has ended, the reason of
         ChildFailed is "timeout", unless it has succeeded. By default, there is no limit. `stoppable` is as for `wait`.
+        `on_rollback` and `commit` are as in StepOptions. If the child of a commit fails, this job is dead.
         """
-        result: Value = self.call_many(name, queue, [data], timeout=timeout, stoppable=stoppable, **options)[0]
+        result: Value = self.call_many(
+            name, queue, [data], timeout=timeout, stoppable=stoppable, on_rollback=on_rollback, commit=commit, **options
+        )[0]
         return result
 
     @overload
@@ -372,6 +400,8 @@ class Job(Generic[In]):
         return_errors: Literal[False] = False,
         timeout: Timeout = None,
         stoppable: bool = True,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         **options: Unpack[SendOptions],
     ) -> list[Value]: ...
     @overload
@@ -384,6 +414,8 @@ class Job(Generic[In]):
         return_errors: bool,
         timeout: Timeout = None,
         stoppable: bool = True,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         **options: Unpack[SendOptions],
     ) -> list[Value | ChildFailed]: ...
     def call_many(
@@ -395,15 +427,17 @@ class Job(Generic[In]):
         return_errors: bool = False,
         timeout: Timeout = None,
         stoppable: bool = True,
+        on_rollback: OnRollback | None = None,
+        commit: bool = False,
         **options: Unpack[SendOptions],
     ) -> list[Any]:
         """Like `call`, for up to 500 children with the same SendOptions. It waits for all, and returns their results in order.
 
         By default, it raises the first ChildFailed. With `return_errors`, those stand in the list instead.
         Every run reads the items, and must give the same ones in the same order. If they can change, save the list in a step.
-        `timeout` and `stoppable` apply to the whole call.
+        `timeout`, `stoppable`, `on_rollback` and `commit` apply to the whole call.
         """
-        results = _waits.call(self._steps(), name, queue, items, options, timeout, stoppable)
+        results = _waits.call(self._steps(), name, queue, items, options, timeout, stoppable, RollbackOptions(on_rollback, commit))
         for one in () if return_errors else results:
             if isinstance(one, ChildFailed):
                 raise one

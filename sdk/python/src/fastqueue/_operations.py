@@ -256,6 +256,13 @@ def _batch_error(first: FastQueueError, jobs: list[Any], total: int) -> BatchErr
     return error
 
 
+def _names(option: str, noun: str, given: str | Sequence[str]) -> list[str]:
+    names = [given] if isinstance(given, str) else given
+    if not isinstance(names, Sequence) or not all(isinstance(name, str) for name in names):
+        raise invalid(f"{option} must be the name of a {noun}, or a list of them, but is {given!r:.200}.")
+    return list(names)
+
+
 def deleted(call: Call[Any], missing: str) -> Call[bool]:
     """Reports whether there was something to delete."""
     try:
@@ -371,7 +378,11 @@ class JobCalls(SavedAsId, Generic[Out]):
             detail = f"Job {self.id} is {status.state}" + (f": {reason}" if status.state == "dead" else ".")
             if status.replaced_by:
                 detail = f"Job {self.id} was replaced by the newer job {status.replaced_by}. Wait for queue.job(error.replaced_by)."
+            if status.rolled_back:
+                reason = status.stop.reason if status.stop else reason
+                detail += f" It was rolled back: {reason or 'it was stopped'}"
             error = JobFailedError(detail, code="job_failed")
+            error.rolled_back = status.rolled_back
             error.state, error.reason, error.replaced_by = status.state, reason, status.replaced_by
             raise error
         result: Any = self._queue._results.decode(peeked["Result"]) if peeked.get("Result") else self._queue._results.missing()
@@ -388,7 +399,7 @@ class JobCalls(SavedAsId, Generic[Out]):
             raise invalid(_NOT_STORED)
         utf8_size(text := "" if value is None else Codec("value").encode(value), "value")
         try:
-            yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text}, key)
+            response = yield from self._signal_requests({"Action": "SignalMessage", "Name": name, "Value": text}, key)
         except FastQueueError as error:
             if error.code == "message_not_found":
                 error.detail += " A signal needs a job that was sent, and has not finished."
@@ -396,36 +407,41 @@ class JobCalls(SavedAsId, Generic[Out]):
             elif error.code in ("invalid", "upgrade_unfinished"):  # nodes of 0.3 do not know the action
                 yield from require_level(self._queue._api, 3, "signals")
             raise
+        log_node_warnings(response, self._queue.name, response["MessageId"])
 
-    def _signal_requests(self, fields: dict[str, str], idempotency_key: str | None) -> Call[None]:
+    def _signal_requests(self, fields: dict[str, str], idempotency_key: str | None) -> Call[Any]:
         """A duplicate send can return the job of another caller, for which the right send is enough only with its key."""
         path = f"/v1/queue/{self._queue.name}"
         request = partial(self._queue._api.request, "POST", path, effect="keyed", idempotency_key=idempotency_key, expect="MessageId")
         if self.id:
             try:
-                yield from request(fields | {"MessageId": self.id})
-                return
+                return (yield from request(fields | {"MessageId": self.id}))
             except AuthError as error:
                 can_use_key = self._is_app_key or (self.duplicate and self._key["MessageDeduplicationId"])
                 if error.code != "forbidden" or not can_use_key:
                     raise
-        yield from request(fields | {name: value for name, value in self._key.items() if name != "Ended"})
+        return (yield from request(fields | {name: value for name, value in self._key.items() if name != "Ended"}))
 
-    def _retry(self, redo: str | Sequence[str]) -> Call[None]:
+    def _level_5_fields(self, **options: object) -> Call[dict[str, Any]]:
+        """Returns the fields for the options that are set. An older node might ignore them."""
+        given = {name: value for name, value in options.items() if value}
+        if given:
+            yield from require_level(self._queue._api, 5, " and ".join(given))
+        return {name.title().replace("_", ""): value for name, value in given.items()}
+
+    def _retry(self, redo: str | Sequence[str], redo_calls: str | Sequence[str], keep_signals: bool) -> Call[None]:
         """The request is never repeated, because the job may be running again by then."""
-        names = [redo] if isinstance(redo, str) else redo
-        if not isinstance(names, Sequence) or not all(isinstance(name, str) for name in names):
-            raise invalid(f"redo must be the name of a step or call, or a list of them, but is {redo!r:.200}.")
-        if names:
+        fields = yield from self._level_5_fields(redo_calls=_names("redo_calls", "call", redo_calls), keep_signals=keep_signals)
+        if names := _names("redo", "step or call", redo):
             yield from require_level(self._queue._api, 4, "redo")
-            yield from self._request("ReturnMessage", "once", Redo=list(names))
-        else:
-            yield from self._request("ReturnMessage", "once")
+            fields["Redo"] = names
+        yield from self._request("ReturnMessage", "once", **fields)
 
-    def _stop(self, reason: str) -> Call[bool]:
+    def _stop(self, reason: str, force: bool) -> Call[bool]:
         if not isinstance(reason, str) or utf8_size(reason, "reason") > 256:
             raise invalid(f"The reason must be a str of at most 256 bytes, but is {reason!r:.300}.")
-        request = partial(self._request, "StopMessage", "keyed", Reason=reason)
+        fields = yield from self._level_5_fields(force=force)
+        request = partial(self._request, "StopMessage", "keyed", Reason=reason, **fields)
         try:
             requests = self._by_id_or_key("stop", request(), request(by_key=True))
             return (yield from deleted(requests, "message_not_found"))
@@ -434,17 +450,18 @@ class JobCalls(SavedAsId, Generic[Out]):
                 yield from require_level(self._queue._api, 4, "stop")
             raise
 
-    def _cancel(self) -> Call[bool]:
-        return deleted(self._cancel_requests(), "message_not_found")
+    def _cancel(self, force: bool, keep_signals: bool) -> Call[bool]:
+        fields = yield from self._level_5_fields(force=force, keep_signals=keep_signals)
+        return (yield from deleted(self._cancel_requests(fields), "message_not_found"))
 
-    def _cancel_requests(self) -> Call[None]:
+    def _cancel_requests(self, fields: dict[str, Any]) -> Call[None]:
         """A delete by key is never repeated, because the key can name a newer job by then."""
         if "Ended" in self._key:  # an older cluster rejects it in a peek, but ignores it in a delete
             named = (yield from self._request("PeekMessage", "none", by_key=True))["Messages"][0]["MessageId"]
-            yield from self._request("DeleteMessage", "once", by_key=self.id in ("", named))
+            yield from self._request("DeleteMessage", "once", by_key=self.id in ("", named), **fields)
             return
         delete = partial(self._request, "DeleteMessage")
-        yield from self._by_id_or_key("cancel", delete("repeatable"), delete("once", by_key=True))
+        yield from self._by_id_or_key("cancel", delete("repeatable", **fields), delete("once", by_key=True, **fields))
 
     def _by_id_or_key(self, verb: str, by_id: Call[Any], by_key: Call[Any]) -> Call[None]:
         """The right send is enough only for a key. A key can name a newer job, so it is checked first."""

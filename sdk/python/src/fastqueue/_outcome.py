@@ -5,7 +5,7 @@ import math
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ._awaiting import explain_surplus_await
-from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter
+from ._endings import DRAINED, LEASE_LOST, TIME_LIMIT, GiveUp, RetryAfter, fatal
 from ._errors import InvalidError
 from ._net._calls import log
 from ._reason import MAX_REASON_BYTES, decision_of, describe
@@ -42,7 +42,7 @@ class Failed(Exception):
 
 DELETE = Outcome("DeleteMessage")
 UNUSED = Outcome("ReturnMessage")  # the attempt does not count
-_STOPPED = Outcome("ReturnMessage", ',"Stopped":true')
+STOPPED = Outcome("ReturnMessage", ',"Stopped":true')
 
 
 def not_begun(job: "Job[Any]", fields: str = "") -> Outcome:
@@ -77,9 +77,9 @@ def _result_text(value: object, results: Codec) -> str:
         text = results.encode(value)
         size = utf8_size(text, "result")
     except InvalidError as error:
-        raise GiveUp(f"invalid_result: {error}") from None
+        raise fatal(f"invalid_result: {error}") from None
     if size > _MAX_RESULT_BYTES:
-        raise GiveUp(f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}")
+        raise fatal(f"result too large: it has {size} bytes, and the limit is {_MAX_RESULT_BYTES}")
     return text
 
 
@@ -107,17 +107,21 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     """Logs why a job has failed. Returns None if the worker no longer has its message."""
     if job._cause == LEASE_LOST:
         return None
-    if job._flow and (name := job._flow.uncaught(error)):
-        log.error("Job %s in %s is dead, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
-        return failure(describe(error), Dead=True, FailedStep=name)
+    flow = job._steps() if "Rollbacks" in job._message and "Steps" in job._message else job._flow
+    fate, death = "is dead", {"Dead": True}
+    if flow and flow.asks_for_rollback(error):
+        fate, death["RollBack"] = fate if flow.rollback.commit else "rolls back", True
+    if flow and (name := flow.uncaught(error)):
+        log.error(f"Job %s in %s {fate}, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
+        return failure(describe(error), **death, FailedStep=name)
     if job._flow and job._flow.is_uncaught_stop(error):
         log.info("Job %s in %s is cancelled, because it was stopped", job.id, job.queue)
-        return _STOPPED
+        return STOPPED
     explain_surplus_await(error, job)
     decision = decision_of(error)
     if decision and decision.delay is None:
-        log.error("Job %s in %s is dead: %s", job.id, job.queue, decision.reason)
-        return failure(describe(decision.reason), Dead=True, **(job._flow.voided_by_retry(error) if job._flow else {}))
+        log.error(f"Job %s in %s {fate}: %s", job.id, job.queue, decision.reason)
+        return failure(describe(decision.reason), **death, **(job._flow.voided_by_retry(error) if job._flow else {}))
     if job._cause == DRAINED:
         log.warning("Job %s in %s returns to its queue, because the worker is stopping", job.id, job.queue)
         return UNUSED

@@ -71,6 +71,15 @@ def decision_of(error: BaseException) -> Decision | None:
     return Decision(max(delays), reason) if delays else None
 
 
+def user_gives_up(error: BaseException) -> bool:
+    """Reports whether an error, or each one of a group, is a GiveUp that the library has not raised."""
+    for *_, last in chains(error, lambda one: _own_decision(one) is not None):
+        own = _own_decision(last)
+        if not own or own.delay is not None or getattr(last, "_is_of_library", False):
+            return False
+    return True
+
+
 def _text(error: BaseException) -> str:
     try:
         return str(error)

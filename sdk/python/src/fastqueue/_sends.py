@@ -30,3 +30,8 @@ class Sends:
 def queues_of(fields: dict[str, Any]) -> str:
     """Returns Outcome.follow_ups for the fields of a write."""
     return " ".join(one["Queue"] for one in fields.get("Send", ()))
+
+
+def targets_of(fields: dict[str, Any]) -> str:
+    """Returns Outcome.follow_ups for a Wait or a Try: the queues of its children and its compensation."""
+    return " ".join(one["Queue"] for one in (fields, fields.get("OnRollback", {})) if "Queue" in one)

@@ -27,9 +27,10 @@ class StepEntry:
 
     `saved_in` tells the entries of a workflow from those of its dead-letter handler.
     `sent` counts the jobs that a step has sent. The value of a "stop" is its reason.
+    `job_id` is the ID of a child, or of a compensation that was sent.
     """
 
-    kind: Literal["step", "sleep", "signal", "timeout", "call", "child", "stop"]
+    kind: Literal["step", "sleep", "signal", "timeout", "call", "child", "stop", "compensation", "commit"]
     name: str
     time: datetime
     value: Any
@@ -41,7 +42,7 @@ class StepEntry:
     by: str | None
     """The worker, or the sender of a signal."""
     queue: str | None
-    """The queue of the children of a call."""
+    """The queue of the children of a call, or of a compensation."""
     children: list[str]
     """The IDs of the children of a call, one for each item."""
     index: int | None
@@ -50,6 +51,7 @@ class StepEntry:
     """The queue in which the entry was saved, or None if the job has never moved."""
     sent: int = 0
     """It is also 1 for a signal that has come from a send with if_exists="signal"."""
+    job_id: str | None = None
 
     @classmethod
     def _of(cls, shown: Mapping[str, Any]) -> Self:
@@ -66,6 +68,7 @@ class StepEntry:
             index=shown.get("Index"),
             saved_in=shown.get("SavedIn"),
             sent=shown.get("Sent", 0),
+            job_id=shown.get("MessageId"),
         )
 
 
@@ -117,6 +120,7 @@ class JobStatus:
 
     `steps`, `waiting` and `parent` are empty unless it has steps, or is a child job. Only a copy from a topic has a `topic`.
     `stop` and `restarts` show the calls of `handle.stop` and `job.restart`.
+    `rollback` is None unless the job has used on_rollback or commit.
     """
 
     id: str
@@ -141,6 +145,12 @@ class JobStatus:
     """The topic from which the job is a copy."""
     stop: StopRequest | None = None
     restarts: int = 0
+    rollback: Literal["held", "committing", "committed", "rolled_back"] | None = None
+
+    @property
+    def rolled_back(self) -> bool:
+        """True if the job is cancelled, and its compensations were sent. `stop.reason` says why."""
+        return self.rollback == "rolled_back"
 
     @property
     def reason(self) -> str | None:
@@ -170,6 +180,7 @@ class JobStatus:
             topic=peeked.get("Topic"),
             stop=StopRequest._of(peeked["Stop"]) if "Stop" in peeked else None,
             restarts=peeked.get("Restarts", 0),
+            rollback=peeked.get("Rollback", {}).get("State"),
         )
 
 
@@ -177,7 +188,7 @@ class JobStatus:
 class FoundJob(JobStatus, Generic[Out]):
     """A job from `client.find` or `set.jobs`, as it was at that moment.
 
-    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop` and `restarts` are as in JobStatus.
+    `waits_for`, `replaced_by`, `waiting`, `parent`, `topic`, `stop`, `restarts` and `rollback` are as in JobStatus.
     For its `steps`, call `status` of its handle.
     """
 

@@ -1,7 +1,11 @@
 """The options of a step."""
 
 from datetime import timedelta
-from typing import TypedDict
+from typing import Any, TypeAlias, TypedDict
+
+from ._operations import QueueCalls
+
+OnRollback: TypeAlias = tuple[QueueCalls[Any, Any] | str, Any]
 
 
 class StepOptions(TypedDict, total=False):
@@ -16,3 +20,9 @@ class StepOptions(TypedDict, total=False):
     is killed if the function still runs two seconds later. Default: none."""
     result: object
     """The type of the value. One that does not fit makes the job dead. Default: any JSON, so a dataclass returns as a dict."""
+    on_rollback: OnRollback | None
+    """A declared job or a queue, and a payload or Message. The cluster saves this compensation before
+    the first try, and sends it after a stop or an uncaught failure. The job then needs a commit. Default: none."""
+    commit: bool
+    """Marks the step that cannot be undone: from its first try, nothing rolls back. Raise GiveUp in it only
+    if no try has had an effect. Any other last failure makes the job dead. Default: False."""

@@ -8,15 +8,18 @@ from typing import Any, TypedDict, Unpack
 
 from . import _clock as time
 from ._awaiting import explain_surplus_await
+from ._endings import fatal
 from ._engine._handler import Handler, Handling, Middleware, Wait, checked_middleware, handling_for
 from ._engine._runners import waiting_in
 from ._errors import invalid
 from ._job import Job
 from ._message import SendOptions, entry
 from ._operations import In, Out, QueueCalls
+from ._reason import decision_of
 from ._settings import check_names
 from ._status import StepEntry
 from ._steps._flow import invalid_step
+from ._steps._rollback import RollbackOptions, payloads_of
 from ._steps._step_run import Step
 from ._test_steps import Rehearsal, Signals
 from ._threads import to_thread
@@ -58,6 +61,8 @@ class RunOptions(TypedDict, total=False):
     Default: none, so a call is an error."""
     stop_at: str
     """The name of the wait or call before which the job is stopped, or "restart". Default: none."""
+    stop_before: str
+    """The name of the step before which the job is stopped. Default: none."""
     stop_reason: str
     """The reason of that stop. Default: empty."""
     max_restarts: int
@@ -80,6 +85,7 @@ class Run:
     After an error, `follow_ups` has only the jobs that saved steps and restarts have sent, as in a worker.
     `restarts` has the payload of each restart, and `steps` the entries of the steps, waits and calls since
     the last one. `children` has the jobs that its calls have sent, without their options.
+    `compensations` has the jobs of on_rollback: sent if the job has `rolled_back`, and otherwise still held.
     """
 
     result: Any = None
@@ -89,6 +95,8 @@ class Run:
     steps: list[StepEntry] = field(default_factory=list)
     children: list[FollowUp] = field(default_factory=list)
     restarts: list[Any] = field(default_factory=list)
+    rolled_back: bool = False
+    compensations: list[FollowUp] = field(default_factory=list)
 
 
 class _TestJob(Job[Any]):
@@ -139,6 +147,7 @@ def _message(body: str, options: RunOptions) -> dict[str, Any]:
     return {
         "MessageId": "00000000-0000-0000-0000-000000000001",
         "Body": body,
+        "Rollbacks": True,
         "Uncounted": bool(errors) or "attempt" in options,
         "Topic": options.get("topic"),
         "Attributes": entry(body, {"attributes": options.get("attributes")}).get("MessageAttributes"),
@@ -166,9 +175,12 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
         options.get("signals", ()),
         options.get("children", {}),
         options.get("stop_at"),
+        options.get("stop_before"),
         options.get("stop_reason", ""),
+        allows_rollbacks=not options.get("died_in") and (message["Workflow"] or not (queue and queue._is_of_app)),
     )
     max_restarts = count("max_restarts", options.get("max_restarts", 100))
+    reached: dict[str, RollbackOptions] = {}
     while True:
         known = len(host.entries)
         delivered = {**message, "Steps": list(host.entries), "Tries": list(host.tries.values())}
@@ -176,21 +188,39 @@ def _run(handler: Handler[In, Out], data: object, options: RunOptions, wait: Wai
         try:
             fields = job.play(handling, wait)
             host.end_run(counts_tries="Wait" in fields and not message["Uncounted"])
+            if host.stop and ("Stopped" in fields or host.must_roll_back()):
+                raise host.stop
             if job._flow and "Wait" in fields:
                 _end_wait(fields, job._flow.codecs, run, host)
             elif "Restart" in fields:
                 message |= _restart(fields["Restart"], job, host, max_restarts)
             elif len(host.entries) == known:
+                host.rollback.check_committed()
                 run.result = results.decode(fields["Result"]) if fields.get("Result") else results.missing()
                 run.follow_ups += job.follow_ups
                 break
         except Exception as error:
             explain_surplus_await(error, job)
-            run.error = error
+            _end_with(error, job, host)
             break
+        finally:
+            reached |= job._steps().rollback.options
         message["SystemAttributes"]["ApproximateReceiveCount"] = "1"
     run.steps = [StepEntry._of(one) for one in host.entries]
+    for name, held in host.rollback.held.items():
+        target, _ = reached[name].on_rollback or (None, None)
+        run.compensations.append(FollowUp(held["Queue"], payloads_of(target).decode(held["MessageBody"]), {}))
     return run
+
+
+def _end_with(error: Exception, job: _TestJob, host: Rehearsal) -> None:
+    run, flow, decision = job.run, job._steps(), decision_of(error)
+    run.error = error
+    run.rolled_back = host.must_roll_back() or (host.rollback.is_possible() and flow.asks_for_rollback(error))
+    is_last_failure = job.last_attempt and (not decision or decision.is_failure)
+    is_dead = is_last_failure or flow.uncaught(error) or (decision and decision.delay is None)
+    if is_dead and host.rollback.is_committing:
+        run.error = fatal(f"commit_unknown: {error}")
 
 
 def _restart(restart: Mapping[str, Any], job: _TestJob, host: Rehearsal, limit: int) -> dict[str, Any]:
@@ -203,13 +233,13 @@ def _restart(restart: Mapping[str, Any], job: _TestJob, host: Rehearsal, limit: 
         raise invalid(f"The job restarts more than {limit} times. End its loop with stop_at, or raise max_restarts.")
     job.run.restarts.append(job._payloads.decode(restart["MessageBody"]))
     job.run.follow_ups += job.follow_ups[: len(restart.get("Send", ()))]
-    return {"Body": restart["MessageBody"], "Failures": [], "Uncounted": False}
+    return {"Body": restart["MessageBody"], "Failures": [], "Uncounted": False, "Restarts": len(job.run.restarts)}
 
 
 def _end_wait(fields: Mapping[str, Any], codecs: tuple[Codec, Codec], run: Run, host: Rehearsal) -> None:
     wait = fields["Wait"]
     names = [wait["Name"], *wait.get("OtherNames", ())]
-    if host.stops(wait["Kind"], names, "Stoppable" in wait):
+    if host.stops(wait["Kind"], names, "Stoppable" in wait, wait):
         return
     payloads, results = codecs
     run.children += [FollowUp(wait["Queue"], payloads.decode(one["MessageBody"]), {}) for one in wait.get("Children", ())]

@@ -6,11 +6,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
+from ._endings import ChildFailed, Stopped, fatal
 from ._errors import invalid
 from ._job import Job
 from ._steps._call_items import item_hash
-from ._steps._flow import Entry
-from ._steps._step_host import Saved
+from ._steps._flow import Entry, invalid_step
+from ._steps._step_host import SAVED_BUT_STOPPED, Refusal, Saved
+from ._test_rollback import FakeRollback
 from ._values._codec import Codec
 
 Signals = Mapping[str, Any] | Iterable[tuple[str, Any]]
@@ -33,7 +35,9 @@ class Rehearsal:
         signals: Signals,
         children: Mapping[str, Sequence[Any]],
         stop_at: str | None,
+        stop_before: str | None,
         stop_reason: str,
+        allows_rollbacks: bool,
     ) -> None:
         self.max_attempts: int | None = max_attempts
         self.until_empty = False
@@ -44,7 +48,11 @@ class Rehearsal:
         pairs = signals.items() if isinstance(signals, Mapping) else signals
         self._signals = [(name, "" if value is None else Codec("value").encode(value)) for name, value in pairs]
         self._stop_at = stop_at
+        self._stop_before = stop_before
         self._stop_reason = stop_reason
+        self._allows_rollbacks = allows_rollbacks
+        self.rollback = FakeRollback(self._add)
+        self.stop: Stopped | None = None  # once the job has reached stop_at or stop_before
         self._is_stop_pending = False
         self._has_stop_passed_restart = False
 
@@ -54,26 +62,48 @@ class Rehearsal:
     def is_stopping(self, job: Job[Any]) -> bool:
         flow = job._steps()
         is_alone = len(flow.running) == 1 and not flow.failing  # a stop would make a failing step run twice
-        return is_alone and len(self.entries) > len(job._message["Steps"])
+        if not self.stop and self._stop_before in flow.rollback.options:
+            self._request_stop(self._stop_before)
+        has_saved = any(one["Kind"] == "step" for one in self.entries[len(job._message["Steps"]) :])
+        return (is_alone and has_saved) or self.must_roll_back()
+
+    def must_roll_back(self) -> bool:
+        return bool(self.stop) and self.rollback.is_possible()
+
+    def _request_stop(self, name: str) -> None:
+        self.stop, self._is_stop_pending = Stopped(name, self._stop_reason), True
+
+    def _begin(self, fields: Mapping[str, Any]) -> Refusal | None:
+        return self.rollback.begin(fields, bool(self.stop), self._allows_rollbacks)
 
     def save(self, job: Job[Any], step: str, is_unexpected: bool, done: Saved) -> None:
         fields = json.loads("{" + step + "}")
         if "Try" in fields:
+            if refusal := self._begin(fields["Try"]):
+                done(refusal)
+                return
             self._new_tries[fields["Try"]["Name"]] = fields["Try"]
         else:
             self._add("step", **fields["Step"], Sent=len(fields.get("Send", ())))
+            self.rollback.end(fields["Step"]["Name"], "NoEffect" not in fields["Step"])
             for tries in self.tries, self._new_tries:
                 tries.pop(fields["Step"]["Name"], None)
-        done(None)
+        done(SAVED_BUT_STOPPED if self.must_roll_back() else None)
 
     def end_run(self, *, counts_tries: bool) -> None:
         """A replay that only a test makes must use no try, like a graceful stop."""
         self.tries |= {name: one for name, one in self._new_tries.items() if counts_tries or "Error" in one}
         self._new_tries = {}
 
-    def stops(self, kind: str, names: Sequence[str], is_stoppable: bool) -> bool:
-        """Records the stop if it ends this wait, call or restart."""
-        self._is_stop_pending |= self._stop_at in names
+    def stops(self, kind: str, names: Sequence[str], is_stoppable: bool, wait: Mapping[str, Any] | None = None) -> bool:
+        """Records the stop if it ends this wait, call or restart. Raises it if it ends the job."""
+        if not self.stop and self._stop_at in names:
+            self._request_stop(names[0])
+        refusal = self._begin(wait) if wait else None
+        if refusal and refusal.kind == "invalid":
+            raise invalid_step(f'call "{names[0]}" was rejected: {refusal.detail}')
+        if self.stop and (refusal or self.must_roll_back()):
+            raise self.stop
         if not (self._is_stop_pending and is_stoppable):
             return False
         self._stop_at, self._is_stop_pending = None, False
@@ -84,6 +114,8 @@ class Rehearsal:
         """Returns False if a stop takes the place of the restart."""
         if self.stops("restart", ["restart"], self._has_stop_passed_restart or self._stop_at == "restart"):
             return False
+        self.rollback.check_committed()
+        self.rollback = FakeRollback(self._add)
         self._has_stop_passed_restart = self._is_stop_pending
         self.entries, self.tries = [self.entries[position - 1] for position in unread_signals], {}
         return True
@@ -95,6 +127,10 @@ class Rehearsal:
         elif wait["Kind"] == "call":
             hashes = [item_hash(one["MessageBody"]) for one in wait["Children"]]
             self._end_call(name, wait["Queue"], hashes, has_timeout, results)
+            for end in self.entries[-len(hashes) :] if "Commit" in wait else ():
+                if "Error" in end:
+                    raise fatal(str(ChildFailed(name, end["Index"], end["MessageId"], end["Error"])))
+            self.rollback.end(name, has_effect=True)
         elif signal := next((one for one in self._signals if one[0] in names), None):
             self._signals.remove(signal)
             self._add("signal", Name=signal[0], Value=signal[1])
@@ -117,5 +153,6 @@ class Rehearsal:
             else:
                 self._add("child", Name=name, Index=i, MessageId=ids[i], Value="" if end is None else results.encode(end))
 
-    def _add(self, kind: str, **fields: Any) -> None:
+    def _add(self, kind: str, **fields: Any) -> Entry:
         self.entries.append({"Kind": kind, "Time": datetime.now(UTC).isoformat(), **fields})
+        return self.entries[-1]

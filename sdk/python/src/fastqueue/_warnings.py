@@ -6,7 +6,8 @@ from typing import Any
 from ._net._calls import log
 
 _MAX_REMEMBERED = 10_000
-_FOR_EACH_JOB = ("unread_signals", "failure_stays")
+_FOR_EACH_JOB = ("unread_signals", "failure_stays", "not_committed", "child_not_cleaned_up", "signal_dropped", "sends_dropped")
+_FOR_EACH_STOP = ("stop_ignored", "stop_skips_call", "stop_after_commit", "already_stopped")
 _given: set[Hashable] = set()
 
 
@@ -21,13 +22,15 @@ def warn_once(text: str, topic: Hashable = None) -> None:
 
 
 def log_node_warnings(response: Mapping[str, Any], queue: str, job: str) -> None:
-    """Logs the warnings in the response to a delete or return."""
+    """Logs the warnings in the response to a write."""
     for warning in response.get("Warnings", ()):
         code, detail = warning["Code"], warning["Detail"]
         text = f"Job {job} in {queue}: {code}: {detail}"
         if any(name not in detail for name in warning.get("Names", ())):
             text += f" ({', '.join(warning['Names'])})"
-        if code in _FOR_EACH_JOB:
+        if code == "job_stopped":
+            log.info("%s", text)
+        elif code in _FOR_EACH_JOB + _FOR_EACH_STOP:
             log.warning("%s", text)
         else:
             warn_once(text, (queue, code))

@@ -236,7 +236,7 @@ class Worker:
         for one in self._assignments:
             settings = one.queue._api.settings
             if not (stream := latest.get(settings)) or len(stream.subscribers) == MAX_SUBSCRIBERS:
-                stream = latest[settings] = Stream(settings)
+                stream = latest[settings] = Stream(settings, runs_steps=one.slots is Slots)  # unlike Celery and Django
                 streams.append(stream)
             fail = partial(self._fail, queue=one.queue.name)
             shared = None if one.has_own_slots else share

@@ -9,7 +9,7 @@ from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Generic, Never, NoReturn, get_args, get_origin, get_type_hints
 
-from .._endings import GiveUp
+from .._endings import fatal
 from .._engine._handler import Handling, Middleware, checked_middleware
 from .._errors import InvalidError, invalid
 from .._job import Job
@@ -103,7 +103,7 @@ class AppHandling(Handling):
         try:
             job.data = self._payloads.decode(job._message["Body"])
         except InvalidError as error:  # during a deploy, a newer worker may understand it
-            raise (GiveUp if job.last_attempt else Failed)(f"invalid_payload: {error}") from None
+            raise (fatal if job.last_attempt else Failed)(f"invalid_payload: {error}") from None
         if type(self._payloads) is DeadPayloads:
             job.data = Dead(job.data, *(job.attributes.get(name, "") for name in DEAD_ATTRIBUTES.values()))
         return job

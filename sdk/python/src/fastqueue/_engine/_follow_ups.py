@@ -71,7 +71,7 @@ def after_rejection(delete: Outcome, error: FastQueueError, is_of_app: bool = Fa
     reason = rejection(delete, error)
     is_about_sends = delete.follow_ups and not delete.begins_wait and error.code != "invalid_step"
     if delete.wait and not is_about_sends:
-        to = f" Its children go to {delete.follow_ups}." if delete.follow_ups and delete.begins_wait else ""
+        to = f" Its children go to {delete.follow_ups.split()[0]}." if delete.follow_ups and delete.begins_wait else ""
         reason = f"{'invalid_step' if is_final(error) else error.code}: {delete.wait} was rejected: {error.detail}{to}"
     return failure(reason, Dead=is_final(error))
 
@@ -150,6 +150,8 @@ class WaitingDelete:
             done = "run a step" if self._delete.action == "RenewLease" else "finished"
             done = f"reached {self._delete.wait}" if self._delete.wait else done
             sent = "children" if self._delete.begins_wait else "follow-up jobs"
+            if '"Try":{' in self._delete.fields:
+                done, sent = "reached a step", "compensation"
             sent = sent if self._delete.follow_ups else "result"
             text = f"{done}, and waits for room for its {sent} in {queue}: {why}"
             if not needs_room(error):

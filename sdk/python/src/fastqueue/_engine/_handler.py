@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 
 from .. import _tracing
 from .._awaiting import check_sends, dropped_sends, finished
-from .._endings import GiveUp
+from .._endings import fatal
 from .._errors import InvalidError, invalid
 from .._forks import EndsForks
 from .._job import Job
@@ -70,7 +70,7 @@ class Handling:
         try:
             job.data = self._payloads.decode(job._message["Body"])
         except InvalidError as error:
-            raise GiveUp(f"invalid_payload: {error}") from None
+            raise fatal(f"invalid_payload: {error}") from None
         return job
 
     def run(self, job: Job[Any], wait: Wait) -> Outcome | None:

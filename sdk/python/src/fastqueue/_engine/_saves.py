@@ -13,8 +13,8 @@ from .._errors import FastQueueError
 from .._job import Job
 from .._net._calls import log
 from .._outcome import Outcome
-from .._sends import queues_of
-from .._steps._step_host import Refusal, Saved
+from .._sends import queues_of, targets_of
+from .._steps._step_host import SAVED_BUT_STOPPED, Refusal, Saved
 from ._follow_ups import GONE, WaitingDelete, is_final, lacks_target, needs_room, obstacle, undeployed
 from ._gate import gate
 from ._run_clock import RunClock
@@ -106,12 +106,15 @@ class Saves:
 
     def _written(self, job: Job[Any], step: str, done: Saved, is_repeat: bool, error: FastQueueError | None) -> None:
         if error is None:
-            self._report(done, None)
-        elif "Send" in (fields := json.loads("{" + step + "}")):
+            self._report(done, self._refusal(job, None))
+            return
+        fields = json.loads("{" + step + "}")
+        record = fields.get("Step") or fields["Try"]
+        if queues := queues_of(fields) or targets_of(record):
             progress = json.dumps(job._progress or "")  # replaces the text about missing room
-            save = Outcome("RenewLease", f'{self._renewal},{step},"Progress":{progress}', queues_of(fields))
+            save = Outcome("RenewLease", f'{self._renewal},{step},"Progress":{progress}', queues)
             if needs_room(error) or lacks_target(save, error):
-                self._wait_for_room(job, fields["Step"]["Name"], save, done)
+                self._wait_for_room(job, record["Name"], save, done)
             else:
                 self._report(done, self._refusal(job, error, save))
         elif error.code == "disk_low" and not job._cause:  # the job still runs, so its lease is renewed
@@ -125,7 +128,7 @@ class Saves:
         """The time limit does not count meanwhile, because it would make the step run again."""
 
         def written(error: FastQueueError | None) -> None:
-            self._end_waiting(job, name, self._refusal(job, error, save) if error else None)
+            self._end_waiting(job, name, self._refusal(job, error, save))
 
         waiting = WaitingDelete(job, save, self._visibility, partial(self._send, job), written)
         self._waiting[job, name] = waiting, done
@@ -148,7 +151,11 @@ class Saves:
         self.watch_step(job, name, None)
         self._report(done, refusal)
 
-    def _refusal(self, job: Job[Any], error: FastQueueError, with_sends: Outcome | None = None) -> Refusal:
+    def _refusal(self, job: Job[Any], error: FastQueueError | None, with_sends: Outcome | None = None) -> Refusal | None:
+        if error is None:
+            return SAVED_BUT_STOPPED if job._is_stopped else None
+        if error.code == "job_stopped":
+            return Refusal("job_stopped")
         if with_sends and is_final(error) and error.outcome == "not_applied" and error.code not in (*GONE, "invalid_step"):
             if self.is_of_app and (missing := undeployed(with_sends, error)):
                 return Refusal("failed", missing)

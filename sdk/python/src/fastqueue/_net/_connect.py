@@ -19,7 +19,7 @@ class _Connect(connect):
         return exc  # the key must not go to another address
 
 
-async def open_stream(settings: Settings, address: Address, session: str, authorization: str) -> Connection:
+async def open_stream(settings: Settings, address: Address, session: str, authorization: str, features: str) -> Connection:
     received = bytearray()
 
     class Recording(Connection):
@@ -34,7 +34,7 @@ async def open_stream(settings: Settings, address: Address, session: str, author
         socket = await _Connect(
             f"ws{address.url.removeprefix('http')}/v1/stream?session={session}",
             subprotocols=[Subprotocol("fastqueue.v1")],
-            additional_headers={"Authorization": authorization, "FastQueue-Features": "tries"},
+            additional_headers={"Authorization": authorization, "FastQueue-Features": features},
             ssl=settings.tls if address.is_tls else None,
             open_timeout=None,
             close_timeout=1,

@@ -32,9 +32,10 @@ def discard(attempt: asyncio.Task[Dialed]) -> None:
 
 
 class Dialer:
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, features: str) -> None:
         self.has_response = False  # of a node or a proxy
         self._settings = settings
+        self._features = features
         self._session = os.urandom(16).hex()
         self._node = 0  # the one after that of the latest connection
 
@@ -80,7 +81,7 @@ class Dialer:
         authorization, asked = self._settings.authorization(), Moment()
         try:
             async with asyncio.timeout(self._settings.timeout):
-                socket = await open_stream(self._settings, address, self._session, authorization)
+                socket = await open_stream(self._settings, address, self._session, authorization, self._features)
                 self.has_response = True
                 try:
                     first = json.loads(await socket.recv(decode=False))

@@ -126,11 +126,11 @@ class _Link:
 class Stream:
     """Any thread can call write and wake. Everything else belongs to the event loop that has created the stream."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, runs_steps: bool = False) -> None:
         self.subscribers: list[Subscriber] = []
         self.has_connected = False
         self._settings = settings
-        self._dialer = Dialer(settings)
+        self._dialer = Dialer(settings, "tries, rollbacks" if runs_steps else "tries")
         self._step = math.inf
         self._slack = (0.0, 0.0)  # a longer limit for silence, and until when it applies
         self._authorization = ""  # of the latest connection
@@ -337,6 +337,9 @@ class Stream:
             if (workflow := frame.get("Workflow")) is not None:
                 for message in frame["Messages"]:
                     message["Workflow"] = workflow
+            if frame.get("Rollbacks"):
+                for message in frame["Messages"]:
+                    message["Rollbacks"] = True
             leased = link.clock.leased(link.time, subscription.since)
             if not subscription.subscriber.deliver(frame["Messages"], leased, frame.get("MaxAttempts")):
                 subscription.is_stale = True
@@ -349,6 +352,7 @@ class Stream:
             link.sent.discard(number)
             if write := self._open.get(number):
                 if "Warnings" in result and write.job:
+                    write.job._is_stopped |= any(one["Code"] == "job_stopped" for one in result["Warnings"])
                     log_node_warnings(result, write.job.queue, write.job.id)
                 self._finish(number, write, error)
             elif done := link.beating.pop(number, None):

@@ -11,14 +11,16 @@ from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped
+from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
 from .._errors import InvalidError, too_old
 from .._net._calls import log
-from .._outcome import RESTART, Outcome, failure
-from .._reason import causes, decision_of, describe
+from .._outcome import RESTART, STOPPED, Outcome, failure
+from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
 from .._warnings import warn_once
 from ._replay_order import ReplayOrder
+from ._rollback import Rollback
+from ._step_host import SAVED_BUT_STOPPED, Refusal, Saved
 
 if TYPE_CHECKING:
     from .._job import Job
@@ -41,7 +43,7 @@ inside: ContextVar["Step | None"] = ContextVar("fastqueue_step", default=None)
 
 def invalid_step(reason: str) -> GiveUp:
     """Makes the job dead, because each run would make the same mistake."""
-    return GiveUp(f"invalid_step: {reason}")
+    return fatal(f"invalid_step: {reason}")
 
 
 @lru_cache(256)
@@ -61,6 +63,8 @@ def waker(event: asyncio.Event) -> Callable[[], None]:
 
 
 def _severity(end: End) -> int:
+    if end is STOPPED:  # the job rolls back, whatever else happens
+        return 3
     if isinstance(end, Outcome):
         return -1 if end.wait else 0
     decision = decision_of(end)
@@ -74,6 +78,8 @@ class Flow:
         self.job = job
         self.max_attempts = max_attempts
         self.has_level_4 = "Workflow" in job._message
+        self.has_level_5 = "Rollbacks" in job._message
+        self.rollback = Rollback()
         self.tries: dict[str, Entry] = {one["Name"]: one for one in job._message.get("Tries", ())}
         self.lock = threading.RLock()
         self.named: dict[str, Entry] = {}  # the newest step or call, which can be void
@@ -112,6 +118,9 @@ class Flow:
         if kind in ("step", "call"):
             self.named[name] = entry
         if "Voided" in entry:
+            return
+        if kind in ("compensation", "commit"):
+            self.rollback.note(name, kind == "compensation", kind == "commit")
             return
         if kind == "child":
             self.children[name].append(entry)
@@ -291,6 +300,16 @@ class Flow:
     def reject(self, reason: str) -> NoReturn:
         self.leave(invalid_step(reason))
 
+    def save(self, fields: str, is_unexpected: bool, done: Saved) -> None:
+        """Like StepHost.save, but ends the run if the response reports a stop."""
+
+        def saved(refusal: Refusal | None) -> None:
+            if refusal and refusal.kind == "job_stopped":
+                self.end(STOPPED)
+            done(None if refusal == SAVED_BUT_STOPPED else refusal)
+
+        self.job._host.save(self.job, fields, is_unexpected, saved)
+
     def note_save(self, name: str, is_failure: bool) -> None:
         self.has_saved = True
         self.names.add(name)
@@ -389,6 +408,11 @@ class Flow:
             if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
                 return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None
+
+    def asks_for_rollback(self, error: BaseException) -> bool:
+        if self.ended or not self.rollback.has_compensation:
+            return False
+        return bool(self.uncaught(error)) or user_gives_up(error)
 
     def is_uncaught_stop(self, error: BaseException) -> bool:
         if self.ended or not self.has_raised_stop:

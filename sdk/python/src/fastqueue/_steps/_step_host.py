@@ -8,11 +8,17 @@ if TYPE_CHECKING:
 
 
 class Refusal(NamedTuple):
-    """Why a step was not saved. The kind is "lost", "stopped", "invalid", "rejected" (a send) or "failed"."""
+    """Why a step was not saved. The kind is "lost", "stopped", "invalid", "rejected" (a send) or "failed".
+
+    "stopped" means the worker. With "job_stopped", a rollback waits for the end of the run.
+    """
 
     kind: str
     detail: str = ""
 
+
+SAVED_BUT_STOPPED = Refusal("job_stopped", "saved")
+"""The only one whose write has succeeded."""
 
 Saved = Callable[[Refusal | None], None]
 

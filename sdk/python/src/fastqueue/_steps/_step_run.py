@@ -11,17 +11,18 @@ from typing import Any
 
 from .. import _tracing
 from .._awaiting import check_sends
-from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed
+from .._endings import LEASE_LOST, GiveUp, JobCancelled, RunEnded, StepFailed, fatal
 from .._errors import InvalidError, too_old
 from .._forks import EndsForks
 from .._message import timeout_seconds
 from .._net._calls import log
-from .._outcome import UNUSED, Failed, shortened
-from .._reason import decision_of, describe
+from .._outcome import STOPPED, UNUSED, Failed, shortened
+from .._reason import decision_of, describe, user_gives_up
 from .._sends import Sends
 from .._step import StepOptions
 from .._values._codec import utf8_size
 from ._flow import End, Entry, Flow, inside, invalid_step, waker
+from ._rollback import RollbackOptions, rollback_fields
 from ._step_host import Refusal
 from ._step_timeout import StepTimeout, TimedOut
 from ._tries import Done, TryCounter
@@ -80,8 +81,9 @@ class Step:
             for option in options:
                 if option not in StepOptions.__annotations__:
                     advice = f"Give it to the function with functools.partial(function, {option}=...)"
-                    flow.reject(f'step "{name}" has no option "{option}", only attempts, timeout and result. {advice}')
+                    flow.reject(f'step "{name}" has no option "{option}", only attempts, timeout, result, on_rollback and commit. {advice}')
             self._codec = flow.codec("step", name, options.get("result"))
+            flow.rollback.options[name] = RollbackOptions(options.get("on_rollback"), options.get("commit", False))
             self._is_saved = entry is not None
             self._is_new_failure = False  # the function has used its last try in this run, without GiveUp
             self._entry: Entry = entry or {"Name": name}
@@ -96,12 +98,13 @@ class Step:
                 self.timeout = None if timeout is None else StepTimeout(flow.job, name, timeout_seconds(timeout))
             except InvalidError as error:
                 flow.reject(f'step "{name}" cannot begin: {error}')
+            try_fields = rollback_fields(flow, "step", name)
             flow.check_room("step", name, 1)
             flow.running[self] = task
             flow.count += 1
         self._has_begun = self._has_value = self._is_logged = False
         self._sends: Sends | None = None
-        self._tries = TryCounter(flow, name, attempts) if attempts or name in flow.tries else None
+        self._tries = TryCounter(flow, name, attempts, try_fields) if attempts or try_fields or name in flow.tries else None
         if attempts and 0 < (limit := flow.max_attempts or 0) < attempts and not flow.job._is_test:
             problem = f'step "{name}" has attempts={attempts}, but the queue allows only {limit}'
             flow.warn("attempts", name, f"{problem}. Raise max_attempts of the queue")
@@ -135,6 +138,8 @@ class Step:
         job = self._flow.job
         if self._tries and self._tries.refusal:
             return self._after_refusal(self._tries.refusal)
+        if self._flow.ended is STOPPED:
+            return STOPPED
         if job._cause:
             return JobCancelled(job._cause)
         return UNUSED if job._host.is_stopping(job) else None
@@ -144,7 +149,7 @@ class Step:
         if not self._is_saved:
             end, failure = None, None
             if self._tries:
-                failure = self._earlier_failure(self._tries)
+                end, failure = self._earlier_failure(self._tries)
                 if failure is None and self._tries.must_count():
                     _wait(self._tries.count)
                     end = self._obstacle()
@@ -180,7 +185,7 @@ class Step:
             try:
                 end, failure = None, None
                 if self._tries:
-                    failure = self._earlier_failure(self._tries)
+                    end, failure = self._earlier_failure(self._tries)
                     if failure is None and self._tries.must_count():
                         await _wait_async(self._tries.count)
                         end = self._obstacle()
@@ -247,14 +252,25 @@ class Step:
         else:
             remove()
 
-    def _earlier_failure(self, tries: TryCounter) -> BaseException | None:
+    def _earlier_failure(self, tries: TryCounter) -> tuple[End | None, BaseException | None]:
+        """The counter of a commit holds an error only after GiveUp."""
         if reason := tries.earlier_failure():
-            self._entry["Error"] = shortened(reason)
-            return GiveUp(reason)
+            return self._note_last_failure(reason, has_given_up=bool(tries.error)), GiveUp(reason)
+        return None, None
+
+    def _note_last_failure(self, reason: str, has_given_up: bool) -> End | None:
+        """A commit that may have had an effect makes the job dead, so that no handler undoes anything."""
+        rollback = self._flow.rollback
+        is_committing = rollback.commit == self._name
+        if is_committing and has_given_up:
+            self._entry["NoEffect"] = True
+        elif is_committing or rollback.options[self._name].commit:
+            return fatal(f'step "{self._name}" has failed: {reason}')
+        self._entry["Error"] = shortened(reason)
         return None
 
     def _hold(self, failure: BaseException, done: Done) -> None:
-        self._tries = self._tries or TryCounter(self._flow, self._name, None)
+        self._tries = self._tries or TryCounter(self._flow, self._name, None, {})
         if self._flow.has_level_4 and not self._tries.error:
             self._log(failure)  # a later run has only its text
         self._tries.hold(self._entry["Error"], not decision_of(failure), done)
@@ -329,6 +345,8 @@ class Step:
                 return
             with flow.lock:
                 self._entry["Kind"], self._is_saved = "step", True
+                if "NoEffect" in self._entry:
+                    flow.rollback.commit = None
                 flow.note_save(self._name, failure is not None)
                 done()  # first, so that the next step of this branch begins before a failing step looks again
                 flow.remove(self)
@@ -341,7 +359,7 @@ class Step:
         fields = f'"Step":{json.dumps(self._entry)}'
         if self._sends and failure is None:
             fields += f',"Send":{json.dumps(self._sends.jobs)}'
-        flow.job._host.save(flow.job, fields, is_unexpected, saved)
+        flow.save(fields, is_unexpected, saved)
 
     def _note_value(self, value: object) -> End | None:
         with self._flow.lock:
@@ -373,17 +391,19 @@ class Step:
                 return error
             self._is_new_failure = True
         reason = str(error) if isinstance(error, TimedOut) else error
-        self._entry["Error"] = shortened(describe(decision.reason if decision else reason))
-        return None
+        return self._note_last_failure(describe(decision.reason if decision else reason), user_gives_up(error))
 
     def _after_refusal(self, refusal: Refusal) -> End:
         if refusal.kind == "lost":
             return JobCancelled(LEASE_LOST)
         if refusal.kind == "stopped":
             return UNUSED
+        if refusal.kind == "job_stopped":
+            return STOPPED
         if refusal.kind == "rejected":
             code, _, why = refusal.detail.partition(": ")
-            return GiveUp(f'{code}: a job that step "{self._name}" sends was rejected by {why}')
+            what = f'a job that step "{self._name}" sends' if self._has_begun else f'the compensation of step "{self._name}"'
+            return fatal(f"{code}: {what} was rejected by {why}")
         reason = f'step "{self._name}" was not saved: {refusal.detail}'
         return invalid_step(reason) if refusal.kind == "invalid" else Failed(reason)
 

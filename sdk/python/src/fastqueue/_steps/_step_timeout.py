@@ -7,9 +7,9 @@ from collections.abc import Awaitable
 from typing import TYPE_CHECKING, Any
 
 from .. import _clock as time
-from .._endings import GiveUp, RetryAfter, RunEnded
+from .._endings import GiveUp, RetryAfter, RunEnded, fatal
 from .._outcome import Failed
-from .._reason import decision_of, describe
+from .._reason import decision_of, describe, user_gives_up
 
 if TYPE_CHECKING:
     from .._job import Job
@@ -58,7 +58,7 @@ class StepTimeout:
         if decision.reason is not None:
             reason += f": {describe(decision.reason)}"
         if decision.delay is None:
-            raise GiveUp(reason) from error
+            raise (GiveUp if user_gives_up(error) else fatal)(reason) from error
         raise RetryAfter(decision.delay, reason) from error  # with a reason, it uses the try
 
     async def limit(self, value: Awaitable[Any]) -> Any:

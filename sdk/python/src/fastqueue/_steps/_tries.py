@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 from concurrent.futures import Future
+from typing import Any
 
 from .._endings import TIME_LIMIT
 from ._flow import Flow
@@ -20,9 +21,11 @@ class TryCounter:
     Writes can overtake each other, so each one must be done before the next one begins.
     """
 
-    def __init__(self, flow: Flow, name: str, attempts: int | None) -> None:
+    def __init__(self, flow: Flow, name: str, attempts: int | None, options: dict[str, Any]) -> None:
         stored = flow.tries.get(name, {})
+        self._flow = flow
         self._job = flow.job
+        self._options = options  # OnRollback and Commit, which are written before each try
         self._name = name
         self._attempts = attempts
         self._is_stored = flow.has_level_4
@@ -52,7 +55,7 @@ class TryCounter:
         return None
 
     def must_count(self) -> bool:
-        return self._is_stored and bool(self._attempts)
+        return self._is_stored and bool(self._attempts or self._options)
 
     def is_last(self) -> bool:
         """Reports whether the try that has just failed was the last of the step's attempts."""
@@ -61,9 +64,10 @@ class TryCounter:
         return max(self._count, self._job.attempt if self._uses_job_attempt else 0) >= self._attempts
 
     def count(self, done: Done) -> None:
-        self._count += 1
-        self._is_raised = True
-        self._store(done)
+        if self._attempts:
+            self._count += 1
+            self._is_raised = True
+        self._store(done, **self._options)
 
     def take_back(self, done: Done) -> None:
         """Undoes count, unless the try has left a last failure."""
@@ -88,15 +92,18 @@ class TryCounter:
         else:
             done()
 
-    def _store(self, done: Done, error: str | None = None, is_unexpected: bool = False) -> None:
+    def _store(self, done: Done, error: str | None = None, is_unexpected: bool = False, **options: Any) -> None:
         write = self._write = Future()
 
         def written(refusal: Refusal | None) -> None:
             self.refusal = refusal
             if not refusal:
                 self.error = error
+                self._flow.rollback.note(self._name, "OnRollback" in options, "Commit" in options)
             write.set_result(refusal)
             done()
 
         fields = {"Name": self._name, "Count": self._count, **({"Error": error} if error else {})}
-        self._job._host.save(self._job, f'"Try":{json.dumps(fields)}', is_unexpected, written)
+        if options and not self._attempts:
+            del fields["Count"]
+        self._flow.save(f'"Try":{json.dumps(fields | options)}', is_unexpected, written)

@@ -13,11 +13,13 @@ from .._errors import InvalidError, invalid
 from .._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size, timeout_seconds
 from .._operations import QueueCalls, checked_name
 from .._outcome import RESTART, Outcome, as_fields, closing_fields
-from .._sends import queues_of
+from .._sends import queues_of, targets_of
 from .._sets import note_follow_up
 from .._values._codec import Codec
 from ._call_items import as_messages, item_hash, match_hashes, match_items
 from ._flow import FEWER_CHILDREN, Entry, Flow
+from ._rollback import RollbackOptions, rollback_fields
+from ._step_run import Step
 
 _MAX_CHILDREN = 500
 _MAX_NAMES = 16
@@ -54,7 +56,7 @@ def _begin(
             flow.warn("unsent", name, f"{problem}. {advice}")
         if codecs:
             flow.codecs = codecs
-        flow.leave(Outcome("ReturnMessage", as_fields(fields), wait.get("Queue", ""), wait=f'{noun} "{name}"'))
+        flow.leave(Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'))
 
 
 def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = ()) -> Entry | None:
@@ -145,11 +147,21 @@ def call(
     options: SendOptions,
     timeout: object,
     stoppable: bool,
+    rollback: RollbackOptions,
 ) -> list[Any]:
     """Returns a result or a ChildFailed for each item."""
     payloads, results = (queue._payloads, queue._results) if isinstance(queue, QueueCalls) else (Codec("payload"), Codec("result"))
+    if rollback.commit and flow.named.get(name, {}).get("Kind") != "call":
+        try:
+            items = as_messages(items)
+        except InvalidError as error:
+            flow.reject(f'call "{name}" cannot begin: {error}')
+        if not items:  # the cluster takes no call without children, so an empty step commits
+            Step(flow, name, lambda: None, {"on_rollback": rollback.on_rollback, "commit": rollback.commit}, None).run(())
+            return []
     with flow.lock:  # not for the items: a slow generator would hold up the saves of running steps
         saved = flow.enter("call", name)
+        flow.rollback.options[name] = rollback
         stop = _take(flow, "call", name)
     if stop:
         _raise_stop(flow, stop)
@@ -170,7 +182,7 @@ def call(
         return []
     if deadline and not flow.has_level_4:
         flow.await_upgrade("the timeout of a call")
-    wait: dict[str, Any] = {"Kind": "call", "Name": name, "Queue": to, "Children": children}
+    wait: dict[str, Any] = {"Kind": "call", "Name": name, "Queue": to, "Children": children, **rollback_fields(flow, "call", name)}
     if flow.has_level_4 and not flow.job._host.until_empty:
         wait["Postpone"] = True
     entries = 0 if is_repeated and flow.has_level_4 else 1 + len(children) - len(flow.children[name])

@@ -1,0 +1,54 @@
+"""The cluster's rules for on_rollback and commit, in a test without a node."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ._endings import fatal
+from ._steps._flow import Entry
+from ._steps._step_host import Refusal
+
+
+class FakeRollback:
+    """Lasts until the job restarts. `add` appends a step record, and returns it."""
+
+    def __init__(self, add: Callable[..., Entry]) -> None:
+        self.held: dict[str, Mapping[str, Any]] = {}  # compensations, by their steps and calls
+        self.is_committing = False
+        self._commit: Entry | None = None
+        self._begun: set[str] = set()
+        self._add = add
+
+    def is_possible(self) -> bool:
+        return bool(self.held) and not self._commit
+
+    def begin(self, fields: Mapping[str, Any], is_stopped: bool, is_allowed: bool) -> Refusal | None:
+        """Takes the fields of a try or a call."""
+        name, compensation = fields["Name"], fields.get("OnRollback")
+        if name in self._begun or not (compensation or "Commit" in fields):
+            return None
+        if not is_allowed:
+            return Refusal("invalid", "on_rollback and commit need the setting workflow, and a job that is no dead letter")
+        if self._commit:
+            return Refusal("invalid", f'on_rollback and commit cannot follow the commit "{self._commit["Name"]}"')
+        if is_stopped:
+            return Refusal("job_stopped")
+        self._begun.add(name)
+        if compensation:
+            self.held[name] = compensation
+            self._add("compensation", Name=name, Queue=compensation["Queue"], Value=compensation["MessageBody"])
+        if "Commit" in fields:
+            self._commit, self.is_committing = self._add("commit", Name=name), True
+        return None
+
+    def end(self, name: str, has_effect: bool) -> None:
+        """Learns that a step is saved, or that a call has succeeded."""
+        if self._commit and self._commit["Name"] == name:
+            self.is_committing = False
+            if has_effect:
+                self.held = {}
+            else:
+                self._commit["Voided"], self._commit = self._commit["Time"], None
+
+    def check_committed(self) -> None:
+        if self.held or self.is_committing:
+            raise fatal("not_committed: the job has ended before its commit. Give its last step commit=True")
