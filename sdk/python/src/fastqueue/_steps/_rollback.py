@@ -64,8 +64,8 @@ def _compensation(given: OnRollback) -> dict[str, Any]:
     body = payloads_of(target).encode(data)
     if (size := utf8_size(body, "payload")) > _MAX_PAYLOAD_BYTES:
         raise invalid(f"The payload has {size} bytes, and the limit is {_MAX_PAYLOAD_BYTES}.")
-    if any(options.get(name) for name in ("key", "if_exists", "set")):
-        raise invalid("A compensation takes no key, if_exists or set.")
+    if any(options.get(name) for name in ("at", "key", "if_exists", "set")):
+        raise invalid("A compensation takes no key, if_exists, set or at.")
     if isinstance(target, QueueCalls):
         options = target._options(data, options, is_child=True)
         target = target.name
