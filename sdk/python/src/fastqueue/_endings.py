@@ -1,6 +1,7 @@
 """The exceptions that leave a handler, and the causes for which a job must end."""
 
 from datetime import timedelta
+from typing import Any
 
 from ._message import seconds
 
@@ -87,10 +88,12 @@ class Stopped(Exception):
     """`handle.stop(reason)` has ended the wait, call or restart `name`.
 
     Catch it to undo earlier steps, or the job is cancelled. Later steps and waits work as usual.
+    If a call had sent its children, `results` has a result or a ChildFailed for each item.
     """
 
     def __init__(self, name: str, reason: str) -> None:
         super().__init__(name, reason)
+        self.results: list[Any] = []
         self.name = name
         self.reason = reason
 

@@ -27,7 +27,7 @@ from ._steps._step_host import StepHost
 from ._steps._step_run import Step, start_async
 from ._steps._step_timeout import StepTimeout
 from ._values._codec import Codec
-from ._warnings import warn_once
+from ._warnings import warn_of_signal_options, warn_once
 
 In = TypeVar("In")
 Next = TypeVar("Next")
@@ -228,6 +228,7 @@ class Job(Generic[In]):
                 own = getattr(self, "_payloads", None) if queue == self.queue else None
                 codec = own if own and (isinstance(data, str) or not own.is_text) else Codec("payload")
                 fields = {"Queue": checked_name("queue", queue), **entry(codec.encode(data), options)}
+                warn_of_signal_options(queue, fields)
             else:
                 codec, options = queue._payloads, queue._options(data, options)
                 fields = {"Queue": queue.name, **queue._entry(data, options)}

@@ -33,7 +33,7 @@ from ._queue_setup import api_fields, check_topics, differences
 from ._status import JobStatus
 from ._values._codec import Codec, utf8_size
 from ._values._schema import SavedAsId
-from ._warnings import log_node_warnings, warn_once
+from ._warnings import log_node_warnings, warn_of_signal_options, warn_once
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -88,7 +88,9 @@ class QueueCalls(Generic[In, Out]):
         return given
 
     def _entry(self, data: In, options: SendOptions) -> dict[str, Any]:
-        return entry(self._payloads.encode(data), self._options(data, options))
+        fields = entry(self._payloads.encode(data), self._options(data, options))
+        warn_of_signal_options(self.name, fields)
+        return fields
 
     def _create(self, settings: QueueSettings) -> Call[None]:
         fields = api_fields(settings)

@@ -15,6 +15,7 @@ from ._warnings import warn_once
 
 if TYPE_CHECKING:
     from ._job import Job
+    from ._steps._flow import Flow
 
 _MAX_RESULT_BYTES = 256 << 10
 
@@ -72,6 +73,14 @@ def closing_fields(job: "Job[Any]") -> dict[str, Any]:
     return fields
 
 
+def with_unread_signals(job: "Job[Any]", outcome: Outcome) -> Outcome:
+    """A failure tells the cluster which sends the job has not read, so that a successor can get them."""
+    flow = job._flow
+    if flow and flow.has_level_5 and flow.has_sent_signals and outcome.fields.startswith(',"Error":'):
+        return outcome._replace(fields=outcome.fields + as_fields({"UnreadSignals": flow.unread_signals()}))
+    return outcome
+
+
 def _result_text(value: object, results: Codec) -> str:
     try:
         text = results.encode(value)
@@ -98,6 +107,8 @@ def after_return(job: "Job[Any]", value: object, results: Codec) -> Outcome:
             if not results.can_drop(job):
                 raise
             warn_once(f"Queue {job.queue}: a job is done, but its result is dropped: {error}", (job.queue, "dropped"))
+    if job._flow:
+        job._flow.warn_of_unread_ends()
     if not fields:
         return DELETE
     return Outcome("DeleteMessage", as_fields(fields), queues_of(fields))
@@ -108,13 +119,26 @@ def after_error(job: "Job[Any]", error: BaseException) -> Outcome | None:
     if job._cause == LEASE_LOST:
         return None
     flow = job._steps() if "Rollbacks" in job._message and "Steps" in job._message else job._flow
+    outcome = _failed_outcome(job, flow, error)
+    is_dead = '"Dead":true' in outcome.fields or (job.last_attempt and outcome.fields.startswith(',"Error":'))
+    if flow and job._sends and job._sends.jobs and (is_dead or outcome is STOPPED):
+        problem = "the follow-up jobs of job.send are dropped, because the job was stopped or has failed"
+        flow.warn("dropped", "", f"{problem}. To undo a step, give it on_rollback, or send inside a step")
+    return with_unread_signals(job, outcome)
+
+
+def _failed_outcome(job: "Job[Any]", flow: "Flow | None", error: BaseException) -> Outcome:
     fate, death = "is dead", {"Dead": True}
     if flow and flow.asks_for_rollback(error):
         fate, death["RollBack"] = fate if flow.rollback.commit else "rolls back", True
     if flow and (name := flow.uncaught(error)):
         log.error(f"Job %s in %s {fate}, because it has not caught the failure of %s", job.id, job.queue, name, exc_info=error)
         return failure(describe(error), **death, FailedStep=name)
-    if job._flow and job._flow.is_uncaught_stop(error):
+    if flow and flow.is_uncaught_stop(error):
+        if wait := flow.displaced_wait:  # new code may have put it before the try block of the stopped wait
+            problem = f"{wait.wait} begins despite the stop, because the handler has undone nothing there"
+            flow.warn("displaced", wait.wait, f"{problem}. With on_rollback, a stop does not depend on waits")
+            return wait
         log.info("Job %s in %s is cancelled, because it was stopped", job.id, job.queue)
         return STOPPED
     explain_surplus_await(error, job)

@@ -55,7 +55,7 @@ class RunOptions(TypedDict, total=False):
     """The value of `job.attributes`. Default: none."""
     signals: Signals
     """The values for `job.wait_for` and `job.wait_any` by name, or pairs if a name repeats, oldest first.
-    A wait without one times out. Default: none."""
+    A wait without one, or with TIMED_OUT, times out. Default: none."""
     children: Mapping[str, Sequence[Any]]
     """For the name of each call, a list with a result, an exception or TIMED_OUT for each child.
     Default: none, so a call is an error."""

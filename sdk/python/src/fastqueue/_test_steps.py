@@ -23,7 +23,8 @@ class _ChildEnd(enum.Enum):
 
 
 TIMED_OUT = _ChildEnd.TIMED_OUT
-"""Stands in RunOptions.children for a child that does not end within the timeout of its call."""
+"""Stands in RunOptions.children for a child that does not end within the timeout of its call,
+and in RunOptions.signals for a wait that times out."""
 
 
 class Rehearsal:
@@ -46,7 +47,7 @@ class Rehearsal:
         self._new_tries: dict[str, Entry] = {}  # written by the current run
         self._children = children
         pairs = signals.items() if isinstance(signals, Mapping) else signals
-        self._signals = [(name, "" if value is None else Codec("value").encode(value)) for name, value in pairs]
+        self._signals = [(name, value if value is None or value is TIMED_OUT else Codec("value").encode(value)) for name, value in pairs]
         self._stop_at = stop_at
         self._stop_before = stop_before
         self._stop_reason = stop_reason
@@ -133,7 +134,12 @@ class Rehearsal:
             self.rollback.end(name, has_effect=True)
         elif signal := next((one for one in self._signals if one[0] in names), None):
             self._signals.remove(signal)
-            self._add("signal", Name=signal[0], Value=signal[1])
+            if signal[1] is not TIMED_OUT:
+                self._add("signal", Name=signal[0], Value=signal[1] or "")
+            elif has_timeout:
+                self._add("timeout", Name=name)
+            else:
+                raise invalid(f'The wait "{name}" has no timeout, so its signal cannot be TIMED_OUT.')
         else:
             self._add("timeout", Name=name)
 

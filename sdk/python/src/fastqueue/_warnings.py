@@ -21,6 +21,15 @@ def warn_once(text: str, topic: Hashable = None) -> None:
         log.warning("%s", text)
 
 
+def warn_of_signal_options(queue: str, fields: Mapping[str, Any]) -> None:
+    if fields.get("IfExists") == "signal":
+        cause = f'Queue {queue}: if a send with if_exists="signal" finds a job,'
+        if fields.get("DelaySeconds") or "ReadyAt" in fields:
+            warn_once(f"{cause} it arrives without its delay. Delay another job that makes the send.")
+        if "Set" in fields:
+            warn_once(f"{cause} its set does not count it, and can complete early. Send separate jobs.")
+
+
 def log_node_warnings(response: Mapping[str, Any], queue: str, job: str) -> None:
     """Logs the warnings in the response to a write."""
     for warning in response.get("Warnings", ()):

@@ -14,6 +14,7 @@ from .._message import Message, SendOptions
 from .._net._calls import Api, Call
 from .._operations import In, Out, QueueCalls, Sent, checked_name
 from .._values._codec import Codec
+from .._warnings import warn_once
 from ._options import NEEDS_IF_EXISTS, Key
 from ._setup import Setup
 from ._types import DEAD_ATTRIBUTES, AppHandling, Dead, payload_codec
@@ -65,6 +66,9 @@ class Declared(QueueCalls[In, Out]):
 
     def _options(self, data: In, given: SendOptions, *, is_child: bool = False) -> SendOptions:
         options: Any = dict(given)
+        if is_child and self._given.get("if_exists") == "once":
+            problem = 'if_exists="once" does not apply to a child job or a compensation, which has no key'
+            warn_once(f"Queue {self.name}: {problem}. Make its handler idempotent.")
         for name in ("group",) if is_child else ("key", "group"):
             if name in self._given and options.get(name) is None:
                 try:

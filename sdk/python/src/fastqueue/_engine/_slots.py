@@ -15,7 +15,7 @@ from .._errors import FastQueueError, from_fields
 from .._job import Job
 from .._net._calls import log
 from .._net._stream import Stream, Write
-from .._outcome import RESTART, UNUSED, Outcome, failure, not_begun
+from .._outcome import RESTART, UNUSED, Outcome, failure, not_begun, with_unread_signals
 from ._follow_ups import (
     GONE,
     WaitingDelete,
@@ -289,7 +289,7 @@ class Slots:
                 del self._deleting[lease]
                 self.resume()
             if error and is_rejected:
-                self._settle(lease, after_rejection(outcome, error, self.saves.is_of_app))
+                self._settle(lease, with_unread_signals(lease.job, after_rejection(outcome, error, self.saves.is_of_app)))
                 return
             self.held -= 1
             if lease in self._running:

@@ -26,7 +26,7 @@ def item_hash(body: str) -> str:
     return hashlib.sha256(body.encode()).hexdigest()[:16]
 
 
-def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec) -> list[int] | None:
+def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec, *, is_stopped: bool = False) -> list[int] | None:
     """Like match_hashes. A replay needs no items, so they may be unusable by now."""
     try:
         messages = as_messages(items)
@@ -36,6 +36,8 @@ def match_items(flow: Flow, call: Entry, items: Iterable[Any], payloads: Codec) 
         hashes = [item_hash(payloads.encode(one.data)) for one in messages if "Hashes" in call]
     except Exception:
         hashes = []
+    if is_stopped and sorted(hashes) != sorted(call.get("Hashes", ())):  # changed items must not prevent the clean-up
+        return None
     return match_hashes(flow, call, len(messages), hashes, is_iterator=isinstance(items, Iterator))
 
 

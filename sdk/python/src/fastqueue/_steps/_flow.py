@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 from .._endings import ChildFailed, GiveUp, JobCancelled, RunEnded, SignalTimeout, StepFailed, Stopped, fatal
 from .._errors import InvalidError, too_old
 from .._net._calls import log
-from .._outcome import RESTART, STOPPED, Outcome, failure
+from .._outcome import RESTART, STOPPED, Outcome, failure, with_unread_signals
 from .._reason import causes, decision_of, describe, user_gives_up
 from .._values._codec import Codec
 from .._warnings import warn_once
@@ -87,6 +87,10 @@ class Flow:
         """For each kind and name of a wait, the ends that this run has not taken, with their positions."""
         self.has_sent_signals = False  # from if_exists="signal"
         self.has_raised_stop = False
+        self.stop: tuple[int, Entry] | None = None  # its record, with the position
+        self.displaced_wait: Outcome | None = None
+        """The new wait that has raised the stop of another one, until the handler asks for a step, wait or call."""
+        self.timeout_names: dict[str, str] = {}  # of the records, by the first names of the waits that took them
         self.children: dict[str, list[Entry]] = defaultdict(list)
         self.names: set[str] = set()  # of the entries that are not void
         self.count = 0  # towards max_entries, with the running steps
@@ -131,12 +135,30 @@ class Flow:
         elif kind in ("sleep", "signal", "timeout"):
             self.waits["sleep" if kind == "sleep" else "signal", name].append((position, entry))
         elif kind == "stop":
+            self.stop = position, entry
             self.waits[entry["Ends"], name].append((position, entry))
 
     def unread_signals(self) -> list[int]:
         """Returns the positions of the signals that no wait of this run has taken."""
-        ends = (end for left in self.waits.values() for end in left)
-        return sorted(position for position, entry in ends if entry["Kind"] == "signal")
+        return sorted(position for position, _ in self._unread("signal"))
+
+    def _unread(self, *kinds: str) -> list[tuple[int, Entry]]:
+        with self.lock:
+            return [end for left in self.waits.values() for end in left if end[1]["Kind"] in kinds]
+
+    def unreached(self) -> list[tuple[int, Entry]]:
+        """Returns the steps, calls, sleeps and timeouts of earlier runs that this one has not asked for."""
+        found = self._unread("sleep", "timeout")
+        for position, entry in enumerate(self.job._message["Steps"], 1):
+            if entry["Kind"] in ("step", "call") and "Voided" not in entry and entry["Name"] not in self._used:
+                found.append((position, entry))
+        return found
+
+    def warn_of_unread_ends(self) -> None:
+        for _, end in () if self.job.died_in else self._unread("stop", "timeout"):
+            if end["Kind"] == "timeout" or not self.has_raised_stop:
+                problem = f'it is done, but no wait has read its {end["Kind"]} at "{end["Name"]}"'
+                self.warn("unread end", end["Name"], f'{problem}. Run "python -m fastqueue check" before you change waits')
 
     def current_step(self) -> "Step | None":
         """Returns the step of this run whose function has called this, or has started its task."""
@@ -145,6 +167,7 @@ class Flow:
 
     def enter(self, noun: str, name: str) -> Entry | None:
         """Checks the rules for a step, wait or call. Returns the entry of a step or call that need not run again."""
+        self.displaced_wait = None
         if inside.get() in self.running:
             self.check_outside(f"{noun} {name!r}")
         if self.ended or self._is_closed or self.job._has_returned:
@@ -245,7 +268,8 @@ class Flow:
         try:
             return codec.decode(text) if text else codec.missing()
         except InvalidError as error:
-            end = invalid_step(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}')
+            advice = ". To keep it for corrected code, retry the job with keep_signals=True" if entry["Kind"] == "signal" else ""
+            end = invalid_step(f'the value of {entry["Kind"]} "{entry["Name"]}" does not fit: {error}{advice}')
             with self.lock:
                 if entry["Kind"] == "signal" and not self._misfit and not self._was_further():
                     position = next(i for i, one in enumerate(self.job._message["Steps"], 1) if one is entry)
@@ -284,7 +308,7 @@ class Flow:
         if isinstance(end, Outcome) and not (end.wait and self.running):
             job._decided = end
         elif isinstance(end, GiveUp):
-            job._decided = failure(describe(end.reason), Dead=True, **self.voided_by_retry(end))
+            job._decided = with_unread_signals(job, failure(describe(end.reason), Dead=True, **self.voided_by_retry(end)))
         else:
             job._decided = None
         if job._link:
@@ -300,7 +324,7 @@ class Flow:
     def reject(self, reason: str) -> NoReturn:
         self.leave(invalid_step(reason))
 
-    def save(self, fields: str, is_unexpected: bool, done: Saved) -> None:
+    def write(self, fields: str, is_unexpected: bool, done: Saved) -> None:
         """Like StepHost.save, but ends the run if the response reports a stop."""
 
         def saved(refusal: Refusal | None) -> None:
@@ -405,6 +429,8 @@ class Flow:
         Of steps that have failed together, it names the first, because a retry repeats that one and those after it.
         """
         for one in () if self.ended else causes(error):
+            if isinstance(one, SignalTimeout) and one.name in self.timeout_names:
+                return self.timeout_names[one.name]
             if isinstance(one, StepFailed | SignalTimeout | ChildFailed) and one.name in self.names:
                 return self._retry_from.get(one.name, one.name) if isinstance(one, StepFailed) else one.name
         return None

@@ -359,7 +359,7 @@ class Step:
         fields = f'"Step":{json.dumps(self._entry)}'
         if self._sends and failure is None:
             fields += f',"Send":{json.dumps(self._sends.jobs)}'
-        flow.save(fields, is_unexpected, saved)
+        flow.write(fields, is_unexpected, saved)
 
     def _note_value(self, value: object) -> End | None:
         with self._flow.lock:

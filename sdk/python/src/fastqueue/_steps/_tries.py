@@ -106,4 +106,4 @@ class TryCounter:
         fields = {"Name": self._name, "Count": self._count, **({"Error": error} if error else {})}
         if options and not self._attempts:
             del fields["Count"]
-        self._flow.save(f'"Try":{json.dumps(fields | options)}', is_unexpected, written)
+        self._flow.write(f'"Try":{json.dumps(fields | options)}', is_unexpected, written)

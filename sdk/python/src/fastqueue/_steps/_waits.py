@@ -1,14 +1,14 @@
 """The waits, calls and restarts of a job. Each finds the entries of its end, or ends the run."""
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Any, NoReturn
 
 from .. import _clock as time
 from .. import _tracing
 from .._awaiting import awaited_method
-from .._endings import ChildFailed, SignalTimeout, Stopped
+from .._endings import ChildFailed, SignalTimeout
 from .._errors import InvalidError, invalid
 from .._message import MAX_MESSAGE_BYTES, SendOptions, entry, seconds, size, timeout_seconds
 from .._operations import QueueCalls, checked_name
@@ -20,6 +20,7 @@ from ._call_items import as_messages, item_hash, match_hashes, match_items
 from ._flow import FEWER_CHILDREN, Entry, Flow
 from ._rollback import RollbackOptions, rollback_fields
 from ._step_run import Step
+from ._stops import names_of, raise_stop, raise_unread_stop
 
 _MAX_CHILDREN = 500
 _MAX_NAMES = 16
@@ -50,45 +51,40 @@ def _begin(
     with flow.lock:
         flow.check_open(noun, name)
         flow.check_room(noun, name, entries)
+        beginning = Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"')
+        if stoppable:
+            raise_unread_stop(flow, wait, beginning=beginning)
         if flow.job._sends:
             problem = f'{noun} "{name}" begins, but the follow-up jobs of job.send are sent only when the job is done'
             advice = 'To send one now, do it inside a step: job.step("ask", job.send, queue, data)'
             flow.warn("unsent", name, f"{problem}. {advice}")
         if codecs:
             flow.codecs = codecs
-        flow.leave(Outcome("ReturnMessage", as_fields(fields), targets_of(wait), wait=f'{noun} "{name}"'))
+        flow.leave(beginning)
 
 
-def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = ()) -> Entry | None:
-    """Takes the oldest end of a wait. Timeouts and stops with other names belong to other waits."""
-    left = flow.waits.get((kind, name))
+def _take(flow: Flow, kind: str, name: str, other_names: Sequence[str] = (), stoppable: bool = False) -> Entry | None:
+    """Takes the oldest end of a wait. A timeout or stop needs the same first name, or the same names in any order."""
+    left, names = flow.waits.get((kind, name)), {name, *other_names}
     oldest = left[0] if left else None
     for other in other_names:
-        signals = (end for end in flow.waits.get((kind, other), ()) if end[1]["Kind"] == "signal")
-        if (first := next(signals, None)) and (not oldest or first[0] < oldest[0]):
+        ends = (end for end in flow.waits.get((kind, other), ()) if end[1]["Kind"] == "signal" or names_of(end[1]) == names)
+        if (first := next(ends, None)) and (not oldest or first[0] < oldest[0]):
             oldest = first
     if not oldest:
         return None
+    if stoppable and oldest[1]["Kind"] == "signal":
+        raise_unread_stop(flow, {"Kind": kind, "Name": name, "OtherNames": other_names}, signal_position=oldest[0])
     flow.waits[kind, oldest[1]["Name"]].remove(oldest)
     flow.check_origin("call" if kind == "call" else "wait", oldest[1])
     return oldest[1]
-
-
-def _raise_stop(flow: Flow, stop: Entry) -> NoReturn:
-    """Waits for the running steps first, so the caller must not hold the lock."""
-    if not flow.blocks_a_step():
-        flow.wait_for_steps()
-    if flow.ended:
-        flow.leave()
-    flow.has_raised_stop = True
-    raise Stopped(stop["Name"], stop.get("Value", ""))
 
 
 def wait(flow: Flow, kind: str, name: str, delay: object, stoppable: bool, other_names: Sequence[str] = ()) -> Entry:
     """Returns the entry that has ended a wait of the kind "sleep" or "signal"."""
     with flow.lock:
         flow.enter("wait", name)
-        if not (end := _take(flow, kind, name, other_names)):
+        if not (end := _take(flow, kind, name, other_names, stoppable)):
             try:
                 deadline = {} if delay is None and kind == "signal" else {"DelaySeconds": _whole_seconds(delay)}
             except InvalidError as error:
@@ -96,7 +92,7 @@ def wait(flow: Flow, kind: str, name: str, delay: object, stoppable: bool, other
             fields = {"Kind": kind, "Name": name, **({"OtherNames": other_names} if other_names else {})}
             _begin(flow, "wait", {"Wait": fields, **deadline}, len(deadline), stoppable)
     if end["Kind"] == "stop":
-        _raise_stop(flow, end)
+        raise_stop(flow, name, end)
     return end
 
 
@@ -104,6 +100,7 @@ def wait_for(flow: Flow, names: Sequence[str], timeout: object, result: object, 
     codec = flow.codec("wait", names[0], result)
     end = wait(flow, "signal", names[0], timeout, stoppable, names[1:])
     if end["Kind"] == "timeout":
+        flow.timeout_names[names[0]] = end["Name"]
         raise SignalTimeout(names[0])
     return end["Name"], flow.decode(end, codec)
 
@@ -136,7 +133,7 @@ def restart(flow: Flow, data: object) -> NoReturn:
             except InvalidError as error:
                 flow.reject(f"the job cannot restart: {error}")
             flow.leave(Outcome("ReturnMessage", as_fields({"Restart": fields}), queues_of(fields), wait=RESTART))
-    _raise_stop(flow, stop)
+    raise_stop(flow, "restart", stop)
 
 
 def call(
@@ -164,7 +161,9 @@ def call(
         flow.rollback.options[name] = rollback
         stop = _take(flow, "call", name)
     if stop:
-        _raise_stop(flow, stop)
+        can_match = not isinstance(items, Iterator)  # reading an iterator can have an effect
+        positions = match_items(flow, saved, items, payloads, is_stopped=True) if saved and can_match else None
+        raise_stop(flow, name, stop, _results(flow, name, positions, results, is_stopped=True) if saved else ())
     if saved:
         return _results(flow, name, match_items(flow, saved, items, payloads), results)
     try:
@@ -189,12 +188,19 @@ def call(
     _begin(flow, "call", {"Wait": wait, **deadline}, entries, stoppable, (payloads, results))
 
 
-def _results(flow: Flow, name: str, positions: list[int] | None, codec: Codec) -> list[Any]:
+def _results(flow: Flow, name: str, positions: list[int] | None, codec: Codec, is_stopped: bool = False) -> list[Any]:
+    def result(index: int, end: Entry) -> Any:
+        if end.get("Error"):
+            return ChildFailed(name, index, end["MessageId"], end["Error"])
+        if not is_stopped:
+            return flow.decode(end, codec)
+        try:
+            return codec.decode(end["Value"]) if end.get("Value") else codec.missing()
+        except Exception as error:  # the clean-up must still run
+            return ChildFailed(name, index, end["MessageId"], f"invalid_result: {error}")
+
     ends = {positions[end["Index"]] if positions else end["Index"]: end for end in flow.children[name]}
-    results = [
-        ChildFailed(name, index, end["MessageId"], end["Error"]) if end.get("Error") else flow.decode(end, codec)
-        for index, end in sorted(ends.items())
-    ]
+    results = [result(index, end) for index, end in sorted(ends.items())]
     detail = ""
     for one in results:
         if isinstance(one, ChildFailed) and one.reason == "result_too_large":

@@ -1,0 +1,122 @@
+"""Stops and timeouts that were recorded under other code."""
+
+from contextlib import suppress
+
+import pytest
+from test_step_tries import FakeWorker
+
+from fastqueue import App, SignalTimeout, Stopped, testing
+from fastqueue._steps._call_items import item_hash
+
+
+def record(kind, name, **fields):
+    return {"Kind": kind, "Name": name, **fields}
+
+
+CHARGE, REFUND, SIGNAL = record("step", "charge"), record("step", "refund"), record("signal", "yes")
+STOP = record("stop", "cool off", Ends="sleep")
+STOP_OF_TWO = record("stop", "no", Ends="signal", OtherNames=["yes"])
+TIMEOUT_OF_TWO = record("timeout", "no", OtherNames=["yes"])
+
+
+def replay(handler, *records, **fields):
+    worker = FakeWorker()
+    return worker.run(handler, Steps=list(records), Workflow=True, Rollbacks=True, **fields), worker.events
+
+
+def order(wait, before=lambda job: None):
+    def handle(job):
+        job.step("charge", str)
+        before(job)
+        try:
+            wait(job)
+        except (Stopped, SignalTimeout):
+            job.step("refund", str)
+            raise
+        job.step("ship", str)
+
+    return handle
+
+
+def approval(job, **options):
+    return job.wait_for("yes", 1, **options)
+
+
+@pytest.mark.parametrize("wait", [approval, lambda job: job.wait("pack", 1), lambda job: job.call("pack", "q", 1)])
+@pytest.mark.parametrize("records", [[STOP], [record("call", "old"), record("stop", "old", Ends="call")]])
+def test_new_wait_gets_the_stop(wait, records, warnings):
+    assert replay(order(wait), CHARGE, *records) == ({"Stopped": True}, ["Step refund"])
+    assert warnings("raises Stopped")
+
+
+@pytest.mark.parametrize("records", [[STOP, REFUND, SIGNAL], [STOP_OF_TWO, SIGNAL]])
+def test_late_signal_does_not_ship_a_stopped_order(records):
+    assert replay(order(approval), CHARGE, *records)[0] == {"Stopped": True}
+
+
+def test_stop_stays_at_its_place(warnings):
+    assert "Wait" in replay(order(lambda job: approval(job, stoppable=False)), CHARGE, STOP)[0]
+    assert "Wait" in replay(order(approval), CHARGE, STOP, SystemAttributes={"DeadLetterQueueSource": "q"})[0]
+    assert not warnings()
+    assert "Wait" in replay(order(approval), CHARGE, record("step", "reserve"), STOP)[0]
+    assert warnings("goes on")
+
+
+def test_inserted_wait_does_not_skip_the_refund(warnings):
+    handler = order(lambda job: job.wait("cool off", 1), before=approval)
+    assert replay(handler, CHARGE, STOP)[0]["Wait"]["Name"] == "yes" and warnings("on_rollback")
+    assert replay(handler, CHARGE, STOP, SIGNAL) == ({"Stopped": True}, ["Step refund"])
+    assert replay(handler, CHARGE, STOP_OF_TWO)[0] == replay(approval, STOP)[0] == {"Stopped": True}
+
+
+def test_order_of_names_does_not_matter():
+    fields, events = replay(order(lambda job: job.wait_any(["yes", "no"], 1)), CHARGE, TIMEOUT_OF_TWO)
+    assert (fields["FailedStep"], events) == ("no", ["Step refund"])
+    handler = order(lambda job: job.wait_any(["no", "yes"], 1), before=lambda job: job.wait_any(["yes", "no"], 1))
+    assert replay(handler, CHARGE, SIGNAL, TIMEOUT_OF_TWO)[1] == ["Step refund"]
+
+
+@pytest.mark.parametrize("end", [STOP, TIMEOUT_OF_TWO])
+def test_unread_end_is_reported(end, warnings):
+    assert replay(lambda job: None, end)[0] == {} and warnings(f"no wait has read its {end['Kind']}")
+
+
+@pytest.mark.parametrize("end", [STOP_OF_TWO, TIMEOUT_OF_TWO])
+def test_dropped_follow_up_is_reported(end, warnings):
+    fields, _ = replay(lambda job: (job.send("refunds", 1), job.wait_for("no", 1)), end)
+    assert "Send" not in fields and warnings("job.send are dropped")
+
+
+@pytest.mark.parametrize(("items", "direction"), [([0, 1, 2], 1), ([2, 1, 0], -1), ([9, 0, 1], 1)])
+def test_stopped_call_has_results(items, direction):
+    def trip(job):
+        try:
+            job.call_many("book", App("a").remote("book", int, str), items)
+        except Stopped as stop:
+            seen.extend(getattr(one, "reason", one).partition(":")[0] for one in stop.results)
+
+    seen, ends = [], [{"Value": '"hotel"'}, {"Error": "cancelled"}, {"Value": "7"}]
+    children = [record("child", "book", Index=i, MessageId="1", **end) for i, end in enumerate(ends)]
+    replay(trip, record("call", "book", Hashes=list(map(item_hash, "012"))), *children, record("stop", "book", Ends="call"))
+    assert seen[::direction] == ["hotel", "cancelled", "invalid_result"]
+
+
+def test_answer_comes_after_the_reminder():
+    def review(job):
+        with suppress(SignalTimeout):
+            return approval(job)
+        return ["reminder", approval(job)]
+
+    assert testing.run(review, 1, signals=[("yes", testing.TIMED_OUT), ("yes", "ada")]).result == ["reminder", "ada"]
+
+
+def test_options_without_an_effect_are_reported(warnings):
+    def handle(job):
+        job.send("carts", 1, key="ada", if_exists="signal", delay=900)
+        job.send(cart, 1, set="import")
+        job.call("pay", pay, 1)
+
+    app = App("a")
+    cart, pay = app.remote("cart", key=str, if_exists="signal"), app.remote("pay", key=str, if_exists="once")
+    testing.run(handle, 1, children={"pay": [1]})
+    assert [len(warnings(text)) for text in ("without its delay", "does not count it", '"once" does not apply')] == [1, 1, 1]
