@@ -1,6 +1,7 @@
-"""The commands work, sync and export."""
+"""The commands work, sync, check and export."""
 
 import argparse
+import asyncio
 import importlib
 import json
 import sys
@@ -8,7 +9,9 @@ import traceback
 from contextlib import nullcontext, redirect_stdout
 
 from .._errors import FastQueueError
+from .._work_options import count
 from ._app import App
+from ._check import check, drop_writes
 from ._reload import ReloadedWorker, watch
 from ._setup import Setup
 
@@ -23,7 +26,9 @@ def _arguments() -> argparse.Namespace:
     work.add_argument("--watched", action="store_true", help=argparse.SUPPRESS)
     sync = commands.add_parser("sync", help="make queues and schedules match the code")
     sync.add_argument("--prune", action="store_true", help="pause the schedules and end the subscriptions of removed jobs")
-    for command in work, sync, commands.add_parser("export", help='print a file for "fastqueue apply"'):
+    replay = commands.add_parser("check", help="replay waiting jobs against this code, without running steps")
+    replay.add_argument("--sample", type=int, default=100, metavar="N", help="jobs to check in each queue (default: 100)")
+    for command in work, sync, replay, commands.add_parser("export", help='print a file for "fastqueue apply"'):
         command.add_argument("app", metavar="MODULE:APP", help="where the App is, such as jobs:app")
     return parser.parse_args()
 
@@ -50,12 +55,16 @@ def main() -> None:
         if given.command == "work" and given.reload and not given.watched:
             watch(module)
             return
+        if given.command == "check":
+            drop_writes()
         with redirect_stdout(sys.stderr) if given.command == "export" else nullcontext():
             app = _load(module, name or "app")
         if given.command == "export":
             print(json.dumps(app.export(), indent=2))
         elif given.command == "sync":
             app._api().run(Setup(app, app._api(), print).sync(given.prune))
+        elif given.command == "check":
+            sys.exit(0 if asyncio.run(check(app, count("--sample", given.sample))) else 1)
         elif given.watched:
             ReloadedWorker(app, given.only, given.health_port, {"drain_time": 0}).run()
         else:

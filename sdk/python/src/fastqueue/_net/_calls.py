@@ -10,10 +10,10 @@ import logging
 import math
 import os
 import random
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
+from typing import Any, ClassVar, TypeVar
 
 from .. import _clock as time
 from .._errors import (
@@ -64,6 +64,8 @@ class Shared:
 
 
 class Api:
+    instead_of_write: ClassVar[Callable[["Api", str, Any], Call[Any]] | None] = None  # for the command check
+
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.sealed_sets: set[str] = set()  # that exist_ok has found sealed, until the caller repeats the seal
@@ -106,6 +108,8 @@ class Api:
             body = b"" if fields is None else json.dumps(fields, separators=(",", ":"), allow_nan=False).encode()
         except (TypeError, ValueError) as cause:
             raise invalid(f"An option has a value that is not valid: {cause}") from None
+        if Api.instead_of_write and effect != "none":
+            return (yield from Api.instead_of_write(self, path, fields))
         lanes: Lanes = yield None
         attempts = self._attempts(method, path, body, effect, idempotency_key, expect, wait, deadline, shared)
         if wait:  # wait_for has entered the other lane
