@@ -15,6 +15,7 @@ import (
 // withoutLibraryCall has the guides that need no snippets, and the reason. Their blocks run in other tests.
 var withoutLibraryCall = map[string]string{
 	"outbox.md":            "its send is an INSERT",
+	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
 	"tracing.md":           "the libraries trace by themselves",
 }
