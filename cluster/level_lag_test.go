@@ -175,6 +175,32 @@ func TestLongPollCountsTriesAfterTheLevelHasRisen(t *testing.T) {
 	}
 }
 
+func TestLongPollKnowsRollbacksAfterTheLevelHasRisen(t *testing.T) {
+	t.Parallel()
+	withStallingDisk(t, func(c *virtualCluster, _ *slowStore) {
+		c.createQueueWithLease("q", 30)
+		for _, level := range []uint32{fsm.WorkflowLevel, fsm.RollbackLevel} {
+			command, done := receiveCommand("q", 1), make(chan *fsmpb.ReceiveResult, 1)
+			command.GetReceiveMessage().Tries, command.GetReceiveMessage().Rollbacks = true, true
+			go func() {
+				result, err := c.nodes[1].Receive(c.t.Context(), command, 20*time.Second)
+				if err != nil {
+					c.t.Error(err)
+				}
+				done <- result.GetReceive()
+			}()
+			time.Sleep(1500 * time.Millisecond)
+			c.raiseLevelTo(level)
+			c.send(0, "q", "job")
+			got := <-done
+			isFirstAttempt := len(got.GetDeliveries()) == 1 && got.Deliveries[0].Count == 1
+			if !isFirstAttempt || got.Workflow == nil || got.Rollbacks != (level == fsm.RollbackLevel) {
+				c.t.Errorf("want the first attempt with the features of level %d, got %v", level, got)
+			}
+		}
+	})
+}
+
 func TestNodeWithASilentLeaderDoesNotKnowTheLevel(t *testing.T) {
 	t.Parallel()
 	withStallingDisk(t, func(c *virtualCluster, disk *slowStore) {

@@ -33,6 +33,9 @@ func (n upgradingNode) Receive(ctx context.Context, c *fsmpb.Command, _ time.Dur
 	if n.level < fsm.WorkflowLevel { // like cluster.Node
 		c.GetReceiveMessage().Tries = false
 	}
+	if n.level < fsm.RollbackLevel {
+		c.GetReceiveMessage().Rollbacks = false
+	}
 	result, err := n.Propose(ctx, c)
 	if err == nil {
 		n.fsm.FillMessages(result.GetReceive())

@@ -25,8 +25,8 @@ info:
 
     **Requests:** bodies are JSON objects in UTF-8. A field that is `null` counts as absent. Another letter case or
     separator, such as `delay_seconds` for `DelaySeconds`, means the same field. Only `ReadyAt`, `KeepSeconds`, `Set`,
-    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History` and `sqs` must match exactly.
-    Every path that accepts `GET` also accepts `HEAD`.
+    `IfExists`, `Continues`, `Result`, `Ended`, `Overflow`, `UnreadSignals`, `History`, `sqs`, and `Force` and
+    `KeepSignals` of a delete must match exactly. Every path that accepts `GET` also accepts `HEAD`.
 tags:
   - name: Users
     description: Log in and manage users. Admins also manage the cluster and other users.
@@ -921,7 +921,9 @@ paths:
           schema: {type: string, pattern: '^[A-Za-z0-9_-]{16,64}$'}
         - name: FastQueue-Features
           in: header
-          description: With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+          description: |
+            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+            With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
           schema: {type: string}
       responses:
         '101':
@@ -1520,7 +1522,7 @@ paths:
         - `PeekMessage` shows messages without receiving them, also those that are leased, delayed, dead or finished. It can
           wait for the end of a job.
         - `SignalMessage` stores a signal in a job, and wakes the job if it waits for that name.
-        - `StopMessage` cancels a job in a way that its handler can catch.
+        - `StopMessage` rolls a job back, or cancels it in a way that its handler can catch.
         - `SendMessageBatch`, `DeleteMessageBatch`, `ReturnMessageBatch` and `ChangeMessageVisibilityBatch` do the same
           for up to 1,000 messages.
 
@@ -1539,7 +1541,9 @@ paths:
           schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[^\x00-\x1f\x7f]+$'}
         - name: FastQueue-Features
           in: header
-          description: With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+          description: |
+            With `tries`, a worker says that it counts the tries of steps. Its deliveries then have `Workflow` and `Tries`.
+            With `tries, rollbacks`, it can also use `OnRollback` and `Commit`, and gets the jobs that have used them.
           schema: {type: string}
         - name: Return-Idempotency-Key
           in: header
@@ -1646,12 +1650,12 @@ paths:
           response: DeletedMessage
           codes:
             [disk_low, idempotency_key_reused, key_taken, limit_reached, message_not_found, message_too_long, queue_full, receipt_superseded,
-             invalid_step, set_sealed, task_running]
+             compensations_held, invalid_step, set_sealed, task_running]
         ChangeMessageVisibility:
           response: DeletedMessage
           codes:
             [busy, disk_low, invalid_step, key_taken, limit_reached, message_not_found, message_not_leased, message_too_long, queue_full,
-             receipt_superseded, set_sealed]
+             job_stopped, receipt_superseded, set_sealed]
         SendMessageBatch: {response: BatchResult, codes: [disk_low, idempotency_key_reused, message_too_long]}
         DeleteMessageBatch: {response: BatchResult, codes: [disk_low]}
         ChangeMessageVisibilityBatch: {response: BatchResult, codes: [disk_low]}
@@ -1663,7 +1667,7 @@ paths:
         ReturnMessageBatch: {response: BatchResult, codes: [disk_low, message_too_long]}
         PeekMessage: {response: PeekedMessages, codes: [limit_reached, message_not_found]}
         SignalMessage: {response: SignalledMessage, codes: [disk_low, idempotency_key_reused, limit_reached, message_not_found, queue_full]}
-        StopMessage: {response: SignalledMessage, codes: [idempotency_key_reused, message_not_found]}
+        StopMessage: {response: SignalledMessage, codes: [idempotency_key_reused, job_not_dead, message_not_found]}
       responses:
         '200':
           description: The action is done. A batch can succeed in part, so check its `Failed` entries.
@@ -1763,7 +1767,10 @@ paths:
               Or the job to replace has steps or signals.
             - `job_waits`: The job waits for its children, so it cannot be returned or moved.
             - `has_parent`: The job is a child whose parent knows that it has failed. Retry the parent, or use `Redo`.
-            - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits.
+            - `job_not_dead`: `Redo` needs a dead job, or a dead letter that neither runs nor waits. So does a stop with `Force`
+              during a commit.
+            - `job_stopped`: The job is stopped, so no try with `OnRollback` or `Commit` can begin. Return the job with `Stopped`.
+            - `compensations_held`: The job to cancel holds compensations or is in its commit. Stop it, or use `Force`.
             - `task_running`: The queue has another task that has not ended. Wait for it or cancel it.
             - `set_sealed`: The `Set` is sealed, so only follow-up jobs and children of its members can join it.
             - `set_expired`: The `Set` got neither a member nor its seal for a day.
@@ -3598,6 +3605,10 @@ components:
         Workflow:
           type: boolean
           description: 'Only with `FastQueue-Features: tries` and messages: `workflow` of the queue. If it is present, the cluster has level 4.'
+        Rollbacks:
+          type: boolean
+          enum: [true]
+          description: 'Only with `FastQueue-Features: tries, rollbacks` and messages. If it is present, the cluster has level 5.'
     Message:
       type: object
       required: [MessageId, Body, Attributes, ReceiptHandle]
@@ -3619,6 +3630,7 @@ components:
           items: {$ref: '#/components/schemas/Failure'}
         Tries: {type: array, items: {$ref: '#/components/schemas/Try'}, description: The counters of the steps that are not saved yet.}
         Uncounted: {type: boolean, enum: [true], description: One of the current attempts has failed in a worker that counts no tries.}
+        Restarts: {type: integer, description: 'Only with `Rollbacks`: how often the job has restarted, unless that is 0.'}
     DeleteResult:
       type: object
       required: [ReceiptHandle, Deleted]
@@ -3653,6 +3665,16 @@ components:
           description: Follow-up jobs, with 1 MiB in all. The message is deleted and all of them are sent, or nothing changes.
           items: {$ref: '#/components/schemas/FollowUp'}
         Overflow: {type: boolean, description: 'With `true`, the follow-up jobs may fill a queue to twice its `max_length`.'}
+        Force:
+          type: boolean
+          description: |
+            Also cancels a job that holds compensations or is in its commit, and drops the compensations. It needs `manage`, and has
+            no effect with `ReceiptHandle`.
+        KeepSignals:
+          type: boolean
+          description: |
+            The sends that the cancelled job has got as signals and not read start a successor. It cannot be combined with `Send`,
+            and has no effect with `ReceiptHandle`.
         UnreadSignals:
           type: array
           maxItems: 1000
@@ -3761,6 +3783,10 @@ components:
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
+        RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
+        UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
+        RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
+        KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
     FailureReason:
       type: string
       maxLength: 4096
@@ -3794,7 +3820,7 @@ components:
       type: string
       enum: [ready, delayed, leased, dead, cancelled, expired]
       description: |
-        `dead` means that the message gets no more attempts, and `cancelled` that a newer job has replaced it.
+        `dead` means that the message gets no more attempts, and `cancelled` that it was stopped, rolled back or replaced.
         After a repeated move, the message can also be `leased`. With `workflow`, it is `expired` if its retention ended during its lease.
 
     SendMessageBatch:
@@ -3897,6 +3923,10 @@ components:
         Redo: {$ref: '#/components/schemas/Redo'}
         Restart: {$ref: '#/components/schemas/Restart'}
         Stopped: {$ref: '#/components/schemas/Stopped'}
+        RollBack: {$ref: '#/components/schemas/FailureRollsBack'}
+        UnreadSignals: {$ref: '#/components/schemas/UnreadOfFailure'}
+        RedoCalls: {$ref: '#/components/schemas/RedoCalls'}
+        KeepSignals: {$ref: '#/components/schemas/RetryKeepsSignals'}
     PeekMessage:
       type: object
       additionalProperties: false
@@ -4070,6 +4100,7 @@ components:
         Parent: {$ref: '#/components/schemas/Parent'}
         Stop: {$ref: '#/components/schemas/Stop'}
         Restarts: {type: integer, description: How often the job has restarted.}
+        Rollback: {$ref: '#/components/schemas/Rollback'}
     Steps:
       type: array
       description: The entries of a job with durable steps, from oldest to newest.
@@ -4078,22 +4109,23 @@ components:
       type: object
       required: [Kind, Name, Time]
       properties:
-        Kind: {type: string, enum: [step, sleep, signal, timeout, call, child, stop]}
+        Kind: {type: string, enum: [step, sleep, signal, timeout, call, child, stop, compensation, commit]}
         Name: {type: string}
         Time: {type: string, format: date-time}
-        Value: {type: string, description: 'Of a step, a signal or a child. A peek shows it only with the right `receive`.'}
+        Value: {type: string, description: 'Of a step, a signal, a child or a compensation. A peek shows it only with the right `receive`.'}
         Error: {type: string, description: Why a step or a child has failed.}
         Voided: {type: string, format: date-time, description: When a retry has made the entry void. Workers skip it.}
         Began: {type: string, format: date-time, description: The start of the wait that a `sleep` or `timeout` has ended.}
         By: {type: string, description: 'The worker of a step or a call, or the sender of a signal.'}
-        Queue: {type: string, description: The queue of the children of a call.}
+        Queue: {type: string, description: 'The queue of the children of a call, or of a compensation.'}
         Children: {type: array, items: {type: string}, description: The ID of the job for each item of a call.}
         Index: {type: integer, description: 'The position of a child among the items, from 0.'}
-        MessageId: {type: string, description: The ID of a child.}
+        MessageId: {type: string, description: 'The ID of a child, or of a compensation that a rollback has sent.'}
         Hashes: {type: array, items: {type: string}, description: 'For each item of a call, the first 8 bytes of the SHA-256 of its body, in hexadecimal.'}
         SavedIn: {type: string, description: 'The queue in which the entry was saved, if the job has moved.'}
         Sent: {type: integer, description: 'The number of jobs that a step has sent, or 1 for a signal that was a send with `IfExists`.'}
         Ends: {type: string, enum: [sleep, signal, call, restart], description: What a stop has ended. Its reason is in `Value`.}
+        OtherNames: {type: array, items: {type: string}, description: The further names of the wait that a timeout or stop has ended.}
     Waiting:
       type: object
       required: [Kind, Name]
@@ -4133,6 +4165,7 @@ components:
         MessageDeduplicationId: {$ref: '#/components/schemas/KeyOfMessage'}
         MessageGroupId: {$ref: '#/components/schemas/GroupOfKey'}
         Reason: {type: string, maxLength: 256, description: A text for the handler.}
+        Force: {type: boolean, description: Rolls back a job that has died during its commit. It needs `manage`.}
 
     Stop:
       type: object
@@ -4166,11 +4199,13 @@ components:
       type: object
       additionalProperties: false
       required: [Name]
-      description: Sets the counter of a step before the step runs. Not with `Step`.
+      description: Saves the counter and the options of a step before the step runs. Not with `Step`.
       properties:
         Name: {$ref: '#/components/schemas/StepName'}
-        Count: {type: integer, minimum: 0, description: 'The number of this try. Without `Error`, it is required, and 0 removes the counter.'}
+        Count: {type: integer, minimum: 0, description: 'The number of this try. It is required if there is only `Name`, and 0 removes the counter.'}
         Error: {type: string, maxLength: 4096, description: 'The last failure of the step, if it cannot be saved yet.'}
+        OnRollback: {$ref: '#/components/schemas/OnRollback'}
+        Commit: {$ref: '#/components/schemas/Commit'}
 
     Try:
       type: object
@@ -4188,6 +4223,47 @@ components:
         letters, and not with `ReceiptHandle` or `Dead`. A step from the source of a dead letter needs the right `manage` there.
       items: {$ref: '#/components/schemas/StepName'}
 
+    RedoCalls:
+      type: array
+      maxItems: 100
+      description: Like `Redo`, but the successful children of these calls run again, too. Both lists share the limit.
+      items: {$ref: '#/components/schemas/StepName'}
+
+    RetryKeepsSignals:
+      type: boolean
+      description: The retry keeps the signal of which the job has died. Not with `ReceiptHandle` or `Dead`.
+
+    UnreadOfFailure:
+      type: array
+      maxItems: 1000
+      description: The signals that a failed run has not read, as in `DeleteMessage`. Only with `ReceiptHandle`.
+      items: {type: integer}
+
+    OnRollback:
+      description: |
+        The compensation, a job of up to 256 KiB that is sent only by a rollback. It has no `MessageDeduplicationId`, `IfExists`
+        or `Set`. It needs `send` on its queue, and all that `Commit` needs.
+      allOf: [{$ref: '#/components/schemas/FollowUp'}]
+
+    Commit:
+      type: boolean
+      description: |
+        From this try or call on, the job cannot roll back, and its success drops the compensations. It needs the queue setting
+        `workflow`, and the header `FastQueue-Features: tries, rollbacks`.
+
+    FailureRollsBack:
+      type: boolean
+      description: A job that holds compensations rolls back instead of dying. Only with `ReceiptHandle` and `Dead`.
+
+    Rollback:
+      type: object
+      required: [State, Compensations]
+      description: Only for a job that has used `OnRollback` or `Commit` since its last restart.
+      properties:
+        State: {type: string, enum: [held, committing, committed, rolled_back]}
+        Compensations: {type: integer, description: 'How many compensations the job holds, or has sent in its rollback.'}
+        Commit: {type: string, description: The name of the step or call with which the job commits.}
+
     JobWarnings:
       type: array
       description: Effects of the request that you may not expect.
@@ -4199,7 +4275,7 @@ components:
       properties:
         Code: {type: string, description: One of the codes in `docs/api.md`. Later versions can add codes.}
         Detail: {type: string, description: 'What has happened, and how to avoid it.'}
-        Names: {type: array, items: {type: string}, description: 'Up to 10 signals, steps, calls or queues.'}
+        Names: {type: array, items: {type: string}, description: 'Up to 10 signals, steps, calls, queues or job IDs, or a count.'}
 
     SavedStep:
       type: object
@@ -4211,6 +4287,7 @@ components:
         Name: {$ref: '#/components/schemas/StepName'}
         Value: {$ref: '#/components/schemas/StepValue'}
         Error: {type: string, maxLength: 4096, description: 'Why the step has failed for good, instead of `Value`.'}
+        NoEffect: {type: boolean, description: 'Only with `Error`: no try of this commit had an effect, so the job can roll back again.'}
     Wait:
       type: object
       additionalProperties: false
@@ -4229,6 +4306,8 @@ components:
         Progress: {$ref: '#/components/schemas/Progress'}
         OtherNames: {type: array, maxItems: 15, items: {$ref: '#/components/schemas/StepName'}, description: Further signals that end the wait.}
         Stoppable: {type: boolean, description: 'A stop can end this wait. Needs a receive with `FastQueue-Features: tries`.'}
+        OnRollback: {$ref: '#/components/schemas/OnRollback'}
+        Commit: {$ref: '#/components/schemas/Commit'}
     Child:
       type: object
       additionalProperties: false
@@ -4271,6 +4350,7 @@ components:
       required: [MessageId]
       properties:
         MessageId: {type: string, description: The ID of the job that has got the signal.}
+        Warnings: {$ref: '#/components/schemas/JobWarnings'}
     Failure:
       type: object
       required: [Received, Failed, Until, Worker, Error]

@@ -32,6 +32,7 @@ type peerResult struct {
 	State     string
 	Sent      []any
 	Messages  []any
+	Warnings  []struct{ Code string }
 	Error     struct {
 		Status                int
 		Code, Outcome, Detail string

@@ -47,6 +47,8 @@ func TestStream(t *testing.T) {
 		{"many follow-up jobs", (*rig).manyFollowUps},
 		{"replaced job", (*rig).replacedJob},
 		{"steps", (*rig).steps},
+		{"rollbacks", (*rig).rollbacks},
+		{"end before the commit", (*rig).endBeforeTheCommit},
 		{"topics", (*rig).topics},
 		{"large batch for a topic", (*rig).largeBatchForATopic},
 		{"new fields during an upgrade", (*rig).newFieldsDuringAnUpgrade},
