@@ -7,6 +7,8 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -56,6 +58,9 @@ public final class TestNode implements AutoCloseable {
     builder.environment().keySet().removeIf(name -> name.startsWith("FASTQUEUE_"));
     builder.environment().put("FASTQUEUE_ADMIN_PASSWORD", password);
     builder.environment().put("FASTQUEUE_CONFIG", ProcessBuilder.Redirect.DISCARD.file().getPath());
+    if (flags.stream().noneMatch(flag -> flag.matches("--?(peers|standby|cluster-addr)(=.*)?"))) {
+      builder.environment().put("FASTQUEUE_TEST_CLOCK", "true"); // 0.5 would reject the flag
+    }
     try {
       process = builder.start();
     } catch (IOException e) {
@@ -126,6 +131,42 @@ public final class TestNode implements AutoCloseable {
     return FastQueue.create(o -> o.url(url).apiKey(apiKey));
   }
 
+  /**
+   * Moves the node's clock from one timer or schedule to the next, and lets the running workers
+   * finish their jobs in between. The clock never goes back, not even with {@link #reset}.
+   *
+   * @param time is rounded up to whole seconds. With zero, this only waits for the workers
+   * @return the new time of the node
+   * @throws FastQueueException.Conflict if the workers have not finished after 30 seconds
+   */
+  public Instant advance(Duration time) {
+    return advance(time, Duration.ofSeconds(30));
+  }
+
+  /** Like {@link #advance(Duration)}, with a limit of up to an hour for the real time. */
+  public Instant advance(Duration time, Duration timeout) {
+    int limit =
+        Checks.range("timeout in seconds", Checks.wholeSeconds("timeout", timeout), 1, 3600);
+    var body =
+        Map.of(
+            "seconds",
+            Checks.wholeSeconds("time", time),
+            "timeout_seconds",
+            limit,
+            "workers",
+            workedQueues());
+    var request = new Request("POST", "/v1/cluster/advance", body, Request.Effect.ONCE, "time");
+    try {
+      Fields response = api(apiKey).call(request.waiting(limit, Clock.NEVER).withoutRetry());
+      return response.time("time").orElseThrow();
+    } catch (FastQueueException.NotFound e) {
+      throw e.is("not_found")
+          ? new FastQueueException.Upgrade(
+              "advance needs version 0.6 or newer of the program fastqueue.")
+          : e;
+    }
+  }
+
   /** Deletes all schedules, sets and queues. That ends their workers. */
   public void reset() {
     Api api = api(apiKey);
@@ -163,6 +204,18 @@ public final class TestNode implements AutoCloseable {
       }
     }
     return false;
+  }
+
+  /** Returns the queues of this node for which a worker of this JVM runs. */
+  private List<String> workedQueues() {
+    synchronized (Gate.GATE) {
+      return Gate.GATE.members.stream()
+          .filter(Slots::wantsJobs)
+          .filter(slots -> slots.handling.queue.client.settings.addresses.contains(url))
+          .map(slots -> slots.handling.queue.name())
+          .distinct()
+          .toList();
+    }
   }
 
   private Api api(String key) {
