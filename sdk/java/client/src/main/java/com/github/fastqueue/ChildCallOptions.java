@@ -34,7 +34,10 @@ public final class ChildCallOptions {
     return onRollback(to, data, o -> {});
   }
 
-  /** Saves a compensation with any options except {@code key}, {@code ifExists} and {@code set}. */
+  /**
+   * Saves a compensation with any options except {@code at}, {@code key}, {@code ifExists} and
+   * {@code set}.
+   */
   public <I> ChildCallOptions onRollback(JobQueue<I, ?> to, I data, Consumer<SendOptions> options) {
     rollback.onRollback = () -> to.outgoing(data, options).to(to);
     return this;

@@ -30,9 +30,9 @@ final class RollbackOptions {
       compensation.queue.payloads.decode(compensation.body);
       Checks.range(
           "The size of its payload", Text.size(compensation.body), 1, Ending.MAX_VALUE_BYTES);
-      if (Stream.of("MessageDeduplicationId", "IfExists", "Set")
+      if (Stream.of("MessageDeduplicationId", "IfExists", "Set", "ReadyAt")
           .anyMatch(option -> compensation.option(option) != null)) {
-        throw Errors.invalid("A compensation takes no key, ifExists or set.");
+        throw Errors.invalid("A compensation takes no key, ifExists, set or at.");
       }
     } catch (FastQueueException e) {
       throw flow.reject(
