@@ -18,7 +18,8 @@ import (
 // deleteOptions are the flags of the delete command.
 type deleteOptions struct {
 	selectionFlags
-	yes bool
+	yes    bool
+	cancel client.CancelOptions
 }
 
 func NewDeleteCommand() *cobra.Command {
@@ -46,6 +47,10 @@ The exit code is 3, or 7 if it deleted some of the messages.`,
 		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.parse(c.Flags(), args[1:], "")) },
 	}, nil, o.deleteMessages)
 	o.add(c.Flags())
+	c.Flags().BoolVar(&o.cancel.Force, "force", false,
+		"also delete jobs that hold compensations, which then never run")
+	c.Flags().BoolVar(&o.cancel.KeepSignals, "keep-signals", false,
+		"start a new job for the messages from --if-exists signal that a deleted job has not read")
 	cli.AddYesFlag(c, &o.yes)
 	return c
 }
@@ -57,7 +62,7 @@ func (o *deleteOptions) deleteMessages(c *cobra.Command, api *client.Client, arg
 		return o.deleteAll(c, api, queue)
 	}
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) client.EntryResult {
-		return client.EntryResult{Err: api.Cancel(ctx, queue, m)}
+		return client.EntryResult{Err: api.CancelWith(ctx, queue, m, o.cancel)}
 	})
 	if deleted := countDone(results); deleted > 0 {
 		c.PrintErrf("Deleted messages: %d.\n", deleted)
@@ -72,7 +77,9 @@ func (o *deleteOptions) deleteAll(c *cobra.Command, api *client.Client, queue st
 			return err
 		}
 	}
-	t, err := api.DeleteAll(c.Context(), queue, o.filter, client.TaskOptions{PerSecond: o.perSecond, Max: o.max})
+	t, err := api.DeleteAll(c.Context(), queue, o.filter, client.TaskOptions{
+		PerSecond: o.perSecond, Max: o.max, Force: o.cancel.Force, KeepSignals: o.cancel.KeepSignals,
+	})
 	if err != nil {
 		return fmt.Errorf("delete from %s: %w", queue, err)
 	}

@@ -117,7 +117,7 @@ func (o *peekOptions) list(c *cobra.Command, api *client.Client, queue string) e
 	})
 }
 
-// details returns the stateDetails of a message, after its stop and its restarts.
+// details returns the stateDetails of a message, after its stop, restarts and compensations.
 func details(m *client.Peeked) string {
 	text := stateDetails(m)
 	if m.Finished != nil {
@@ -129,6 +129,9 @@ func details(m *client.Peeked) string {
 	}
 	if m.Restarts > 0 {
 		parts = append(parts, fmt.Sprint("restart ", m.Restarts))
+	}
+	if m.Rollback != nil {
+		parts = append(parts, rollbackText(m))
 	}
 	if text != "" {
 		parts = append(parts, text)
@@ -146,6 +149,8 @@ func stateDetails(m *client.Peeked) string {
 	switch {
 	case m.State == client.Done:
 		return m.Result
+	case m.RolledBack():
+		return rollbackText(m)
 	case m.State == client.Cancelled && m.ReplacedBy != "":
 		return "replaced by job " + shortID(m.ReplacedBy)
 	case m.Waiting != nil && m.Progress != "":
@@ -205,7 +210,10 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
-	b.WriteString(Labelled("stop", stopText(m.Stop, m.Finished != nil)))
+	if !m.RolledBack() || m.Stop != nil && m.Stop.By != "" { // a failure leaves a stop that nobody has requested
+		b.WriteString(Labelled("stop", stopText(m.Stop, m.Finished != nil)))
+	}
+	b.WriteString(Labelled("workflow", rollbackText(m)))
 	if m.Restarts > 0 {
 		fmt.Fprintf(&b, "restarts %d\n", m.Restarts)
 	}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,9 @@ type returnOptions struct {
 	delay  cli.SecondsFlag
 	dead   bool
 	to     string
-	redo   []string
+
+	redo, redoCalls []string
+	keepSignals     bool
 }
 
 func NewReturnCommand() *cobra.Command {
@@ -68,6 +71,9 @@ code is 3, or 7 if it returned some of the messages.`,
 	f.StringVar(&o.to, "to", "", "queue to which the messages move")
 	f.StringArrayVar(&o.redo, "redo", nil,
 		"name of a step, timed-out wait or call with failed children that a dead job runs again; can be given several times")
+	f.StringArrayVar(&o.redoCalls, "redo-call", nil,
+		"name of a call whose children a dead job all runs again, also the successful ones; can be given several times")
+	f.BoolVar(&o.keepSignals, "keep-signals", false, "let a dead job read the signal of which it has died again, instead of dropping it")
 	return c
 }
 
@@ -79,6 +85,8 @@ func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 	switch {
 	case o.dead && o.to != "":
 		return errors.New("--dead has no effect with --to: use one of them")
+	case o.dead && o.keepSignals:
+		return errors.New("--keep-signals has no effect with --dead: use one of them")
 	case o.dead && o.delay.Given:
 		return errors.New("--delay has no effect with --dead: use one of them")
 	case o.reason != "" && (o.key != "" || slices.ContainsFunc(messages, isMessageID)):
@@ -86,24 +94,24 @@ func (o *returnOptions) validate(c *cobra.Command, messages []string) error {
 	case !utf8.ValidString(o.reason) || len(o.reason) > client.MaxErrorBytes:
 		return fmt.Errorf("--error: use text in UTF-8 with at most %d bytes", client.MaxErrorBytes)
 	}
-	return o.validateRedo(messages)
+	return cmp.Or(o.validateRedo("--redo", o.redo, messages), o.validateRedo("--redo-call", o.redoCalls, messages))
 }
 
-func (o *returnOptions) validateRedo(messages []string) error {
+func (o *returnOptions) validateRedo(flag string, names, messages []string) error {
 	switch {
-	case len(o.redo) == 0:
+	case len(names) == 0:
 		return nil
 	case o.dead:
-		return errors.New("--redo has no effect with --dead: use one of them")
+		return fmt.Errorf("%s has no effect with --dead: use one of them", flag)
 	case slices.ContainsFunc(messages, func(m string) bool { return !isMessageID(m) }):
-		return errors.New("--redo takes only dead jobs: use an ID, --key or a filter instead of a receipt handle")
-	case len(o.redo) > client.MaxRedo:
-		return fmt.Errorf("--redo is given %d times: use at most %d names", len(o.redo), client.MaxRedo)
+		return fmt.Errorf("%s takes only dead jobs: use an ID, --key or a filter instead of a receipt handle", flag)
+	case len(names) > client.MaxRedo:
+		return fmt.Errorf("%s is given %d times: use at most %d names", flag, len(names), client.MaxRedo)
 	}
-	for _, name := range o.redo {
+	for _, name := range names {
 		if name == "" || len(name) > client.MaxStepNameBytes || !utf8.ValidString(name) {
-			return fmt.Errorf("--redo %q: use the name of a step or call, with 1 to %d bytes of UTF-8",
-				name, client.MaxStepNameBytes)
+			return fmt.Errorf("%s %q: use the name of a step or call, with 1 to %d bytes of UTF-8",
+				flag, name, client.MaxStepNameBytes)
 		}
 	}
 	return nil
@@ -120,7 +128,8 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 		printStarted(c, api, t)
 		return nil
 	}
-	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to}
+	options := client.ReturnOptions{Error: o.reason, Delay: o.delay.Pointer(), Dead: o.dead, Queue: o.to,
+		KeepSignals: o.keepSignals, RedoCalls: o.calls()}
 	results := forEach(c.Context(), messages, func(ctx context.Context, m client.Ref) (r client.EntryResult) {
 		if len(o.redo) > 0 {
 			r.State, r.Err = api.Redo(ctx, queue, m, o.redo, options)
@@ -139,11 +148,20 @@ func (o *returnOptions) returnMessages(c *cobra.Command, api *client.Client, arg
 func (o *returnOptions) startTask(ctx context.Context, api *client.Client, queue string) (client.Task, error) {
 	options := client.TaskOptions{
 		PerSecond: o.perSecond, Max: o.max, Delay: o.delay.Value, Dead: o.dead, Queue: o.to,
+		KeepSignals: o.keepSignals, RedoCalls: o.calls(),
 	}
 	if len(o.redo) > 0 {
 		return api.RedoAll(ctx, queue, o.filter, o.redo, options)
 	}
 	return api.ReturnAll(ctx, queue, o.filter, options)
+}
+
+// calls returns nil without --redo-call, so that the request works with an older cluster.
+func (o *returnOptions) calls() *[]string {
+	if len(o.redoCalls) == 0 {
+		return nil
+	}
+	return &o.redoCalls
 }
 
 // returnedStates counts messages by state, such as "2 delayed, 1 dead".

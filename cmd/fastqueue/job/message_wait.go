@@ -148,6 +148,8 @@ func (w *jobWait) print(c *cobra.Command, out *cli.Output, job *client.Peeked) (
 	case job.State == client.Dead:
 		reason := strings.TrimSuffix(": "+details(job), ": ")
 		return cli.WithExitCode(fmt.Errorf("job %s is dead%s\nTo see its attempts: %s", id, reason, commandLine(c, "peek", w.queue, id)), cli.ExitDead)
+	case job.RolledBack():
+		return cli.WithExitCode(fmt.Errorf("job %s was cancelled and %s", id, rollbackText(job)), cli.ExitCancelled)
 	case job.ReplacedBy != "":
 		newer := shortID(job.ReplacedBy)
 		return cli.WithExitCode(fmt.Errorf("job %s was replaced by job %s. To wait for that one: %s",

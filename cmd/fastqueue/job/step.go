@@ -44,6 +44,23 @@ func stopText(s *client.StopRequest, finished bool) string {
 	return text
 }
 
+// rollbackText says what has become of the compensations of a job. It is empty if there is nothing to say.
+func rollbackText(m *client.Peeked) string {
+	switch r := m.Rollback; {
+	case r == nil:
+		return ""
+	case m.RolledBack() && m.Stop != nil && m.Stop.Reason != "":
+		return "rolled back: " + cell(m.Stop.Reason, maxShownValue)
+	case m.RolledBack():
+		return "rolled back"
+	case r.State == "committed":
+		return "committed at " + r.Commit
+	case r.State == "committing":
+		return fmt.Sprintf("%d held during commit %s", r.Compensations, r.Commit)
+	}
+	return fmt.Sprintf("%d held for rollback", m.Rollback.Compensations)
+}
+
 // event is a line in the history of a job.
 type event struct {
 	at   time.Time
@@ -68,6 +85,10 @@ func entryText(e *client.StepEntry) string {
 	switch {
 	case e.Kind == client.KindCall:
 		text += fmt.Sprintf(" of %s in %s", childrenText(e.Children), e.Queue)
+	case e.Kind == client.KindCompensation && e.MessageID != "":
+		text += fmt.Sprintf(", sent as job %s to %s", shortID(e.MessageID), e.Queue)
+	case e.Kind == client.KindCompensation:
+		text += " for " + e.Queue
 	case e.Ends == client.KindRestart:
 		text = "stop at a restart"
 	case e.Kind == client.KindStop:
@@ -87,7 +108,7 @@ func entryText(e *client.StepEntry) string {
 	if e.SavedIn != "" {
 		text += ", saved in queue " + e.SavedIn
 	}
-	if e.Voided != nil && e.SavedIn != "" { // a dead-letter queue can also hide it
+	if e.Voided != nil && (e.SavedIn != "" || e.Kind == client.KindCommit) { // by a dead-letter queue, or a GiveUp
 		text += ", void"
 	} else if e.Voided != nil {
 		text += ", void after a retry"

@@ -50,7 +50,7 @@ func NewSignalCommand() *cobra.Command {
 		Args:    cobra.RangeArgs(2, 4),
 		PreRunE: func(c *cobra.Command, args []string) error { return cli.Usage(o.parse(c, args[1:])) },
 	}, &o.out, func(c *cobra.Command, api *client.Client, args []string) error {
-		id, err := api.Signal(c.Context(), args[0], o.job, o.name, o.value, client.IdempotencyKey(o.idempotencyKey))
+		id, err := api.Signal(printingWarnings(c), args[0], o.job, o.name, o.value, client.IdempotencyKey(o.idempotencyKey))
 		if err != nil {
 			return fmt.Errorf("signal %s to a job in %s: %w", o.name, args[0], err)
 		}

@@ -16,21 +16,23 @@ import (
 
 const stopLong = `Stop a job so that its handler can clean up, and print the ID of the job.
 
-The job's current or next wait or call raises Stopped, after its children have been stopped. If the
+A job that holds compensations (on_rollback) rolls back, unless its commit has begun. In other jobs,
+the current or next wait or call raises Stopped, after its children have been stopped. If the
 handler does not catch that, the job is cancelled. Steps are never interrupted, so a job without
 another wait runs to its end. A job that was never delivered is cancelled at once, and a dead job
 keeps the stop for its retry. A second stop changes nothing.
 
 The command does not wait for the clean-up. To cancel a job without one, use "fastqueue delete".
 
-An ID needs the permission manage, and --key only send. The exit code is 3 if the job is finished
-or does not exist.`
+An ID and --force need the permission manage, and --key only send. The exit code is 3 if the job is
+finished or does not exist.`
 
 // stopOptions are the flags and arguments of the stop command.
 type stopOptions struct {
 	recipientFlags
 	out    cli.Output
 	reason string
+	force  bool
 	job    client.Ref
 }
 
@@ -47,7 +49,11 @@ func NewStopCommand() *cobra.Command {
 			return cli.Usage(o.parse(c.Flags(), args[1:]))
 		},
 	}, &o.out, func(c *cobra.Command, api *client.Client, args []string) error {
-		id, err := api.Stop(c.Context(), args[0], o.job, o.reason, client.IdempotencyKey(o.idempotencyKey))
+		stop := api.Stop
+		if o.force {
+			stop = api.ForceStop
+		}
+		id, err := stop(printingWarnings(c), args[0], o.job, o.reason, client.IdempotencyKey(o.idempotencyKey))
 		if err != nil {
 			return fmt.Errorf("stop a job in %s: %w", args[0], err)
 		}
@@ -57,6 +63,8 @@ func NewStopCommand() *cobra.Command {
 	o.add(c.Flags())
 	c.Flags().StringVar(&o.reason, "reason", "",
 		fmt.Sprintf("text that the handler gets with the stop; up to %d bytes", fsm.MaxStopReasonBytes))
+	c.Flags().BoolVar(&o.force, "force", false,
+		"roll back a job that is dead with commit_unknown; check first that its commit has had no effect")
 	return c
 }
 

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,11 @@ func PrintWarnings(c *cobra.Command, names []string, results []client.EntryResul
 	}
 }
 
+// printingWarnings returns the context of a request for one job.
+func printingWarnings(c *cobra.Command) context.Context {
+	return client.WithWarnings(c.Context(), func(w client.Warning) { c.PrintErrln("Warning:", w.Detail) })
+}
+
 // printTaskNotes prints what the numbers of a task do not explain.
 func printTaskNotes(c *cobra.Command, t *client.Task) {
 	if t.Error != "" {
@@ -47,6 +53,7 @@ func printTaskNotes(c *cobra.Command, t *client.Task) {
 // skipReasons explains the column SKIPPED, because the cluster only counts such messages.
 const skipReasons = `A task skips messages that were deleted or have changed before their turn.
 A return also skips jobs that wait, dead children of another job, and jobs whose key is taken.
+A delete without --force skips jobs that hold compensations.
 A move skips jobs while the other queue is full, or at its quota.
 With --redo, it skips jobs that are not dead, or have no step or failed call for one of the names.
 To see the reason for a dead job, return it by its ID.`
