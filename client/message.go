@@ -93,6 +93,7 @@ func (c *Client) Send(ctx context.Context, queue string, m Message, options ...S
 }
 
 func (c *Client) send(ctx context.Context, o operation, key string, m Message) (Sent, error) {
+	c.warnings.checkSignal(o.queue, &m)
 	e, err := newSendEntry(m)
 	if err != nil {
 		return Sent{}, err

@@ -64,6 +64,21 @@ func (l *warningLog) report(ctx context.Context, queue string, m Ref, r EntryRes
 	return r
 }
 
+// checkSignal warns of the options that do not apply if a message becomes a signal.
+func (l *warningLog) checkSignal(queue string, m *Message) {
+	if m.IfExists != IfExistsSignal {
+		return
+	}
+	if (m.Delay > 0 || !m.ReadyAt.IsZero()) && l.isFirst(queue, "signal with delay") {
+		slog.Warn("fastqueue: with IfExistsSignal, an open job gets the message without its delay. "+
+			"Let a delayed job send it, or give the wait a timeout", "queue", queue)
+	}
+	if m.Set != "" && l.isFirst(queue, "signal with set") {
+		slog.Warn("fastqueue: with IfExistsSignal, a message for an open job does not join its set, "+
+			"which can then complete too early", "queue", queue)
+	}
+}
+
 func (l *warningLog) isFirst(queue, code string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -26,7 +26,7 @@ func dryRun(ctx context.Context, attempt *dryAttempt, d Delivery, run func(conte
 	j.output = &j.made
 	returned := withoutPanic(run)(ctx, j.Delivery)
 	j.made.succeeded.Store(returned == nil)
-	wait, err := j.begunFlow().outcome(returned)
+	wait, err := j.flowIfAny().outcome(returned)
 	unread := j.unreadSignals()
 	followUps, result, unfit := j.final()
 	j.made.mu.Lock()

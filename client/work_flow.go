@@ -60,6 +60,9 @@ type flow struct {
 	failures    []Failure
 	pauses      limitPauses
 
+	stopIndex    int // in delivered; -1: the job has no stop
+	isDeadLetter bool
+
 	mu         sync.Mutex
 	named      map[string]*StepEntry // the newest step or call of the delivery, which can be void
 	waits      map[waitKey][]int     // the indexes in delivered that no wait of this run has taken
@@ -79,6 +82,9 @@ type flow struct {
 
 	outboxes  map[string]*outbox // of the running steps, by goroutineID
 	isStopped bool               // the handler has got a *StoppedError
+
+	stoppedChildren []*StepEntry // of the call that the stop has ended, in the order of its items
+	insteadOfStop   func() error // begins the wait or call that has got a moved stop; see moveStop
 
 	compensated   []string // the steps and calls whose compensations the cluster has saved
 	committing    string   // the step or call whose commit has begun
@@ -119,9 +125,9 @@ func newFlow(d *Delivery) *flow {
 		named: map[string]*StepEntry{}, waits: map[waitKey][]int{}, children: map[string][]*StepEntry{},
 		names: map[string]bool{}, used: map[string]bool{}, failedWith: map[string]string{},
 		runFacts: d.output.host.facts(), jobID: d.MessageID, output: d.output, outboxes: map[string]*outbox{},
-		maxEntries: MaxSteps, maxBytes: maxStepsBytes,
+		maxEntries: MaxSteps, maxBytes: maxStepsBytes, stopIndex: -1, isDeadLetter: d.DiedIn() != "",
 	}
-	if f.hasTries && d.DiedIn() != "" {
+	if f.hasTries && f.isDeadLetter {
 		f.maxEntries, f.maxBytes = maxDeadLetterSteps, maxDeadLetterStepsBytes
 	}
 	f.left.L = &f.mu
@@ -143,11 +149,10 @@ func newFlow(d *Delivery) *flow {
 		case e.Kind == KindChild && e.Index != nil:
 			f.children[e.Name] = append(f.children[e.Name], e)
 		case e.Kind == KindSleep, e.Kind == KindSignal, e.Kind == KindTimeout, e.Kind == KindStop:
-			key := waitKey{cmp.Or(e.Ends, e.Kind), e.Name}
-			if e.Kind == KindTimeout {
-				key.kind = KindSignal
+			f.waits[waitKeyOf(e)] = append(f.waits[waitKeyOf(e)], i)
+			if e.Kind == KindStop {
+				f.stopIndex = i
 			}
-			f.waits[key] = append(f.waits[key], i)
 		}
 		if e.Voided == nil && e.Kind != KindChild && e.Ends != KindRestart {
 			f.names[e.Name] = true
@@ -175,6 +180,7 @@ func describe(kind StepKind, name string) string {
 // enter checks the rules that hold whether or not a step, wait or call has its entry. The caller holds the mutex.
 func (f *flow) enter(ctx context.Context, kind StepKind, name string) error {
 	noun, isUnique := nounOf(kind), kind == KindStep || kind == KindCall
+	f.insteadOfStop = nil
 	switch known := f.named[name]; {
 	case f.running > 0 && (ctx.Value(insideStep{}) == f || isCalledByStep()):
 		return f.rejectNested(kind, name)
@@ -273,16 +279,25 @@ func (f *flow) outcome(err error) (*suspension, error) {
 	for f.running > 0 {
 		f.left.Wait()
 	}
+	if err != nil && f.ended == nil && f.insteadOfStop != nil {
+		_ = f.insteadOfStop()
+	}
 	if f.ended != nil {
 		return f.ended.wait, f.ended.err
 	}
 	name, ok := failedEntry(err)
 	// A failure that is joined to the stop wins, so that a failed clean-up does not go unnoticed.
 	if stop, isStop := errors.AsType[*StoppedError](err); isStop && f.isStopped && !ok {
+		f.warnOfDroppedSends()
 		return newSuspension(KindStop, stop.Name), nil
 	}
 	if decided, isDecided := errors.AsType[*jobError](err); ok && f.names[name] && !(isDecided && decided.step != "") {
 		err = &jobError{err: err, dead: true, rollsBack: true, step: cmp.Or(f.failedWith[name], name)}
+	}
+	if err == nil {
+		f.warnOfUnreadEnds()
+	} else if rollsBack(err) {
+		f.warnOfDroppedSends()
 	}
 	return nil, err
 }

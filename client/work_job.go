@@ -251,7 +251,7 @@ func (w *worker) notBegun(j *job, isLeased bool) {
 // ended handles the result of a job, unless the worker has given up on it.
 func (w *worker) ended(j *job, err error) {
 	j.made.succeeded.Store(err == nil)
-	wait, err := j.begunFlow().outcome(err)
+	wait, err := j.flowIfAny().outcome(err)
 	cause := context.Cause(j.ctx)
 	j.cancel(nil)
 	took := max(time.Since(j.began), time.Microsecond)

@@ -104,6 +104,7 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 		return nil, err
 	}
 	if stop := f.take(KindCall, w.Name); stop != nil {
+		f.stoppedChildren = f.childrenSoFar(w)
 		return nil, f.stoppedBy(stop)
 	}
 	e, ends := f.named[w.Name], f.children[w.Name]
@@ -133,7 +134,28 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 		entries = 0 // the cluster overwrites the void ones
 	}
 	w.Children = slices.Clone(w.Children)
-	return nil, f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
+	begin := func() error {
+		return f.beginWait(ctx, ReturnOptions{Wait: w, Delay: deadlineAfter(o.timeout)}, o.rollbackOptions, entries)
+	}
+	if err := f.moveStop(ctx, KindCall, []string{w.Name}, begin); err != nil {
+		return nil, err
+	}
+	return nil, begin()
+}
+
+// childrenSoFar returns an entry for each child of a stopped call. The caller holds the mutex.
+func (f *flow) childrenSoFar(w *JobWait) []*StepEntry {
+	call := f.named[w.Name]
+	if call == nil {
+		return nil
+	}
+	ends := slices.Clone(f.children[w.Name])
+	for i, id := range call.Children { // a retry voids the failed ones
+		if !slices.ContainsFunc(ends, func(e *StepEntry) bool { return *e.Index == i }) {
+			ends = append(ends, &StepEntry{Name: w.Name, Index: &i, MessageID: id, Error: string(Cancelled)})
+		}
+	}
+	return inItemOrder(ends, savedPositions(call.Hashes, hashItems(w.Children)))
 }
 
 // inItemOrder sorts the entries of children by the positions from matchItems, or else by index.

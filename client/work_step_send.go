@@ -20,6 +20,9 @@ type outboxKey struct{ flow *flow }
 // the context of that function, which must wait for the goroutine. With any other context,
 // SendContext is the same as Send.
 func (d *Delivery) SendContext(ctx context.Context, queue string, m Message) {
+	if d.output != nil && d.output.host != nil {
+		d.output.host.facts().warnings.checkSignal(queue, &m)
+	}
 	if f := d.begunFlow(); f != nil && f.takeSend(ctx, FollowUp{queue, m}) {
 		return
 	}

@@ -17,7 +17,7 @@ type Text string
 //
 // The nth WaitFor with a name gets the nth signal or timeout, so a late signal goes to the next one. A signal without
 // a value gives the zero value. One whose JSON does not fit T makes the job dead, and a retry of the job
-// skips that signal.
+// skips that signal, unless it has ReturnOptions.KeepSignals.
 //
 // A body from IfExistsSignal can also be plain text: a string gets it unchanged unless it is a JSON
 // string, and a Text always does.
@@ -28,7 +28,8 @@ func WaitFor[T any](ctx context.Context, d Delivery, name string, timeout time.D
 
 // WaitAny is WaitFor for 1 to MaxWaitNames names. It returns the name and the value of the oldest
 // signal that this run has not taken, and leaves the others for later waits. A timeout or a stop has
-// the first name. For values of several types, use json.RawMessage. It needs a cluster of version 0.5.
+// the first name, and a later run finds it with the same names in any order.
+// For values of several types, use json.RawMessage. It needs a cluster of version 0.5.
 func WaitAny[T any](ctx context.Context, d Delivery, names []string, timeout time.Duration) (name string, value T, err error) {
 	f := d.flow()
 	var unique []string
@@ -91,6 +92,7 @@ func (f *flow) rejectSignal(signal *StepEntry, why error) error {
 	for i := range f.delivered {
 		if &f.delivered[i] == signal {
 			dead.step, dead.signal = signal.Name, i+1
+			dead.err = fmt.Errorf("%w. A retry drops the signal, unless it has KeepSignals (--keep-signals)", dead.err)
 		}
 	}
 	return f.end(dead)
@@ -108,7 +110,7 @@ func (d *Delivery) unreadSignals() (positions []int) {
 	for i := range f.delivered {
 		switch e := &f.delivered[i]; {
 		case e.Kind != KindSignal:
-		case slices.Contains(f.waits[waitKey{KindSignal, e.Name}], i):
+		case f.isUnread(i):
 			positions = append(positions, i+1)
 		case e.Sent > 0 && positions == nil:
 			positions = []int{}

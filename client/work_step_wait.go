@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -34,6 +35,13 @@ type waitKey struct {
 	name string
 }
 
+func waitKeyOf(e *StepEntry) waitKey {
+	if e.Kind == KindTimeout {
+		return waitKey{KindSignal, e.Name}
+	}
+	return waitKey{cmp.Or(e.Ends, e.Kind), e.Name}
+}
+
 // wholeDelay limits a delay, so that rounding it up to seconds cannot overflow.
 func wholeDelay(delay time.Duration) *time.Duration {
 	return new(min(max(delay, 0), Forever-time.Second))
@@ -56,32 +64,66 @@ func (f *flow) wait(ctx context.Context, kind StepKind, names []string, delay *t
 			return nil, err
 		}
 	}
-	if e := f.take(kind, names...); e != nil {
-		if e.Kind == KindStop {
-			return nil, f.stoppedBy(e)
+	begin := func() error {
+		entries := 0
+		if delay != nil {
+			entries = 1
 		}
+		wait := &JobWait{Kind: kind, Name: names[0], OtherNames: names[1:]}
+		return f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, rollbackOptions{}, entries)
+	}
+	if err := f.moveStop(ctx, kind, names, begin); err != nil {
+		return nil, err
+	}
+	switch e := f.take(kind, names...); {
+	case e == nil:
+		return nil, begin()
+	case e.Kind == KindStop:
+		return nil, f.stoppedBy(e)
+	default:
 		return e, nil
 	}
-	entries := 0
-	if delay != nil {
-		entries = 1
-	}
-	wait := &JobWait{Kind: kind, Name: names[0], OtherNames: names[1:]}
-	return nil, f.beginWait(ctx, ReturnOptions{Wait: wait, Delay: delay}, rollbackOptions{}, entries)
 }
 
-// take returns the oldest entry with one of the names that this run has not taken, or nil. Timeouts
-// and stops count only for the first name. The caller holds the mutex.
-func (f *flow) take(kind StepKind, names ...string) *StepEntry {
-	oldest := len(f.delivered)
+// find returns the index of the oldest entry for a wait that this run has not taken, or the number
+// of entries. Timeouts and stops count for the first name, or for the same names in another order.
+// The caller holds the mutex.
+func (f *flow) find(kind StepKind, names []string) int {
+	oldest, reordered := len(f.delivered), len(f.delivered)
 	for n, name := range names {
 		for _, i := range f.waits[waitKey{kind, name}] {
 			if n == 0 || f.delivered[i].Kind == KindSignal {
 				oldest = min(oldest, i)
 				break
 			}
+			if i < reordered && isSameSet(f.delivered[i].names(), names) && !f.isRepeatedBefore(names[0], i) {
+				reordered = i
+			}
 		}
 	}
+	if reordered < oldest && oldest < len(f.delivered) && f.delivered[oldest].Kind == f.delivered[reordered].Kind {
+		return oldest // two waits with the same names each get their own timeout
+	}
+	return min(oldest, reordered)
+}
+
+// isRepeatedBefore reports whether a retry has voided the timeout of a wait, but has left the later
+// entry i, which therefore belongs to another wait.
+func (f *flow) isRepeatedBefore(name string, i int) bool {
+	return slices.ContainsFunc(f.delivered[:i], func(e StepEntry) bool {
+		return e.Kind == KindTimeout && e.Name == name && e.Voided != nil && e.Voided.After(f.delivered[i].Time)
+	})
+}
+
+func (e *StepEntry) names() []string { return append([]string{e.Name}, e.OtherNames...) }
+
+func isSameSet(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+// take uses up the entry that find chooses, or returns nil. The caller holds the mutex.
+func (f *flow) take(kind StepKind, names ...string) *StepEntry {
+	oldest := f.find(kind, names)
 	if oldest == len(f.delivered) {
 		return nil
 	}
@@ -92,6 +134,9 @@ func (f *flow) take(kind StepKind, names ...string) *StepEntry {
 	f.warnIfForeign(e)
 	return e
 }
+
+// isUnread reports whether the end of a wait has not been taken in this run. The caller holds the mutex.
+func (f *flow) isUnread(i int) bool { return slices.Contains(f.waits[waitKeyOf(&f.delivered[i])], i) }
 
 // beginWait ends the run with a wait that needs a number of entries. The caller holds the mutex.
 func (f *flow) beginWait(ctx context.Context, o ReturnOptions, rollback rollbackOptions, entries int) error {

@@ -23,6 +23,25 @@ func (f *flow) warnIfForeign(e *StepEntry) {
 	}
 }
 
+// warnOfDroppedSends is for a job that ends with a stop or a failure.
+func (f *flow) warnOfDroppedSends() {
+	if n := len(f.output.unsentFollowUps()); n > 0 {
+		f.warn("dropped", "", "the job ends with a stop or a failure, which drops its %d follow-up jobs. "+
+			"To undo a step, use OnRollback (on_rollback), or call d.Send inside a step", n)
+	}
+}
+
+// warnOfUnreadEnds is for a job that is done. The caller holds the mutex.
+func (f *flow) warnOfUnreadEnds() {
+	for i := range f.delivered {
+		e := &f.delivered[i]
+		if (e.Kind == KindTimeout || e.Kind == KindStop && !f.isStopped) && !f.isDeadLetter && f.isUnread(i) {
+			f.warn("unread "+string(e.Kind), e.Name, "the job is done, but has not read its %s at %q. "+
+				"Keep a wait in the code while jobs can be in it", e.Kind, e.Name)
+		}
+	}
+}
+
 // reportWarnings logs the node's warnings about the delete or return of a job.
 func (w *worker) reportWarnings(jobID string, warnings ...Warning) {
 	w.c.warnings.report(w.values, w.queue, ByID(jobID), EntryResult{Warnings: &warnings})

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/fastqueue/fastqueue/client"
 )
@@ -32,6 +33,7 @@ type queue struct {
 	topics            []string
 	schedule          client.ScheduleSettings // without a Cron: none
 	handler           client.Handler
+	wasCalled         atomic.Bool // as a child, although it has IfExistsOnce
 }
 
 // AnyJob is a *Job with any payload and result.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
@@ -127,6 +128,10 @@ func (c Caller[In, Out]) CallMany(
 	ctx context.Context, d client.Delivery, name string, items []In, options ...CallOptions,
 ) ([]Out, error) {
 	j, o := c.job, optional(options)
+	if j.ifExists == client.IfExistsOnce && !j.wasCalled.Swap(true) {
+		slog.Warn(`fastqueue: a child has no key, so "once" does not apply, and each call runs the job again`,
+			"queue", j.name)
+	}
 	children, err := j.withoutKey().messages(items, SendOptions{Group: o.Group, Priority: o.Priority})
 	if err = cmp.Or(err, checkUnit("Timeout", o.Timeout)); err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 type RunOption func(*world)
 
 // WithSignal gives the next WaitFor with a name the JSON of a value. Repeat it for each turn of a loop.
-// A WaitAny gets its signals in the order of these options.
+// A WaitAny gets its signals in the order of these options. The value ErrTimeout lets one wait time out.
 func WithSignal(name string, value any) RunOption {
 	return func(w *world) { w.signals = append(w.signals, signal{name, value}) }
 }
@@ -30,7 +30,8 @@ type signal struct {
 	value any
 }
 
-// ErrTimeout is the outcome for WithChildren of a child that the timeout of its call cancels.
+// ErrTimeout is the outcome for WithChildren of a child that the timeout of its call cancels, and
+// the value for WithSignal of a wait that times out.
 var ErrTimeout = errors.New("timeout")
 
 // WithChildren sets how the children of the named call end, in their order. An error makes a child dead. Any other
@@ -63,11 +64,13 @@ func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.St
 	case w.stop.reach(names...) && w.rollbackState().canRollBack():
 		return nil, dryrun.ErrStopped
 	case w.stop.reach(names...) && run.Stoppable:
-		return []client.StepEntry{w.recordStop(e.Kind, e.Name)}, nil
+		e = w.recordStop(e.Kind, e.Name)
+		e.OtherNames = append(e.OtherNames, names[1:]...)
+		return []client.StepEntry{e}, nil
 	case e.Kind == client.KindCall:
 		e.Hashes = run.Hashes
 		return w.endCall(e, o)
-	case e.Kind == client.KindSignal && next >= 0:
+	case e.Kind == client.KindSignal && next >= 0 && w.signals[next].value != ErrTimeout:
 		s := w.signals[next]
 		w.signals = slices.Delete(w.signals, next, next+1)
 		e.Name = s.name
@@ -79,7 +82,10 @@ func (w *world) endWait(o client.ReturnOptions, run dryrun.Outcome) ([]client.St
 		}
 		return []client.StepEntry{e}, nil
 	case e.Kind == client.KindSignal:
-		e.Kind = client.KindTimeout
+		e.Kind, e.OtherNames = client.KindTimeout, append(e.OtherNames, names[1:]...)
+		if next >= 0 {
+			w.signals = slices.Delete(w.signals, next, next+1)
+		}
 	}
 	if w.timeouts++; w.timeouts > client.MaxSteps { // a wait without a deadline reserves no entry
 		return nil, fmt.Errorf("wait %q has timed out again and again: give Run a WithSignal", e.Name)

@@ -1,0 +1,135 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/clienttest"
+)
+
+// program returns a handler with a step for each word, a sleep for "~name", and a wait for the
+// signals in "?a,b". After the word "try", a stop or timeout leads to the step "refund".
+func program(words string, ran *[]string) handler {
+	return func(ctx context.Context, d client.Delivery) (err error) {
+		step := func(name string) error {
+			return d.Do(ctx, name, func(context.Context) error { *ran = append(*ran, name); return nil })
+		}
+		refunds := false
+		for word := range strings.FieldsSeq(words) {
+			switch {
+			case word == "try":
+				refunds = true
+			case word[0] == '~':
+				err = d.Wait(ctx, word[1:], time.Hour)
+			case word[0] == '?':
+				_, _, err = client.WaitAny[any](ctx, d, strings.Split(word[1:], ","), time.Hour)
+			default:
+				err = step(word)
+			}
+			if refunds && client.IsFailure(err) {
+				_ = step("refund")
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+func TestStopOutlastsADeploy(t *testing.T) {
+	type entries = []client.StepEntry
+	charge := client.StepEntry{Kind: client.KindStep, Name: "charge"}
+	stop := client.StepEntry{Kind: client.KindStop, Ends: client.KindSignal, Name: "a", OtherNames: []string{"b"}}
+	timeout := client.StepEntry{Kind: client.KindTimeout, Name: "a", OtherNames: []string{"b"}}
+	stopped := entries{charge, stop}
+	for name, test := range map[string]struct {
+		steps               entries
+		code, want, warning string
+	}{
+		"removed":         {stopped, "charge try ~pack ship", "[refund] true", "gets the stop"},
+		"reordered":       {stopped, "charge try ?b,a ship", "[refund] true", ""},
+		"another name":    {stopped, "charge ?c,b ship", "[] true", "gets the stop"},
+		"inserted":        {stopped, "charge ~new try ?a,b ship", "[refund] true", "begins after all"},
+		"inserted early":  {stopped, "~new charge try ?a,b ship", "[refund] true", "may still get there"},
+		"nothing to undo": {entries{stop}, "~new ship", "[] true", "gets the stop"},
+		"no wait left":    {stopped, "charge ship", "[ship] false", "has not read its stop"},
+		"late signal": {
+			entries{charge, stop, {Kind: client.KindStep, Name: "refund"}, {Kind: client.KindSignal, Name: "c"}},
+			"charge try ?c ship", "[] true", "gets the stop",
+		},
+		"removed call": {
+			entries{{Kind: client.KindCall, Name: "pay"}, {Kind: client.KindStop, Ends: client.KindCall, Name: "pay"}},
+			"try ~pack ship", "[refund] true", "gets the stop",
+		},
+		"reordered timeout": {entries{timeout, {Kind: client.KindSignal, Name: "b"}}, "try ?b,a ship", "[refund] false", ""},
+		"unread timeout":    {entries{timeout}, "ship", "[ship] false", "has not read its timeout"},
+	} {
+		log := collectLog(t)
+		var ran []string
+		a := clienttest.Run(t.Context(), client.Delivery{Steps: test.steps}, program(test.code, &ran))
+		wantEqual(t, name, fmt.Sprint(ran, a.Stopped), test.want)
+		wantEqual(t, name+" warns", log.logged(test.warning) > 0, test.warning != "")
+	}
+	letter := client.Delivery{Steps: entries{stop}, SystemAttributes: map[string]string{"DeadLetterQueueSource": "q"}}
+	wantEqual(t, "error of a dead letter", clienttest.Run(t.Context(), letter, nap).Err, nil)
+}
+
+func TestWaitsWithTheSameNamesKeepTheirTimeouts(t *testing.T) {
+	for want, voided := range map[string]*time.Time{`no signal "a"`: nil, "<nil>": new(time.Now())} {
+		d := client.Delivery{Steps: []client.StepEntry{
+			{Kind: client.KindTimeout, Name: "a", OtherNames: []string{"b"}, Voided: voided},
+			{Kind: client.KindTimeout, Name: "b", OtherNames: []string{"a"}},
+		}}
+		a := clienttest.Run(t.Context(), d, program("?a,b", nil), clienttest.WithSignal("a", nil))
+		wantEqual(t, fmt.Sprint(a.Err), strings.HasPrefix(fmt.Sprint(a.Err), want), true)
+	}
+}
+
+func TestAnswerAfterAReminder(t *testing.T) {
+	a := clienttest.Run(t.Context(), client.Delivery{}, func(ctx context.Context, d client.Delivery) error {
+		_, first := client.WaitFor[string](ctx, d, "approval", time.Hour)
+		by, err := client.WaitFor[string](ctx, d, "approval", time.Hour)
+		d.SetResult(fmt.Sprint(first, ", ", by))
+		return err
+	}, clienttest.WithSignal("approval", clienttest.ErrTimeout), clienttest.WithSignal("approval", "ada"))
+	wantEqual(t, "result", a.Result, `no signal "approval" has come in time, ada`)
+}
+
+func TestStoppedCallHasItsResults(t *testing.T) {
+	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
+		bookings, seen := s.create(client.QueueSettings{}), ""
+		s.work(bookings, client.WorkerOptions{}, echo)
+		stop := s.work(s.queue, client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
+			items := []client.Message{{Body: "17"}, {Body: "18", Delay: time.Hour}, {Body: "no number"}}
+			_, err := client.CallMany[int](ctx, d, "book", bookings, items)
+			if client.IsFailure(err) {
+				results, failures := client.StoppedResults[int](d)
+				seen = fmt.Sprint(results, failures[:2], failures[2] != nil)
+				d.Send(bookings, client.Message{Body: "refund"})
+			}
+			return err
+		})
+		until(s.T, "two bookings", func() bool { w := s.job().Waiting; return w != nil && w.Open == 1 })
+		s.stop()
+		s.ends(client.Cancelled, "")
+		stop()
+		wantEqual(s, "results", seen, `[17 0 0] [<nil> child 1 of call "book" has failed: cancelled] true`)
+		wantEqual(s, "warnings", s.logged("drops its 1 follow-up", "on_rollback"), 1)
+	})
+}
+
+func TestSignalWarnsOfIgnoredOptions(t *testing.T) {
+	onBothProtocols(t, client.QueueSettings{}, func(s *stepScene) {
+		m := client.Message{Body: "1", Key: "k", IfExists: client.IfExistsSignal, Delay: time.Hour}
+		checked(s.c.Send(s.Context(), s.queue, m))
+		wantEqual(s, "first warning", s.logged("without its delay"), 1)
+		m.Set = "import"
+		checked(s.c.SendBatch(s.Context(), s.queue, []client.Message{m, m}))
+		wantEqual(s, "warnings", fmt.Sprint(s.logged("without its delay"), s.logged("join its set")), "1 1")
+	})
+}
