@@ -92,6 +92,7 @@ type Client struct {
 	warnings warningLog
 	features string // of its workers, for featuresHeader
 
+	isReadOnly      bool          // see mustNotWrite
 	level           atomic.Uint32 // the cluster has at least this one
 	knowsNode       atomic.Bool   // a node has responded
 	knowsRealNode   atomic.Bool   // a node has responded with a request ID or a stream, which mocks leave out

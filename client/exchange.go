@@ -58,6 +58,9 @@ func (c *Client) do(ctx context.Context, r call) error { return c.carryOut(ctx, 
 // is safe. If an attempt may have had an effect, the outcome stays unknown even if a later attempt
 // is rejected. Only invalid content had no effect in any attempt, because every node rejects it.
 func (c *Client) carryOut(ctx context.Context, r *call) error {
+	if _, isPeek := r.in.(peekRequest); r.method != http.MethodGet && !isPeek && !r.anonymous && c.mustNotWrite(ctx) {
+		return errReadOnly
+	}
 	err := c.inTurn(ctx, r)
 	if e, ok := errors.AsType[*Error](err); ok {
 		switch {

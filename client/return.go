@@ -85,6 +85,9 @@ func (c *Client) named(ctx context.Context, m Ref, o operation, e entry) EntryRe
 	if m == ByReceipt(m.value) {
 		return c.warnings.report(ctx, o.queue, m, c.one(ctx, o, "", e))
 	}
+	if c.mustNotWrite(ctx) {
+		return EntryResult{Err: errReadOnly}
+	}
 	return c.warnings.report(ctx, o.queue, m, c.combine(ctx, o, e))
 }
 

@@ -13,6 +13,9 @@ const freeMoves = 3
 
 // one carries out an operation for one message: on the stream if possible, and otherwise with a request.
 func (c *Client) one(ctx context.Context, o operation, key string, e entry) EntryResult {
+	if c.mustNotWrite(ctx) {
+		return EntryResult{Err: errReadOnly}
+	}
 	if c.streams != nil && o.queue != "" && len(e) <= maxBatchBytes && (key == "" || !e.needsBatch(key)) {
 		if result, ok := c.streams.call(ctx, o, key, e); ok {
 			return result

@@ -111,6 +111,9 @@ var errReplay = RetryAfter(0, nil)
 
 // dryAttempt is what the dry runs of one attempt share.
 type dryAttempt struct {
+	isWorkflow bool
+	asked      map[string]rollbackOptions // as in runFacts
+
 	warnings warningLog
 	cluster  dryrun.Cluster // guarded by mu
 
@@ -129,7 +132,8 @@ type dryHost struct {
 func (h *dryHost) facts() runFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed, countsJobAttempts: true}
+	return runFacts{warnings: &h.warnings, hasTries: true, hasRollbacks: true, tries: h.failed,
+		countsJobAttempts: true, isWorkflow: h.isWorkflow, asked: h.asked}
 }
 
 // saveTry keeps only last failures, because any other failure ends the attempt.

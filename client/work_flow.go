@@ -42,6 +42,8 @@ type runFacts struct {
 	// countsJobAttempts says that tries may be missing, so the job's attempts count for its steps.
 	countsJobAttempts bool
 	hasRollbacks      bool // the cluster has version 0.6
+	// asked gets the options of each step and call, under the mutex of the flow. It is nil outside a check.
+	asked map[string]rollbackOptions
 }
 
 // insideStep is the key under which the context of a step has its flow.

@@ -122,6 +122,9 @@ func (f *flow) beginStep(ctx context.Context, name string, o rollbackOptions) (*
 	if err := f.enter(ctx, KindStep, name); err != nil {
 		return nil, err
 	}
+	if f.asked != nil {
+		f.asked[name] = o
+	}
 	if e := f.named[name]; e != nil && e.Voided == nil {
 		f.warnIfForeign(e)
 		return e, nil

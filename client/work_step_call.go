@@ -107,6 +107,9 @@ func (f *flow) call(ctx context.Context, w *JobWait, o stepOptions) ([]*StepEntr
 		f.stoppedChildren = f.childrenSoFar(w)
 		return nil, f.stoppedBy(stop)
 	}
+	if f.asked != nil {
+		f.asked[w.Name] = o.rollbackOptions
+	}
 	e, ends := f.named[w.Name], f.children[w.Name]
 	isKnown := e != nil && e.Kind == KindCall
 	if isKnown {

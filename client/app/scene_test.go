@@ -44,7 +44,7 @@ func TestWithNode(t *testing.T) {
 		"sync": testSync, "rename": testRename, "conflicts": testConflicts,
 		"race": testRace, "health": testHealth, "permissions": testPermissions,
 		"rollback": testRollback, "subscribers": testSubscribers, "cron": testCron,
-		"target": testMissingTarget, "unknown": testUnknownOutcome,
+		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

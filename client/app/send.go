@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/fastqueue/fastqueue/client"
+	"github.com/fastqueue/fastqueue/client/internal/apphook"
 )
 
 // SendOptions override the declaration for one send. client.Message explains them.
@@ -102,6 +103,9 @@ func (s sender[In]) send(ctx context.Context, items []In, o []SendOptions) ([]cl
 	messages, err := s.messages(items, o...)
 	if err = cmp.Or(err, noClient); err != nil || len(items) == 0 {
 		return nil, err
+	}
+	if apphook.IsReplay(ctx) {
+		return make([]client.EntryResult, len(items)), nil
 	}
 	if checked, _ := link.prepared.Load(s.queue); checked == len(s.app.queues) || !s.isTopic {
 		if sent, err := s.post(ctx, c, messages); isOutage(err) {

@@ -1,7 +1,10 @@
 // Package apphook has what the packages app, client and clienttest share without exporting it.
 package apphook
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Queues is the context key for the []string of queues that the worker of an App runs.
 type Queues struct{}
@@ -12,12 +15,22 @@ type NoSchedules struct{}
 // Bound has each *app.App as a key while it is bound to a test node.
 var Bound sync.Map
 
+// Replaying is a context key. With any value, no client writes.
+type Replaying struct{}
+
+// IsReplay reports whether ctx belongs to a handler that App.Check replays.
+func IsReplay(ctx context.Context) bool { return ctx.Value(Replaying{}) != nil }
+
 // Package client sets these functions. Its types are any.
 var (
 	// Fatal is client.GiveUp without a rollback.
 	Fatal func(error) error
 	// BadCompensation returns a client.StepOption with which a new step or call is invalid.
 	BadCompensation func(error) any
+	// Replay returns what a handler does wrong, unless it leads a client.Peeked to its present wait.
+	Replay func(ctx context.Context, peeked, handler any) error
+	// ReadOnly returns a copy of a *client.Client that rejects all writes.
+	ReadOnly func(any) any
 )
 
 // WorkedQueues returns the queues for which an *app.App has handlers. Package app sets it.
