@@ -191,6 +191,9 @@ func (c *Client) CancelWith(ctx context.Context, queue string, m Ref, o CancelOp
 	if o == (CancelOptions{}) {
 		return c.named(ctx, m, cancel, e).Err
 	}
+	if m == ByReceipt(m.value) {
+		return entryError(CodeInvalid, "Force and KeepSignals have no effect with a receipt handle. Use an ID or a key.")
+	}
 	if err := c.requireRepairs(ctx, o.Force, o.KeepSignals, nil); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const codeJobStopped = "job_stopped"
 
 var loggedForEachJob = []string{
 	"unread_signals", "signal_dropped", "sends_dropped", "not_committed", "child_not_cleaned_up",
-	"already_stopped", "stop_ignored", "stop_skips_call", "stop_after_commit",
+	"already_stopped", "stop_ignored", "stop_skips_call", "stop_after_commit", "rollback_blocked",
 }
 
 type warningHandlerKey struct{}

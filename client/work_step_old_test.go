@@ -63,7 +63,10 @@ func TestStepsSendNothingNewToAnOldCluster(t *testing.T) {
 func TestWorkflowCallsAwaitTheUpgrade(t *testing.T) {
 	for feature, job := range map[string]handler{
 		"a wait for several signals": choose(1),
-		"a restart":                  func(ctx context.Context, d client.Delivery) error { return d.Restart(ctx, "2") },
+		"OnRollback and Commit": func(ctx context.Context, d client.Delivery) error {
+			return d.Do(ctx, "ship", nothing, client.Commit())
+		},
+		"a restart": func(ctx context.Context, d client.Delivery) error { return d.Restart(ctx, "2") },
 		"the timeout of a call": func(ctx context.Context, d client.Delivery) error {
 			return errorOf(client.CallWithin[any](ctx, d, "ship", "q", client.Message{Body: "1"}, time.Hour))
 		},

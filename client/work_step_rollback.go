@@ -10,15 +10,15 @@ import (
 // IsFailure, the cluster sends all compensations and cancels the job in one write. Any other end
 // before the commit leaves the job dead, with its compensations held.
 //
-// The message can have MaxStepBytes, and no Key, IfExists or Set. OnRollback and Commit need a queue
-// with the setting Workflow, and a cluster of version 0.6.
+// The message can have MaxStepBytes, and no Key, IfExists, Set or ReadyAt. OnRollback and Commit need
+// a queue with the setting Workflow, and a cluster of version 0.6.
 func OnRollback(queue string, m Message) StepOption {
 	return func(o *stepOptions) {
 		switch err := checkText("body", m.Body, MaxStepBytes); {
 		case err != nil:
 			o.mistake = err
-		case m.Body == "" || m.Key != "" || m.IfExists != "" || m.Set != "":
-			o.mistake = errors.New("its message needs a Body, and cannot have a Key, IfExists or Set")
+		case m.Body == "" || m.Key != "" || m.IfExists != "" || m.Set != "" || !m.ReadyAt.IsZero():
+			o.mistake = errors.New("its message needs a Body, and cannot have a Key, IfExists, Set or ReadyAt")
 		case o.onRollback != nil:
 			o.mistake = errors.New("it is given twice, so write one job that undoes both")
 		}

@@ -45,6 +45,7 @@ func TestWithNode(t *testing.T) {
 		"race": testRace, "health": testHealth, "permissions": testPermissions,
 		"rollback": testRollback, "subscribers": testSubscribers, "cron": testCron,
 		"target": testMissingTarget, "unknown": testUnknownOutcome, "check": testCheck,
+		"compensation": testCompensation,
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
