@@ -18,6 +18,9 @@ func TestControlOfWorkflows(t *testing.T) {
 		"wrong-stops": fieldTest.wrongStops,
 		"once":        fieldTest.sentOnce,
 		"as-signal":   fieldTest.sentAsSignal,
+		"rollback":    fieldTest.rolledBackJobs,
+		"redo-call":   fieldTest.redoneCall,
+		"keep":        fieldTest.keptSignals,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := fieldTest{t, n, name}
@@ -51,6 +54,7 @@ func (f fieldTest) stoppedJob() {
 	f.wantOutput("stop requested, restart 1 second", "peek", f.name)
 	f.wantSaid([]string{"peek", f.name, id}, "stop requested by commands: too late", "restarts 1",
 		"step ask, sent 1 job", "stop at signal yes by commands: too late")
+	f.wantNotes([]string{"Warning: ", "yes"}, "stop", f.name, id)
 }
 
 func (f fieldTest) pendingStop() {

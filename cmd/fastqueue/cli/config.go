@@ -26,7 +26,8 @@ const (
 // or run something, name a single message, set or time, or hold a secret.
 func IsFlagOnly(name string) bool {
 	switch name {
-	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "post", "prune", "redo", "result", "set", "token":
+	case "yes", "at", "can", "cancel", "create", "delete", "exec", "file", "if-empty", "key", "post", "prune", "redo", "result", "set", "token",
+		"force", "keep-signals", "redo-call":
 		return true
 	}
 	return false

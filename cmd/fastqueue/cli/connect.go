@@ -78,6 +78,7 @@ func (c *Connection) Connect(config client.Config) (*client.Client, error) {
 	if config.TLS, err = c.trust.TLSConfig(); err != nil {
 		return nil, err
 	}
+	config.WithoutRollbacks = true // receive --exec and --post run no steps
 	config.OnIgnoredFields = warnOfIgnoredFields(Protected(os.Stderr))
 	cl, err := client.New(config)
 	if err != nil {

@@ -140,12 +140,6 @@ func (o *keyFlag) check(f *pflag.FlagSet, arguments []string, shared string) (na
 			return true, fmt.Errorf("--%s has no effect with IDs, handles or --key: use one of them", name)
 		}
 	}
-	hasHandle := slices.ContainsFunc(arguments, func(a string) bool { return len(a) == fsm.ReceiptHandleBytes })
-	for _, name := range []string{"force", "keep-signals"} {
-		if hasHandle && f.Changed(name) {
-			return true, fmt.Errorf("--%s has no effect with a receipt handle: use an ID, --key or a filter", name)
-		}
-	}
 	switch {
 	case !hasKey:
 		return true, checkMessages(arguments)

@@ -210,7 +210,7 @@ func showMessage(w io.Writer, m *client.Peeked) error {
 	fmt.Fprintf(&b, "message %s\nstate %s\nattempts %d\n%s", m.MessageID, m.State, m.Attempts, Place(m.Group, m.Key, m.Priority))
 	b.WriteString(Labelled("set", m.Set) + Labelled("now in queue", m.Queue) + Labelled("progress", m.Progress))
 	b.WriteString(Labelled("from topic", m.Topic) + Labelled("replaced by job", shortID(m.ReplacedBy)))
-	if !m.RolledBack() || m.Stop != nil && m.Stop.By != "" { // a failure leaves a stop that nobody has requested
+	if !m.RolledBack() {
 		b.WriteString(Labelled("stop", stopText(m.Stop, m.Finished != nil)))
 	}
 	b.WriteString(Labelled("workflow", rollbackText(m)))

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,15 +45,13 @@ func stopText(s *client.StopRequest, finished bool) string {
 	return text
 }
 
-// rollbackText says what has become of the compensations of a job. It is empty if there is nothing to say.
+// rollbackText says what has become of the compensations of a job. It is empty for other jobs.
 func rollbackText(m *client.Peeked) string {
 	switch r := m.Rollback; {
 	case r == nil:
 		return ""
-	case m.RolledBack() && m.Stop != nil && m.Stop.Reason != "":
-		return "rolled back: " + cell(m.Stop.Reason, maxShownValue)
-	case m.RolledBack():
-		return "rolled back"
+	case m.RolledBack() && m.Stop != nil:
+		return "rolled back" + by(m.Stop.By) + ": " + cell(cmp.Or(m.Stop.Reason, "stopped"), client.MaxStopReasonBytes)
 	case r.State == "committed":
 		return "committed at " + r.Commit
 	case r.State == "committing":
