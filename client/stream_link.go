@@ -93,6 +93,7 @@ type nodeFrame struct {
 	Subscription uint64       `json:"Subscription"`
 	MaxAttempts  *int         `json:"MaxAttempts"`
 	Workflow     *bool        `json:"Workflow"`
+	SkippedMs    int64        `json:"Skipped"`
 	Rollbacks    bool         `json:"Rollbacks"`
 	Messages     []pushedJob  `json:"Messages"`
 }
@@ -234,6 +235,7 @@ func (l *link) read() {
 		l.s.mu.Unlock()
 		if u != nil {
 			for i := range f.Messages {
+				f.Messages[i].skippedMs = f.SkippedMs
 				f.Messages[i].MaxAttempts, f.Messages[i].workflow = f.MaxAttempts, f.Workflow
 				f.Messages[i].hasRollbacks = f.Rollbacks
 			}

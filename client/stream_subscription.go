@@ -15,6 +15,7 @@ type pushedJob struct {
 	Tries     []stepTry `json:"Tries"`
 	Uncounted bool      `json:"Uncounted"` // an attempt has failed in a worker that counts no tries
 	workflow  *bool     // the queue's setting; nil before version 0.5
+	skippedMs int64     // how far the clock of a test node is ahead
 
 	Restarts     int64 `json:"Restarts"` // only with hasRollbacks
 	hasRollbacks bool  // the cluster has version 0.6

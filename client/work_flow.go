@@ -34,6 +34,7 @@ type stepHost interface {
 
 // runFacts is what the host knows about a run, beyond its Delivery.
 type runFacts struct {
+	skippedMs  int64  // how far the clock of a test node is ahead
 	queue      string // empty in a dry run
 	warnings   *warningLog
 	hasTries   bool // the cluster has version 0.5, with counters of tries and more room

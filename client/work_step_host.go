@@ -10,7 +10,7 @@ import (
 // facts implements stepHost.
 func (j *job) facts() runFacts {
 	return runFacts{
-		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries,
+		queue: j.worker.queue, warnings: &j.worker.c.warnings, tries: j.Tries, skippedMs: j.skippedMs,
 		hasTries: j.workflow != nil, isWorkflow: j.workflow != nil && *j.workflow,
 		countsJobAttempts: j.workflow == nil || j.Uncounted, hasRollbacks: j.hasRollbacks,
 	}

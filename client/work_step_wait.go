@@ -23,9 +23,10 @@ func (d *Delivery) Wait(ctx context.Context, name string, delay time.Duration) e
 	return err
 }
 
-// WaitUntil is Wait until a time, by the clock of this machine. Only the first run that gets here uses the time.
+// WaitUntil is Wait until a time, by the clock of this machine plus what a test node has skipped.
+// Only the first run that gets here uses the time.
 func (d *Delivery) WaitUntil(ctx context.Context, name string, t time.Time) error {
-	return d.Wait(ctx, name, time.Until(t))
+	return d.Wait(ctx, name, time.Until(t.Add(-time.Duration(d.flow().skippedMs)*time.Millisecond)))
 }
 
 // waitKey names the entries that end the waits of one kind. Timeouts belong to KindSignal, and

@@ -96,6 +96,21 @@ func TestAdvance(t *testing.T) {
 		must(t, c.DeleteSchedule(t.Context(), "shop.report"))
 		must(t, c.DeleteQueue(t.Context(), "shop.report"))
 	})
+	t.Run("a date counts from the advanced clock", func(t *testing.T) {
+		date := node.Advance(t, day).Add(90 * time.Minute)
+		var woke atomic.Bool
+		node.Work(t, "dates", client.WorkerOptions{}, func(ctx context.Context, d client.Delivery) error {
+			err := d.WaitUntil(ctx, "date", date)
+			woke.Store(err == nil)
+			return err
+		})
+		send(t, "dates")
+		for _, want := range []bool{false, true} {
+			if now := node.Advance(t, time.Hour); woke.Load() != want {
+				t.Errorf("at %s, the wait until %s has ended: %t", now, date, !want)
+			}
+		}
+	})
 	t.Run("a running handler holds the clock and keeps its lease", func(t *testing.T) {
 		began, release := make(chan bool), make(chan bool)
 		node.Work(t, "stuck", client.WorkerOptions{}, func(ctx context.Context, _ client.Delivery) error {

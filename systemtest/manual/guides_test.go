@@ -17,6 +17,7 @@ var withoutLibraryCall = map[string]string{
 	"outbox.md":            "its send is an INSERT",
 	"rollback.md":          "its checkout needs a bank and a carrier",
 	"workflow-patterns.md": "steps.md shows the calls in all languages",
+	"testing-workflows.md": "its example is a test, which those of the Python library run",
 	"tracing.md":           "the libraries trace by themselves",
 }
 

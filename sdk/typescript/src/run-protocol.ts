@@ -20,6 +20,8 @@ export interface Pushed {
   MaxAttempts?: number;
   /** The setting of the queue, from its frame. It is undefined below level 4. */
   Workflow?: boolean;
+  /** The milliseconds by which the clock of a test node is ahead. */
+  Skipped?: number;
   /** From its frame. It is undefined below level 5, where Restarts is unknown. */
   Rollbacks?: boolean;
   Restarts?: number;

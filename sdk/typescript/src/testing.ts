@@ -10,8 +10,10 @@ import { performance, sleep } from "./clock.js";
 import { FastQueueError } from "./errors.js";
 import { Http } from "./net/http.js";
 import { readSettings } from "./settings.js";
+import { type TestClock, testClock } from "./test-clock.js";
 
 export { bindApps } from "./app/binding.js";
+export type { TestClock } from "./test-clock.js";
 export { run, type TestRun, type TestRunOptions } from "./test-run.js";
 export { timedOut } from "./timed-out.js";
 
@@ -35,7 +37,7 @@ export interface TestNode {
 }
 
 /** Starts a node on free ports of 127.0.0.1. */
-export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
+export async function startNode(options: NodeOptions = {}): Promise<TestNode & TestClock> {
   for (let left = 3; ; left--) {
     try {
       return await start(options.program ?? "fastqueue", options.timeout ?? 60);
@@ -46,7 +48,7 @@ export async function startNode(options: NodeOptions = {}): Promise<TestNode> {
   }
 }
 
-async function start(program: string, timeout: number): Promise<TestNode> {
+async function start(program: string, timeout: number): Promise<TestNode & TestClock> {
   const [http, cluster] = await freeAddresses();
   const url = `http://${http}`;
   const folder = mkdtempSync(join(tmpdir(), "fastqueue-"));
@@ -54,7 +56,7 @@ async function start(program: string, timeout: number): Promise<TestNode> {
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("FASTQUEUE_")));
   const flags = [`--data-dir=${join(folder, "data")}`, `--http-addr=${http}`, `--cluster-addr=${cluster}`, "--disk-reserve=16MiB"];
   const child = spawn(program, ["serve", ...flags, "--segment-bytes=4MiB", "--heartbeat=100ms"], {
-    env: { ...env, FASTQUEUE_CONFIG: devNull, FASTQUEUE_ADMIN_PASSWORD: password },
+    env: { ...env, FASTQUEUE_CONFIG: devNull, FASTQUEUE_ADMIN_PASSWORD: password, FASTQUEUE_TEST_CLOCK: "true" },
     stdio: ["ignore", "ignore", "pipe"],
   });
   let log = "";
@@ -81,7 +83,7 @@ async function start(program: string, timeout: number): Promise<TestNode> {
     try {
       const apiKey = await createKey(url, password);
       keepProcessAlive(child, false);
-      return { client: new Client({ url, apiKey }), url, apiKey, stop };
+      return { client: new Client({ url, apiKey }), url, apiKey, stop, ...testClock(url, apiKey) };
     } catch (error) {
       if (!hasEnded && performance.now() < end) continue;
       const why = hasEnded ? log : `${error}\n${log}`;

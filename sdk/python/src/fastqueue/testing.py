@@ -3,6 +3,7 @@
 With pytest, the fixtures `fastqueue_node` and `fastqueue_client` need no import.
 """
 
+import math
 import os
 import secrets
 import shutil
@@ -13,6 +14,7 @@ import threading
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Self, Unpack
 
@@ -22,6 +24,7 @@ from ._app._declared import JobType
 from ._app._work import WorkerForTests, prepare_fake
 from ._client import Client
 from ._errors import FastQueueError, UnavailableError, invalid
+from ._message import seconds
 from ._net._calls import Api
 from ._operations import In, Out, QueueCalls
 from ._settings import Settings
@@ -33,6 +36,7 @@ __all__ = ["TIMED_OUT", "FollowUp", "Node", "Run", "RunOptions", "run", "run_asy
 
 _START_SECONDS = 60
 _running: set[str] = set()  # the URLs of all nodes
+_workers: set[Worker] = set()  # those of `working` for which advance waits
 
 
 def _free_address() -> str:
@@ -53,37 +57,40 @@ class Node:
         path = shutil.which(program)
         if path is None:
             raise invalid(f'There is no program "{program}". Put that of a release in the PATH, or run "go install ./cmd/fastqueue".')
+        self._program, self._flags = path, flags
+        self.admin_password = secrets.token_hex(16)
         for attempts_left in reversed(range(5)):  # another program can take a free port first
-            self._folder = Path(tempfile.mkdtemp(prefix="fastqueue-"))
             try:
-                self._start(path, flags)
+                self._start(_free_address())
                 return
             except BaseException as error:
                 self.close()
                 if not attempts_left or "address already in use" not in str(error):
                     raise
 
-    def _start(self, program: str, more_flags: Sequence[str]) -> None:
-        address, password, log = _free_address(), secrets.token_hex(16), self._folder / "log"
+    def _start(self, address: str, **key: str) -> None:
+        self._folder, self._has_advanced = Path(tempfile.mkdtemp(prefix="fastqueue-")), False
+        password, log = self.admin_password, self._folder / "log"
         env = {name: value for name, value in os.environ.items() if not name.startswith("FASTQUEUE_")}
+        if not any(str(flag).startswith(("--peers", "--standby", "--cluster-addr")) for flag in self._flags):
+            env["FASTQUEUE_TEST_CLOCK"] = "true"  # older programs would reject the flag
         flags = ["--data-dir", str(self._folder / "data"), "--http-addr", address, "--cluster-addr", _free_address()]
         with log.open("w") as output:
             self._process = subprocess.Popen(
-                [program, "serve", *flags, "--disk-reserve", "1MiB", "--segment-bytes", "4MiB", *more_flags],
+                [self._program, "serve", *flags, "--disk-reserve", "1MiB", "--segment-bytes", "4MiB", *self._flags],
                 env=env | {"FASTQUEUE_ADMIN_PASSWORD": password, "FASTQUEUE_CONFIG": os.devnull},
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
             )
-        self.url, self.admin_password = "http://" + address, password
+        self.url = "http://" + address
         deadline = time.monotonic() + _START_SECONDS
         while True:
             try:
                 self._call("none", "GET", "/readyz")
                 token = self._call("none", "POST", "/v1/auth/login", {"username": "admin", "password": password})["access_token"]
-                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", {"name": "tests", "can": ["manage *"], "sqs": False})[
-                    "key"
-                ]
+                fields = {"name": "tests", "can": ["manage *"], "sqs": False, **key}
+                self.api_key: str = self._call(token, "POST", "/v1/auth/api-keys", fields)["key"]
                 break
             except FastQueueError as error:
                 if self._process.poll() is not None or time.monotonic() > deadline:
@@ -92,16 +99,40 @@ class Node:
         self.env = {"FASTQUEUE_URL": self.url, "FASTQUEUE_API_KEY": self.api_key}
         _running.add(self.url)
 
-    def _call(self, token: str, method: str, path: str, fields: object = None) -> Any:
+    def _call(self, token: str, method: str, path: str, fields: object = None, wait: float = 0) -> Any:
         api = Api(Settings(self.url, {"api_key": token, "retry_timeout": 0}))
-        return api.run(api.request(method, path, fields))
+        return api.run(api.request(method, path, fields, wait=wait))
 
     def client(self) -> Client:
         """Returns a new client with all rights for queues."""
         return Client(self.url, api_key=self.api_key)
 
+    def advance(self, duration: float | timedelta, *, timeout: float | timedelta = 30) -> datetime:
+        """Skips `duration`, and lets the workers finish at each timer and schedule on the way.
+
+        It returns the node's new time, or fails after `timeout` of real time. Numbers are seconds.
+        """
+        skip, wait = math.ceil(seconds("duration", duration)), math.ceil(seconds("timeout", timeout))
+        queues = [one.queue for worker in list(_workers) for one in worker._assignments]
+        names = [queue.name for queue in queues if queue._api.settings.addresses[0].url == self.url]
+        fields = {"seconds": skip, "timeout_seconds": wait, "workers": names}
+        self._has_advanced |= skip > 0
+        try:
+            response = self._call(self.api_key, "POST", "/v1/cluster/advance", fields, wait)
+        except FastQueueError as error:
+            if error.code == "not_found":
+                raise invalid("advance needs version 0.6 or newer of the program fastqueue.") from None
+            raise
+        return datetime.fromisoformat(response["time"])
+
     def reset(self) -> None:
-        """Deletes all schedules, sets and queues, also topics and temporary queues."""
+        """Deletes all schedules, sets and queues, also topics and temporary queues.
+
+        After `advance`, it starts a new node in the present, with the same `url` and `api_key`.
+        """
+        if self._has_advanced:
+            self.close()
+            self._start(self.url.removeprefix("http://"), key=self.api_key)
         for kind in ("schedules", "sets"):
             while items := self._call(self.api_key, "GET", f"/v1/{kind}")[kind]:
                 for item in items:
@@ -132,7 +163,8 @@ class Node:
 def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None = None, **options: Unpack[WorkOptions]) -> Iterator[None]:
     """Runs a worker in the background during a `with` block. Wait for its jobs with `job.result()` inside the block.
 
-    Give it a queue and its `handler`, or an App, or one job of an App. An App creates its queues first, but no schedules.
+    Give it a queue and its `handler`, or an App, or one job of an App. An App creates its queues first, but no schedules:
+    call `app.sync()` for those.
     With a job of an App, such as a remote one, `handler` is a fake, and the queue is created, too.
     It takes WorkOptions, but the default of `drain_time` is 1 second.
     """
@@ -157,9 +189,12 @@ def working(queue: QueueCalls[In, Out] | App, handler: Handler[In, Out] | None =
         except BaseException as error:
             ended.set_exception(error)
 
+    if not options.get("until_empty"):
+        _workers.add(worker)
     threading.Thread(target=work, daemon=True).start()
     try:
         yield
     finally:
+        _workers.discard(worker)
         worker.stop()
         ended.result()

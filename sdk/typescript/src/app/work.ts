@@ -3,7 +3,7 @@ import { onAbort } from "../abort.js";
 import { rejectInChild } from "../children/children.js";
 import { sleep } from "../clock.js";
 import { onStopSignal } from "../engine/signals.js";
-import { assign, work } from "../engine/work.js";
+import { assign, runningWorkers, work } from "../engine/work.js";
 import { invalid, UnavailableError } from "../errors.js";
 import { importFunction } from "../module.js";
 import { Http } from "../net/http.js";
@@ -51,11 +51,13 @@ export async function workApp(declared: Declarations, given: AppWorkOptions): Pr
   const cleanups = [closeHealth, signal && onAbort(signal, stopping), handleSignals ? onStopSignal(stopping) : undefined];
   try {
     if (signal?.aborted) return;
+    runningWorkers.set(assignments, options);
     await Promise.race([whenReachable(deploy, connection.settings, logger, stop.signal), once(stop.signal, "abort")]);
     if (stop.signal.aborted) return;
     logger.warn(`fastqueue: working on ${[...unsubscribed].join(", ")}`);
     await work(assignments, options, { subscribed: (queue) => unsubscribed.delete(queue), stopping });
   } finally {
+    runningWorkers.delete(assignments);
     for (const cleanup of cleanups) cleanup?.();
   }
 }

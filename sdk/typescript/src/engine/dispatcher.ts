@@ -156,11 +156,12 @@ export class Dispatcher {
     const beginBy = fromWall(leased) + runner.plan.leaseMs / 2;
     runner.waiting = runner.waiting.slice(runner.next);
     runner.next = 0;
-    const { Messages, MaxAttempts, Workflow, Rollbacks }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
+    const { Messages, MaxAttempts, Workflow, Rollbacks, Skipped }: Partial<Pushed> & { Messages: Pushed[] } = JSON.parse(frame);
     Messages.forEach((message, index) => {
       message.MaxAttempts = MaxAttempts;
       message.Workflow = Workflow;
       message.Rollbacks = Rollbacks;
+      if (Skipped) message.Skipped = Skipped;
       const id = firstId + index;
       const offer = { id, runner, message, states, index, beginBy, isActive: false, attempt: undefined, timer: undefined };
       if (!message.Alone) runner.waiting.push(offer);

@@ -61,6 +61,9 @@ interface Member {
 let current: StreamThread | undefined;
 let workers = 0;
 
+/** @internal The workers that start or run. The clock of a test node waits for them. */
+export const runningWorkers = new Map<Assignment[], WorkerOptions>();
+
 /** @internal */
 export function assign(parts: QueueParts, handler: unknown, options: HandlerOptions, worker: WorkerOptions): Assignment {
   return { ...parts, handler, plan: planOf(parts.queue, handler, options, worker) };
@@ -85,8 +88,10 @@ export async function work(assignments: Assignment[], options: WorkerOptions, ob
   const ignoreAbort = signal && onAbort(signal, () => run.stop(drainMs, !handleSignals));
   const ignoreSignals = handleSignals ? onStopSignal((isRepeated) => run.stop(isRepeated ? 0 : drainMs, true)) : undefined;
   try {
+    runningWorkers.set(assignments, options);
     await run.start(assignments);
   } finally {
+    runningWorkers.delete(assignments);
     ignoreSignals?.();
     ignoreAbort?.();
   }

@@ -109,7 +109,7 @@ export class Flow {
   readonly wait = (name: string, until: number | Date, options: StopOptions = {}): Promise<void> =>
     this.#enter("wait", name, async () => {
       checkOptions(options, ["stoppable"]);
-      const entry = this.#takeWait("sleep", [name], sleepSeconds(until), options);
+      const entry = this.#takeWait("sleep", [name], sleepSeconds(until, this.#host.message.Skipped), options);
       if (entry instanceof Promise) return entry;
       if (entry.Kind === "stop") return this.#throwStop("wait", entry);
       await this.#replay("wait", entry);

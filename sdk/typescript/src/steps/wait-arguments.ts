@@ -9,8 +9,8 @@ const maxNames = 16;
 
 export type Names = [first: string, ...others: string[]];
 
-export function sleepSeconds(until: number | Date): number {
-  const seconds = until instanceof Date ? (until.getTime() - Date.now()) / 1000 : until;
+export function sleepSeconds(until: number | Date, skippedMs = 0): number {
+  const seconds = until instanceof Date ? (until.getTime() - Date.now() - skippedMs) / 1000 : until;
   return wholeSeconds("The delay must be a Date or", seconds);
 }
 

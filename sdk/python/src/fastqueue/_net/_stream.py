@@ -340,6 +340,9 @@ class Stream:
             if frame.get("Rollbacks"):
                 for message in frame["Messages"]:
                     message["Rollbacks"] = True
+            if skipped := frame.get("Skipped"):  # by the clock of a test node
+                for message in frame["Messages"]:
+                    message["Skipped"] = skipped
             leased = link.clock.leased(link.time, subscription.since)
             if not subscription.subscriber.deliver(frame["Messages"], leased, frame.get("MaxAttempts")):
                 subscription.is_stale = True

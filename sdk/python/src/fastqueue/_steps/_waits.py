@@ -26,11 +26,11 @@ _MAX_CHILDREN = 500
 _MAX_NAMES = 16
 
 
-def _whole_seconds(delay: object) -> int:
+def _whole_seconds(flow: Flow, delay: object) -> int:
     if isinstance(delay, datetime):
         if delay.utcoffset() is None:
             raise invalid("A datetime needs a time zone, as in datetime.now(UTC).")
-        delay = delay.timestamp() - time.time()
+        delay = delay.timestamp() - time.time() - flow.job._message.get("Skipped", 0) / 1000
     elif isinstance(delay, timedelta):
         delay = delay.total_seconds()
     return 0 if isinstance(delay, int | float) and delay < 0 else math.ceil(seconds("The delay", delay))
@@ -86,7 +86,7 @@ def wait(flow: Flow, kind: str, name: str, delay: object, stoppable: bool, other
         flow.enter("wait", name)
         if not (end := _take(flow, kind, name, other_names, stoppable)):
             try:
-                deadline = {} if delay is None and kind == "signal" else {"DelaySeconds": _whole_seconds(delay)}
+                deadline = {} if delay is None and kind == "signal" else {"DelaySeconds": _whole_seconds(flow, delay)}
             except InvalidError as error:
                 flow.reject(f'wait "{name}" cannot begin: {error}')
             fields = {"Kind": kind, "Name": name, **({"OtherNames": other_names} if other_names else {})}
