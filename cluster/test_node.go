@@ -71,18 +71,15 @@ func (n *TestNode) Advance(ctx context.Context, total time.Duration, expected []
 		began: time.Now(), served: map[string]time.Time{}}
 	obstacle, jumped := "", time.Now()
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		l, index, left := r.Leadership(), r.FSM().Applied(), total-(n.Skipped()-before)
+		l, left := r.Leadership(), total-(n.Skipped()-before)
 		if l == nil || n.Draining() {
 			return replica.OutcomeUnknown("the node is stopping")
 		}
-		if obstacle = watch.obstacle(l); obstacle != "" || !n.skip(l, index, left) {
+		if obstacle = watch.obstacle(l); obstacle != "" || !n.skip(l, &watch, left) {
 			continue
 		}
 		if left < time.Millisecond {
 			return nil
-		}
-		if err := l.RecordSkip(); err != nil {
-			return replica.OutcomeUnknown("the new time was not stored")
 		}
 		jumped = time.Now()
 	}
@@ -96,12 +93,22 @@ func (n *TestNode) Advance(ctx context.Context, total time.Duration, expected []
 		time.Since(watch.began).Round(time.Second), moved.Round(time.Second), total, obstacle)}
 }
 
-func (n *TestNode) skip(l *replica.Leadership, idleAt uint64, limit time.Duration) bool {
+// skip stores the present time and announces a jump. Then it jumps, unless new work has come.
+func (n *TestNode) skip(l *replica.Leadership, watch *workWatch, limit time.Duration) bool {
 	if !n.writing.TryLock() {
 		return false
 	}
 	defer n.writing.Unlock()
-	return l.Skip(idleAt, limit)
+	tick := &fsmpb.Tick{}
+	if n.Level() >= fsm.SkipLevel {
+		tick.SkipMs = limit.Milliseconds()
+	}
+	if l.Record(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: tick}}) != nil {
+		return false
+	}
+	time.Sleep(time.Millisecond) // a command counts as pending for a moment after its result
+	idleAt := n.FSM().Applied()
+	return watch.obstacle(l) == "" && l.Skip(idleAt, limit)
 }
 
 // workWatch finds the work for which one call of Advance must wait.

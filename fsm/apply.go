@@ -56,7 +56,7 @@ func (s *state) endCommand() {
 func (s *state) carryOut(c *fsmpb.Command) *fsmpb.Result {
 	switch op := c.Op.(type) {
 	case *fsmpb.Command_Tick:
-		return &fsmpb.Result{}
+		return s.applyTick(op.Tick)
 	case *fsmpb.Command_InitCluster:
 		return s.applyInitCluster(op.InitCluster)
 	case *fsmpb.Command_PutMember:

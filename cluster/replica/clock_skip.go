@@ -1,11 +1,6 @@
 package replica
 
-import (
-	"time"
-
-	"github.com/fastqueue/fastqueue/fsm"
-	"github.com/fastqueue/fastqueue/fsm/fsmpb"
-)
+import "time"
 
 // Skipped returns how far the clock of a test node is ahead on purpose.
 func (r *Replica) Skipped() time.Duration {
@@ -28,14 +23,10 @@ func (l *Leadership) Skip(idleAt uint64, limit time.Duration) bool {
 	defer l.clock.mu.Unlock()
 	l.clock.base += float64(ms)
 	l.r.skippedMS.Add(ms)
-	return true
-}
-
-// RecordSkip stores the time after Skip, and starts the timers and schedules that are now due.
-func (l *Leadership) RecordSkip() *fsm.Error {
+	l.checkDue()
 	select {
 	case l.planned <- struct{}{}:
 	default:
 	}
-	return l.Record(&fsmpb.Command{Op: &fsmpb.Command_Tick{Tick: &fsmpb.Tick{}}})
+	return true
 }

@@ -4,11 +4,15 @@ package cluster
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/coder/websocket"
 
 	"github.com/fastqueue/fastqueue/client"
 	"github.com/fastqueue/fastqueue/cmd/torture/nodes"
@@ -74,6 +78,41 @@ func TestSystemAdvanceKeepsClientsAndSurvivesARestart(t *testing.T) {
 	if view, err := api.Cluster(t.Context()); err != nil || view.TimeAheadMs != 0 {
 		t.Errorf("%s, %v", view.Summary, err)
 	}
+}
+
+func TestSystemAdvanceKeepsLoginsAndSessions(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 1, "--test-clock")
+	c.MustCreateQueue("jobs", time.Minute)
+	// send repeats the same write in the same session, as after a broken connection.
+	first := time.Now().UnixMilli()
+	send := func() string {
+		url := "ws://" + c.Members[0].HTTP + "/v1/stream?session=0123456789abcdef"
+		ws, _, err := websocket.Dial(t.Context(), url, &websocket.DialOptions{
+			Subprotocols: []string{"fastqueue.v1"}, HTTPHeader: http.Header{"Authorization": {"Bearer " + c.Token()}},
+		})
+		harness.Must(t, err)
+		defer ws.CloseNow()
+		harness.Must(t, ws.Write(t.Context(), websocket.MessageText, fmt.Appendf(nil, `{"Time":%d,"LowestOpen":1,`+
+			`"SendMessage":[{"Number":1,"QueueName":"jobs","MessageBody":"x","Repeat":%[1]d}]}`, first)))
+		for {
+			_, frame, err := ws.Read(t.Context())
+			harness.Must(t, err)
+			if _, results, ok := strings.Cut(string(frame), "Results"); ok {
+				return results
+			}
+		}
+	}
+	before := send()
+	c.MustRun("cluster", "advance", "30d")
+	if after := send(); after != before || !strings.Contains(after, "MessageId") {
+		t.Errorf("the write got %s, and its repeat %s", before, after)
+	}
+	// A new login deletes the expired ones.
+	other := c.MustNewClient(client.Config{URLs: c.URLs(0), Username: "admin", Password: harness.AdminPassword})
+	harness.Must(t, other.Login(t.Context()))
+	_, err := c.Client(0).Queue(t.Context(), "jobs")
+	harness.Must(t, err)
 }
 
 func TestSystemAdvanceRejects(t *testing.T) {
