@@ -57,6 +57,11 @@ func (s *state) settle(q, to *queue, m *message, r *fsmpb.MessageReturn) {
 
 // returnByID restarts a message in the queue to, unless another message has its deduplication key there.
 func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fsmpb.Error {
+	if m.mustRollBack() && m.waitsOn != onChildren { // it neither dies nor needs its key again
+		s.leave(q, m)
+		s.rollBack(q, m)
+		return nil
+	}
 	if err := cmp.Or(s.mayEndWait(m, r), s.mayReviveChild(q, to, m, r)); err != nil {
 		return err
 	}
@@ -73,7 +78,6 @@ func (s *state) returnByID(q, to *queue, m *message, r *fsmpb.MessageReturn) *fs
 		s.takeKey(to, m, key, 0)
 		s.batch.Set(store.StateKey(to.rec.Id, m.number), m.encode())
 	}
-	s.rollBackIfDue(to, m)
 	return nil
 }
 

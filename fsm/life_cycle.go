@@ -34,8 +34,8 @@ func (s *state) jobChanges(m *message, c *change) {
 	if c.outcome != continues || c.moves() {
 		s.stopsRunningIn(c.from, m)
 	}
-	if c.outcome == done && m.hasPendingStop() && !m.isSaga() {
-		s.advise(WarnStopIgnored)
+	if c.outcome == done && m.hasPendingStop() {
+		s.adviseIgnoredStop(c.from, m)
 	}
 	if m.shared > 0 && m.waitsFor != 0 && c.ends() {
 		s.leaveSharedSignals(c.from, m)

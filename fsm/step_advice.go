@@ -23,6 +23,19 @@ func (s *state) adviseStop(q *queue, m *message) {
 	}
 }
 
+// adviseIgnoredStop warns if a job is done despite its stop. The child of a saga may finish, because
+// the compensations of its parent undo it.
+func (s *state) adviseIgnoredStop(q *queue, m *message) {
+	if m.child != noChild {
+		if _, parent := s.locateParent(s.content(q, m.number).Parent); parent.isSaga() {
+			return
+		}
+	}
+	if !m.isSaga() {
+		s.advise(WarnStopIgnored)
+	}
+}
+
 // adviseKey warns if a signal or stop by key has found a job for which a replacement waits.
 func (s *state) adviseKey(q *queue, m *message, named *fsmpb.Receipt) {
 	if m.replacedBy == 0 || !isKey(named) {

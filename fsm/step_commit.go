@@ -30,7 +30,7 @@ func (s *state) checkOptions(by *caller, q *queue, m *message, name string, o *f
 	known := s.stepNamed(q, m, compensationPrefix+name)
 	holds, commits := o.OnRollback != nil && known == nil, o.Commit && m.commitName != name
 	switch {
-	case m.source != "":
+	case m.source != "" || m.firstSource != "":
 		return nil, reject(CodeRollbackOfLetter)
 	case m.commitName != "" && (holds || commits):
 		return nil, &fsmpb.Error{Code: CodeAfterCommit, Queue: m.commitName}
@@ -105,6 +105,7 @@ func (s *state) saveOptions(q *queue, m *message, added []*fsmpb.Step) {
 		return
 	}
 	s.jobMayGrow(q)
+	m.voidIn = "" // that of a worker who has handled the job as a dead letter
 	for _, e := range added {
 		s.appendStep(q, m, e)
 		if e.Kind == fsmpb.StepKind_COMMIT {

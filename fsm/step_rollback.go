@@ -35,9 +35,9 @@ func (s *state) rollBackIfDue(q *queue, m *message) bool {
 // delayed until the next one, and messagesDue calls rollBack again.
 func (s *state) rollBack(q *queue, m *message) {
 	m.dropWait()
-	if !s.mayCopy(m) && m.state != dead { // a dead job has no key with which it could be open again
+	if !s.mayCopy(m) {
 		m.received = 0
-		s.enter(q, m, delayed, s.now)
+		s.place(q, q, m, false, delayed, s.now)
 		return
 	}
 	s.moved += s.moveCost(m)

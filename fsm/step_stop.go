@@ -127,7 +127,9 @@ func (s *state) callDue(q *queue, m *message) int {
 	s.enter(q, m, delayed, cmp.Or(m.deadlineMS, s.now+untilLeaseEnds))
 	children := s.linkedChildren(m.number, 0, int(m.links))
 	for _, number := range children {
-		switch in, child := s.locate(s.byID[s.link(m.number, number).Queue], number); {
+		link := s.link(m.number, number)
+		switch in, child := s.locate(s.byID[link.Queue], number); {
+		case link.Deliveries != 0 && link.Deliveries != m.deliveries: // it has failed in an earlier call
 		case in != nil && m.timedOut && child.isSaga() && (child.child == openChild || child.state == dead):
 			s.stopJob(in, &child, stopText(ChildTimeout, ""))
 		case in == nil || child.child != openChild:
