@@ -83,7 +83,8 @@
 //     entry_error.go names the log entry of a panic. Only timer.go sets and removes timers.
 //     A result can have warnings (warning.go).
 //   - Messages: message_send.go, probe.go, message.go (lease, extend, delete), message_return.go,
-//     follow_up.go, position.go (keys in the store), time.go (expiry) and find.go (search).
+//     follow_up.go, position.go (keys in the store), time.go (expiry), skip.go (test nodes)
+//     and find.go (search).
 //   - Queues: setting.go, queue_need.go (what sends to a queue), task.go (bulk operations),
 //     schedule.go, schedule_run.go and topic_listener.go (subscribers that do not block).
 //   - Quotas: bytes.go counts the bytes of each queue, bytes_count.go adds the jobs of earlier

@@ -1,6 +1,6 @@
 import { checkNumber, checkOptions } from "./check.js";
 import { runningWorkers } from "./engine/work.js";
-import { hasCode, tooOld } from "./errors.js";
+import { hasCode, invalid } from "./errors.js";
 import { Http } from "./net/http.js";
 import { readSettings } from "./settings.js";
 
@@ -29,7 +29,7 @@ export function testClock(url: string, apiKey: string): TestClock {
         const { time } = await http.call<{ time: string }>({ method: "POST", path: "/cluster/advance", body, wait });
         return new Date(time);
       } catch (error) {
-        throw hasCode(error, "not_found") ? tooOld("advance, which needs version 0.6") : error;
+        throw hasCode(error, "not_found") ? invalid("advance needs version 0.6 or newer of the program fastqueue.") : error;
       } finally {
         http.close();
       }
