@@ -299,12 +299,16 @@ final class Flow {
     }
   }
 
-  /** Reports whether this run is past all that the job did before a stop. Needs the lock. */
-  boolean hasReached(Fields stop) {
+  /**
+   * Reports whether this run is past all that the job did before a record, apart from a stop and
+   * the call that it has ended. Needs the lock.
+   */
+  boolean hasReached(Fields record, Fields stop) {
     String stoppedCall = stop.text("Ends").equals("call") ? stop.text("Name") : null;
+    List<Fields> older = entries.subList(0, entries.indexOf(record));
     return running.isEmpty()
-        && stop.equals(waits.unreadEnds().get(0))
-        && entries.subList(0, entries.indexOf(stop)).stream()
+        && waits.unreadEnds().stream().noneMatch(end -> !end.equals(stop) && older.contains(end))
+        && older.stream()
             .filter(Flow::isSavedWork)
             .map(entry -> entry.text("Name"))
             .allMatch(name -> used.contains(name) || name.equals(stoppedCall));

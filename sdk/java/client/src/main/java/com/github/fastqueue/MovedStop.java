@@ -20,23 +20,23 @@ final class MovedStop {
 
   /** Throws the job's unread stop in place of a wait, if that is safe. Needs the flow's lock. */
   void check(Ending wait, List<String> signalNames) {
-    Fields stop =
-        flow.waits.unreadEnds().stream()
-            .filter(end -> end.text("Kind").equals("stop"))
-            .findFirst()
-            .orElse(null);
-    if (stop == null || flow.stopped != null || flow.job.diedIn().isPresent()) {
-      return;
+    Fields stop = unreadStop();
+    if (stop != null) {
+      boolean canSkipCleanUp = !isSameWait(stop, signalNames) && flow.hasSavedWork();
+      move(stop, wait.waitName(), canSkipCleanUp ? wait : null);
     }
-    boolean moves = flow.hasReached(stop);
-    StepWarnings.unreadStop(flow.job, stop.text("Name"), wait.waitName(), moves);
-    if (moves) {
-      boolean isSameWait =
-          stop.text("Ends").equals("signal")
-              && !Collections.disjoint(signalNames, WaitRecords.names(stop));
-      skippedWait = !isSameWait && flow.hasSavedWork() ? wait : null;
-      flow.stopped = new Stopped(stop.text("Name"), stop.text("Value"), List.of());
-      throw flow.stopped;
+  }
+
+  /**
+   * Like {@link #check}, before a wait takes a signal. A moved stop leaves no record at its wait,
+   * so a signal that came during the clean-up would otherwise ship a refunded order in the next
+   * run.
+   */
+  void checkBeforeSignal(List<String> names) {
+    Fields stop = unreadStop();
+    Fields signal = stop == null ? null : flow.waits.signalAfterStop(names);
+    if (signal != null && (isSameWait(stop, names) || !flow.hasReached(signal, stop))) {
+      move(stop, "wait \"" + names.get(0) + "\"", null);
     }
   }
 
@@ -51,5 +51,24 @@ final class MovedStop {
       StepWarnings.stopWithoutCleanUp(flow.job, wait.waitName());
       flow.end(new Flow.End(wait, null));
     }
+  }
+
+  private Fields unreadStop() {
+    return flow.stopped == null && flow.job.diedIn().isEmpty() ? flow.waits.unreadStop() : null;
+  }
+
+  private void move(Fields stop, String what, Ending skipped) {
+    boolean moves = flow.hasReached(stop, stop);
+    StepWarnings.unreadStop(flow.job, stop.text("Name"), what, moves);
+    if (moves) {
+      skippedWait = skipped;
+      flow.stopped = new Stopped(stop.text("Name"), stop.text("Value"), List.of());
+      throw flow.stopped;
+    }
+  }
+
+  private static boolean isSameWait(Fields stop, List<String> names) {
+    return stop.text("Ends").equals("signal")
+        && !Collections.disjoint(names, WaitRecords.names(stop));
   }
 }

@@ -16,6 +16,7 @@ final class WaitRecords {
   // Both hold indexes of entries: the signals by name, and the sleeps, timeouts and stops.
   private final Map<String, Deque<Integer>> signals = new HashMap<>();
   private final Deque<Integer> ends = new ArrayDeque<>();
+  private int stop = -1; // the index of the stop record
 
   WaitRecords(List<Fields> entries) {
     this.entries = entries;
@@ -27,7 +28,11 @@ final class WaitRecords {
       String name = entry.text("Name");
       switch (entry.text("Kind")) {
         case "signal" -> signals.computeIfAbsent(name, unused -> new ArrayDeque<>()).add(i);
-        case "sleep", "timeout", "stop" -> ends.add(i);
+        case "sleep", "timeout" -> ends.add(i);
+        case "stop" -> {
+          stop = i;
+          ends.add(i);
+        }
         default -> {}
       }
     }
@@ -45,13 +50,7 @@ final class WaitRecords {
 
   /** Returns the oldest record that ends a wait, or null. */
   synchronized Fields take(String kind, List<String> names) {
-    Stream<Deque<Integer>> awaited =
-        kind.equals("signal") ? names.stream().map(signals::get) : Stream.empty();
-    Deque<Integer> oldest =
-        awaited
-            .filter(left -> left != null && !left.isEmpty())
-            .min(Comparator.comparing(Deque::element))
-            .orElse(null);
+    Deque<Integer> oldest = kind.equals("signal") ? oldestSignals(names) : null;
     for (Integer index : ends) {
       if (oldest != null && oldest.element() < index) {
         break;
@@ -64,6 +63,21 @@ final class WaitRecords {
     return oldest == null ? null : entries.get(oldest.remove());
   }
 
+  /** Returns the job's stop unless a wait has taken it, or null. */
+  synchronized Fields unreadStop() {
+    return stop >= 0 && ends.contains(stop) ? entries.get(stop) : null;
+  }
+
+  /** Returns the signal that a wait would take if it is newer than the stop, or null. */
+  synchronized Fields signalAfterStop(List<String> names) {
+    Deque<Integer> oldest = oldestSignals(names);
+    boolean isNext =
+        oldest != null
+            && oldest.element() > stop
+            && ends.stream().noneMatch(i -> isEndOf(entries.get(i), "signal", names));
+    return isNext ? entries.get(oldest.element()) : null;
+  }
+
   /** Returns the sleeps, timeouts and stops that no wait has taken, oldest first. */
   synchronized List<Fields> unreadEnds() {
     return ends.stream().map(entries::get).toList();
@@ -72,6 +86,14 @@ final class WaitRecords {
   /** Returns the positions of the signals that no wait has taken, from 1. */
   synchronized List<Integer> unreadSignals() {
     return signals.values().stream().flatMap(Deque::stream).map(i -> i + 1).sorted().toList();
+  }
+
+  private Deque<Integer> oldestSignals(List<String> names) {
+    return names.stream()
+        .map(signals::get)
+        .filter(left -> left != null && !left.isEmpty())
+        .min(Comparator.comparing(Deque::element))
+        .orElse(null);
   }
 
   private static boolean isEndOf(Fields end, String kind, List<String> names) {

@@ -118,6 +118,9 @@ final class Waits {
 
   private static Fields await(
       Flow flow, String kind, List<String> names, Duration delay, WaitOptions options) {
+    if (options.isStoppable && kind.equals("signal")) {
+      flow.movedStop.checkBeforeSignal(names);
+    }
     Fields end = take(flow, kind, names, List::of);
     if (end != null) {
       return end;

@@ -98,4 +98,31 @@ class StopAfterDeployTest extends WorkflowFixture {
     assertEquals("a", deployAndStop(this::oldWait, job -> {}).result(PATIENCE));
     assertEquals(1, warnings.with("has not read its stop").size());
   }
+
+  @Test
+  void signalDuringTheCleanUpDoesNotShip() throws Exception {
+    var order =
+        deployAndStop(
+            this::oldWait,
+            job -> {
+              try {
+                job.waitFor("approval", String.class, DAY);
+              } catch (Stopped e) {
+                step(job, "refund", o -> {});
+                job.step("approve", () -> jobs.job(job.id()).signal("approval", "late"));
+                job.wait("replay", Duration.ZERO);
+                throw e;
+              }
+            });
+    assertRefunded(order);
+  }
+
+  @Test
+  void insertedWaitStillGetsItsSignal() throws Exception {
+    Consumer<Job> inserted = job -> job.waitFor("new", String.class, DAY);
+    var order = deployAndStop(this::oldWait, inserted.andThen(refunding(this::oldWait)));
+    untilWaiting(order, "new");
+    order.signal("new", "");
+    assertRefunded(order);
+  }
 }
