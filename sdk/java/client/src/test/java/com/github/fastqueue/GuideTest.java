@@ -47,7 +47,8 @@ class GuideTest {
   void programsDoWhatTheGuideSays(TestNode node) throws Exception {
     compile(Files.readString(Path.of("../../../docs/java.md")));
     assertEquals(
-        Set.of("Jobs", "Work", "Send", "Publish", "TimedWork", "JobsTest"), outputs.keySet());
+        Set.of("Jobs", "Work", "Send", "Publish", "Checkout", "TimedWork", "JobsTest"),
+        outputs.keySet());
     for (String name :
         List.of("Work", "TimedWork")) { // one at a time, so that each must run the jobs
       Process worker = start(node, name);
@@ -57,8 +58,9 @@ class GuideTest {
       assertEquals(name.equals("TimedWork"), output(worker).contains(" took "));
     }
     assertEquals(outputs.get("Publish"), output(start(node, "Publish")));
+    assertEquals(outputs.get("Checkout"), output(start(node, "Checkout")));
     node.reset();
-    assertEquals(2, runTests("JobsTest", node.client()));
+    assertEquals(3, runTests("JobsTest", node.client()));
   }
 
   private void compile(String guide) throws IOException {
