@@ -8,7 +8,7 @@ export async function deliver(handler, { attributes, ...fields } = {}, isStoppin
   const task = { ...new Client().queue("q").parts, handler, context: new AsyncResource("test") };
   const SystemAttributes = { ApproximateReceiveCount: "1", KeepSeconds: "1", ...attributes };
   const message = { MessageId: "m", Body: "0", MaxAttempts: 9, Workflow: false, SystemAttributes, ...fields };
-  const ending = await new Attempt(task, message, (call) => {
+  const ending = await new Attempt(task, structuredClone(message), (call) => {
     if (call.type === "save") writes.push(call.fields);
     if (call.type === "log") logs.push(call.text);
     return call.type === "isStopping" ? isStopping(writes) : undefined;

@@ -28,6 +28,8 @@ const order = (inside, before) => async (job) => {
   await job.step("ship", nothing);
 };
 const old = (job) => job.wait("old", 1);
+const approval = (job) => job.waitFor("yes", 1);
+const yes = { Kind: "signal", Name: "yes" };
 const atOld = stop("sleep", "old");
 
 test.for([
@@ -37,6 +39,9 @@ test.for([
   ["a call before the try block", order(old, (job) => job.call("new", "q", 1)), [atOld], "new", /onRollback/],
   ["a new first name", order(nothing, (job) => job.waitAny(["c", "b"], 1)), [stop("signal", "a", "b")], "cancelled", /here/],
   ["swapped names", order((job) => job.waitAny(["b", "a"], 1)), [timeout("a", "b")], "refund end", /^$/],
+  ["a signal during its clean-up", order(approval), [atOld, { Kind: "step", Name: "refund" }, yes], "cancelled", /here/],
+  ["a late signal for the stopped wait", order(approval), [stop("signal", "no", "yes"), yes], "refund cancelled", /here/],
+  ["a signal for an inserted wait", order(old, approval), [atOld, yes], "refund cancelled", /^$/],
   ["an unreached step", order(pack), [{ Kind: "step", Name: "later" }, atOld], "pack", /may miss/],
   ["a running step", order((job) => Promise.all([job.step("s", nothing), pack(job)])), [atOld], "s pack", /may miss/],
   ["an unstoppable wait", order((job) => pack(job, { stoppable: false })), [atOld], "pack", /^$/],

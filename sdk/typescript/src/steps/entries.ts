@@ -32,10 +32,16 @@ export function findUnread({ Steps, SystemAttributes }: Pushed, kind: "stop" | "
   return Steps?.find((entry) => entry.Kind === kind && !entry.Voided && !taken.has(entry));
 }
 
+export function sharesName(stop: WireEntry, signals: string[]): boolean {
+  return stop.Ends === "signal" && signals.some((name) => name === stop.Name || stop.OtherNames?.includes(name));
+}
+
 /** The entries of a delivery by name, and the room that the job has left. */
 export class Entries {
   /** The names of all entries that are not void. */
   readonly names = new Set<string>();
+  /** Spares the waits of other jobs the search for an unread stop. */
+  readonly hasStop: boolean;
   /** The newest step or call, which can be void. */
   readonly #named = new Map<string, WireEntry>();
   /** By kind and name, with the newest one first. Timeouts belong to the signals, and a stop to what it ends. */
@@ -50,6 +56,7 @@ export class Entries {
     const hasMoreRoom = Workflow !== undefined && SystemAttributes.DeadLetterQueueSource;
     this.#limits = hasMoreRoom ? deadLetterLimits : usualLimits;
     this.#all = entries;
+    this.hasStop = entries.some(({ Kind }) => Kind === "stop");
     for (const entry of entries.toReversed()) {
       const { Kind, Name, Voided } = entry;
       if (Kind !== "signal" && Kind !== "stop") {
@@ -85,14 +92,23 @@ export class Entries {
     return [...this.#named.values()].some(({ Voided }) => !Voided);
   }
 
-  /** Reports whether this run has reached each step, call, sleep and timeout that is older than a stop. */
-  hasReached(stop: WireEntry): boolean {
-    return this.#all.slice(0, this.#all.indexOf(stop)).every((entry) => {
+  /** Reports whether this run has reached each step, call, sleep and timeout before a stop, or before a later entry. */
+  hasReached(stop: WireEntry, end = stop): boolean {
+    return this.#all.slice(0, this.#all.indexOf(end)).every((entry) => {
       const isStoppedCall = stop.Ends === "call" && entry.Kind === "call" && entry.Name === stop.Name;
       if (entry.Voided || isStoppedCall) return true;
       if (entry.Kind === "step" || entry.Kind === "call") return this.#used.has(entry.Name);
       return taken.has(entry) || (entry.Kind !== "sleep" && entry.Kind !== "timeout");
     });
+  }
+
+  /**
+   * A moved stop leaves no record at its new wait, so every replay must move it again. A newer signal must
+   * not end that wait instead if it is the stopped wait, or if the clean-up had begun when the signal came.
+   */
+  outranks(stop: WireEntry, signal: WireEntry, names: string[]): boolean {
+    if (this.#all.indexOf(signal) < this.#all.indexOf(stop) || !this.hasReached(stop)) return false;
+    return sharesName(stop, names) || !this.hasReached(stop, signal);
   }
 
   /** Returns the newest entry of a call, even a void one. */

@@ -10,7 +10,7 @@ import { Codec, type Schema } from "../values/codec.js";
 import { Watched } from "../watched.js";
 import { checkChildren, matchItems, risks } from "./call-items.js";
 import { decode, failureOf, resultsAtStop } from "./call-results.js";
-import { Entries, fewerChildren, findUnread, unreadSignals } from "./entries.js";
+import { Entries, fewerChildren, findUnread, sharesName, unreadSignals } from "./entries.js";
 import { ReplayOrder } from "./replay-order.js";
 import { type Marks, marksOf, Rollback } from "./rollback.js";
 import { awaitUpgrade, type End, invalidStep, isWait, notAwaited, Severity, severityOf } from "./run-end.js";
@@ -341,28 +341,46 @@ export class Flow {
    * So if the handler lets a moved stop pass without any clean-up, the wait begins after all.
    */
   #beginOrStop(wait: Wait, begin: () => Promise<never>): Promise<never> {
-    const unread = () => (this.isStopped ? undefined : findUnread(this.#host.message, "stop"));
-    const stop = wait.Stoppable && unread();
+    const stop = wait.Stoppable && this.#unreadStop;
     if (!stop) return begin();
     const noun = wait.Kind === "call" ? "call" : "wait";
-    const warn = (text: string) => {
-      this.#warn("stop", noun, wait.Name, `The job was stopped at "${stop.Name}", which this run has not reached. ${text}`, "");
-    };
     const goOn = async () => {
-      warn("The job goes on, and may miss its stop. With onRollback, a stop does not depend on the code.");
+      this.#warnOfStop(
+        noun,
+        wait.Name,
+        stop,
+        "The job goes on, and may miss its stop. With onRollback, a stop does not depend on the code.",
+      );
       return begin();
     };
     if (this.siblings.names().length > 0) return goOn();
     return this.#afterOtherBranches(noun, wait.Name).then(() => {
-      if (!unread()) return begin();
+      if (!this.#unreadStop) return begin();
       if (this.siblings.names().length > 0 || !this.#entries.hasReached(stop)) return goOn();
-      const isSameWait = wait.Kind === "signal" && stop.Ends === "signal" && sharesName(wait, stop);
+      const isSameWait = wait.Kind === "signal" && sharesName(stop, [wait.Name, ...(wait.OtherNames ?? [])]);
       const hasWork = this.#entries.hasWork || this.hasSaved;
       if (hasWork && !isSameWait) this.#beginInstead = () => this.#track(noun, wait.Name, goOn());
-      warn("The handler gets the stop here.");
-      this.isStopped = true;
-      throw new StoppedError(wait.Name, stop.Value ?? "");
+      throw this.#moveStop(noun, wait.Name, stop);
     });
+  }
+
+  get #unreadStop(): WireEntry | undefined {
+    return this.isStopped || !this.#entries.hasStop ? undefined : findUnread(this.#host.message, "stop");
+  }
+
+  #stopAheadOf(entry: WireEntry | undefined, names: Names, { stoppable }: StopOptions): WireEntry | undefined {
+    const stop = entry?.Kind === "signal" && stoppable !== false && this.#unreadStop;
+    return stop && this.siblings.names().length === 0 && this.#entries.outranks(stop, entry, names) ? stop : undefined;
+  }
+
+  #moveStop(noun: Noun, name: string, stop: WireEntry): StoppedError {
+    this.#warnOfStop(noun, name, stop, "The handler gets the stop here.");
+    this.isStopped = true;
+    return new StoppedError(name, stop.Value ?? "");
+  }
+
+  #warnOfStop(noun: Noun, name: string, stop: WireEntry, effect: string): void {
+    this.#warn("stop", noun, name, `The job was stopped at "${stop.Name}", which this run has not reached. ${effect}`, "");
   }
 
   /** Lets the other branches of a replay take their own records first. */
@@ -382,7 +400,11 @@ export class Flow {
     const json = new Codec("value", false, options.result);
     const found = this.#entries.findWait("signal", names);
     const isReordered = found && found.Kind !== "signal" && found.Name !== names[0];
-    if (isReordered) await this.#afterOtherBranches("wait", names[0]);
+    if (isReordered || this.#stopAheadOf(found, names, options)) {
+      await this.#afterOtherBranches("wait", names[0]);
+      const stop = this.#stopAheadOf(found, names, options);
+      if (stop) throw this.#moveStop("wait", names[0], stop);
+    }
     const entry = this.#takeWait("signal", names, timeoutSeconds(timeout), options);
     if (entry instanceof Promise) return entry;
     if (entry.Kind === "stop") return this.#throwStop("wait", entry);
@@ -515,10 +537,6 @@ export class Flow {
     Restart.Send = await collectFollowUps(followUps, trace, Buffer.byteLength(Restart.MessageBody));
     throw new RunEnded();
   }
-}
-
-function sharesName(wait: Wait, stop: WireEntry): boolean {
-  return [wait.Name, ...(wait.OtherNames ?? [])].some((name) => name === stop.Name || stop.OtherNames?.includes(name));
 }
 
 function labelOf(noun: Noun, name: string): string {
