@@ -30,13 +30,17 @@ export function warnOnce(logger: Logger = console, queue?: string): Warn {
 }
 
 /** These codes report lost data, or a job that needs attention, so they are logged for each job. */
-const aboutOneJob = /^(unread_signals|not_committed|already_stopped|child_not_cleaned_up|key_has_two_jobs|stop_.+|.+_dropped)$/;
+const aboutOneJob = [
+  ...["unread_signals", "signal_dropped", "sends_dropped", "key_has_two_jobs"],
+  ...["not_committed", "rollback_blocked", "child_not_cleaned_up", "dead_children_cancelled"],
+  ...["already_stopped", "stop_after_commit", "stop_ignored", "stop_skips_call"],
+];
 
 export function logWarnings(job: string, warnings: WireWarning[] | undefined, warn: Warn): void {
   for (const { Code, Detail, Names = [] } of warnings ?? []) {
     if (Code === "job_stopped") continue; // a rollback is no mistake
     const names = Names.length > 0 ? ` (${Names.join(", ")})` : "";
-    warn(`job ${job}: ${Code}${names}: ${Detail}`, aboutOneJob.test(Code) ? undefined : Code);
+    warn(`job ${job}: ${Code}${names}: ${Detail}`, aboutOneJob.includes(Code) ? undefined : Code);
   }
 }
 

@@ -12,6 +12,7 @@ const ownErrors = [
   /^409 ((queue|message|set|schedule|task|user)_\w+|idempotency_key_reused|key_taken)$/,
   /^409 (job_waits|job_not_dead|has_parent|out_of_order|session_expired|last_admin|limit_reached)$/,
   /^409 (upgrade_unfinished|majority_at_risk)$/,
+  /^409 (job_stopped|compensations_held|no_test_clock|advance_timeout)$/,
   /^413 body_too_large$/,
   /^415 unsupported_encoding$/,
   /^426 websocket_required$/,

@@ -109,7 +109,7 @@ function deathReason(write: Write, failure: Failure): string {
   let what = `follow_up_rejected: A follow-up job for ${queue}`;
   const step = markedTryOf(write);
   if (step) what = `invalid_step: step "${step.Name}" with ${step.OnRollback ? `onRollback for ${queue}` : "commit"}`;
-  else if (Wait?.Queue) what = `invalid_step: call "${Wait.Name}" for ${queue}`;
+  else if (Wait?.Queue) what = `invalid_step: call "${Wait.Name}" for ${Wait.Queue}`;
   else if (Wait) what = `invalid_step: wait "${Wait.Name}"`;
   else if (Restart && (!Restart.Send || failure.code === "invalid_step")) {
     what = "invalid_step: The restart";
@@ -120,7 +120,10 @@ function deathReason(write: Write, failure: Failure): string {
 /** Returns the queue and the text of an error. Nodes give the position of a follow-up job instead of its queue. */
 export function obstacleOf(write: Write, { detail }: Failure): { queue: string; detail: string } {
   const wait = write.action === "ReturnMessage" && write.fields.Wait;
-  if (wait) return { queue: (detail.includes("OnRollback") && wait.OnRollback?.Queue) || (wait.Queue ?? ""), detail };
+  if (wait) {
+    const compensation = detail.includes("of on_rollback") ? wait.OnRollback : undefined;
+    return { queue: (compensation ?? wait).Queue ?? "", detail };
+  }
   const followUps = followUpsOf(write);
   const rejected = followUps?.[Number(position.exec(detail)?.[1])];
   if (rejected) return { queue: rejected.Queue, detail: detail.replace(position, "") };
