@@ -1,4 +1,4 @@
-"""Retries and cancels that keep confirmed sends, or repeat a call."""
+"""Retries, cancels, stops and timeouts lose no work, or say what they lose."""
 
 from contextlib import suppress
 
@@ -53,3 +53,58 @@ def test_retry_repeats_a_successful_call(fastqueue_client):
             (handle := bill.send(1)).result(PATIENCE)
         handle.retry(redo="price", redo_calls=["render"])
         assert handle.result(PATIENCE) == "invoice over 100"
+
+
+def carrier_down():
+    raise OSError("the carrier is down")
+
+
+@pytest.mark.parametrize("has_option", [True, False])
+def test_timeout_of_a_retrying_child_refunds_or_warns(fastqueue_client, fastqueue_node, has_option, warnings):
+    app, refunds = App("shop", retry_delay=3600), []
+    refund = app.job(lambda job: refunds.append(job.data), name="refund")
+
+    @app.job
+    def book(job):
+        job.step("charge", str, on_rollback=(refund, 7) if has_option else None)
+        job.step("ticket", carrier_down)
+
+    trip = app.job(lambda job: job.call("book", book, 1, timeout=600), name="trip")
+    with working(app):
+        trip.send(1)
+        fastqueue_node.advance(601, timeout=PATIENCE)
+    assert (refunds, bool(warnings("child_not_cleaned_up"))) == ([7] * has_option, not has_option)
+
+
+@pytest.mark.parametrize("has_option", [True, False])
+def test_stop_during_retries_refunds_or_warns(fastqueue_client, has_option, warnings):
+    app, refunds = App("shop", retry_delay=3600), []
+    refund = app.job(lambda job: refunds.append(job.data), name="refund")
+
+    @app.job
+    def order(job):
+        job.step("charge", str, on_rollback=(refund, 7) if has_option else None)
+        job.step("pack", str if job.failures else carrier_down)
+
+    handle = order.send(1)
+    app.work(until_empty=True)
+    handle.stop()
+    app.work(until_empty=True)
+    assert (refunds, bool(warnings("stop_ignored"))) == ([7] * has_option, not has_option)
+
+
+def test_handle_logs_the_warnings_of_a_stop_and_a_signal(queue, warnings):
+    def review(job):
+        with suppress(Exception):
+            job.wait_for("answer", None)
+        job.wait_for("reminder", None)
+
+    queue.update(workflow=True)
+    handle = queue.send("old", key="doc", if_exists="replace")
+    for _ in range(2):
+        queue.work(review, until_empty=True)
+        handle.stop()
+    assert len(warnings("already_stopped")) == 1
+    queue.send("new", key="doc", if_exists="replace")
+    queue.job(key="doc").signal("reminder")
+    assert warnings("key_has_two_jobs")
